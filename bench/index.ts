@@ -41,8 +41,8 @@ function compare([before, after, ...more]: readonly string[]): void {
 /** Runs benchmarks, prints their tables and saves their figures. Returns false if one failed or none ran. */
 async function measure(names: readonly string[], options: Options, file: string): Promise<boolean> {
   const selected = selectCases(names);
-  const around = describeEnvironment();
-  printEnvironment(around);
+  const environment = describeEnvironment();
+  printEnvironment(environment);
   if (names.length === 0)
     console.log("This is the headline comparison. `bun bench --list` shows all benchmarks.");
   const results: Record<string, Findings> = {};
@@ -67,7 +67,7 @@ async function measure(names: readonly string[], options: Options, file: string)
   for (const line of skipped) console.log(`\nleft out: ${line}`);
   for (const line of failures) console.error(`\nfailed: ${line}`);
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, `${JSON.stringify({ ...around, options, results }, undefined, 2)}\n`);
+  writeFileSync(file, `${JSON.stringify({ ...environment, options, results }, undefined, 2)}\n`);
   console.log(`\nfigures written to ${file}`);
   return failures.length === 0 && Object.keys(results).length > 0;
 }

@@ -5,7 +5,7 @@ import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
 import { SLOT_COUNT } from "../assembly/abi.ts";
 import { MAX_KEYS_PER_BATCH } from "../src/launch/reshard/slot-moves.ts";
-import { cut } from "../src/launch/reshard/slot-plan.ts";
+import { splitIntoBatches } from "../src/launch/reshard/slot-plan.ts";
 import { ClusterLoad, type Report } from "../test/support/cluster-load.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { migrateSlots, ownsSlot } from "../test/support/whole-slots.ts";
@@ -50,7 +50,7 @@ async function migrateAtomically(masters: Masters, slots: number, sources = 3): 
   const keys = new Float64Array(SLOT_COUNT).fill(KEYS_PER_SLOT);
   for (const node of masters.nodes.slice(0, sources)) {
     const own = { source: node.id, target, slots: moving.filter((slot) => ownsSlot(node, slot)) };
-    for (const piece of cut(own, keys, MAX_KEYS_PER_BATCH))
+    for (const piece of splitIntoBatches(own, keys, MAX_KEYS_PER_BATCH))
       pausesMs.push(await migrateSlots(node, piece.slots, target));
   }
   return pausesMs;

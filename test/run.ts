@@ -198,9 +198,9 @@ const names = firstOption < 0 ? args : args.slice(0, firstOption);
 const extra = firstOption < 0 ? [] : args.slice(firstOption);
 
 const groups = chooseGroups(names);
-const trouble = groups.every((group) => group === FAST) ? undefined : provideTools();
-if (trouble !== undefined) {
-  console.error(trouble);
+const toolsError = groups.every((group) => group === FAST) ? undefined : provideTools();
+if (toolsError !== undefined) {
+  console.error(toolsError);
   process.exit(1);
 }
 const reports = mkdtempSync(join(tmpdir(), "slotmesh-reports-"));

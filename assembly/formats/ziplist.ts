@@ -46,11 +46,11 @@ export function nextInZiplist(): bool {
     return false;
   }
   const left = <u32>(end - at);
-  const isFar = load<u8>(at) == LONG_LENGTH;
-  const head = at + (isFar ? 5 : 1);
-  const shortest: u32 = isFar ? 6 : 2;
+  const isLong = load<u8>(at) == LONG_LENGTH;
+  const head = at + (isLong ? 5 : 1);
+  const shortest: u32 = isLong ? 6 : 2;
   if (load<u8>(at) == END || left < shortest) return false;
-  if ((isFar ? load<u32>(at, 1) : <u32>load<u8>(at)) != before) return false;
+  if ((isLong ? load<u32>(at, 1) : <u32>load<u8>(at)) != before) return false;
   const next = readBody(head);
   if (next == 0) return false;
   before = <u32>(next - at);

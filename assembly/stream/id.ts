@@ -49,7 +49,7 @@ function textEnd(ptr: usize, length: u32): u32 {
   return end;
 }
 
-function read(ptr: usize, all: u32, missing: u64, allowsMinMax: bool, allowsStar: bool): bool {
+function read(ptr: usize, all: u32, defaultSeq: u64, allowsMinMax: bool, allowsStar: bool): bool {
   if (all > MAX_ID_LENGTH) return false;
   const length = textEnd(ptr, all);
   hasSequence = true;
@@ -62,7 +62,7 @@ function read(ptr: usize, all: u32, missing: u64, allowsMinMax: bool, allowsStar
   while (middle < length && load<u8>(ptr + middle) != MINUS) middle++;
   if (!readNumber(ptr, middle)) return false;
   idMs = number;
-  idSeq = missing;
+  idSeq = defaultSeq;
   if (middle == length) return true;
   const rest = ptr + middle + 1;
   const restLength = length - middle - 1;
@@ -130,10 +130,10 @@ function isOpen(argument: u32): bool {
   return Args.length(argument) > 1 && load<u8>(Args.ptr(argument)) == OPENING;
 }
 
-function readBound(argument: u32, missing: u64): i32 {
-  return read(Args.ptr(argument), Args.length(argument), missing, true, false) ? 0 : REFUSED_STREAM_ID;
+function readBound(argument: u32, defaultSeq: u64): i32 {
+  return read(Args.ptr(argument), Args.length(argument), defaultSeq, true, false) ? 0 : REFUSED_STREAM_ID;
 }
 
-function readExclusiveBound(argument: u32, missing: u64): bool {
-  return read(Args.ptr(argument) + 1, Args.length(argument) - 1, missing, false, false);
+function readExclusiveBound(argument: u32, defaultSeq: u64): bool {
+  return read(Args.ptr(argument) + 1, Args.length(argument) - 1, defaultSeq, false, false);
 }

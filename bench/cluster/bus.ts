@@ -20,31 +20,31 @@ const repeatsFor = (size: number): number => Math.ceil(5000 / Math.max(size, 100
 /** Records the first node's messages in three phases: idle, a node joins, a master fails. */
 function record(size: number, seconds: number): Omit<ReplayJob, "runs"> {
   const cluster = createConverged(size, NODE_TIMEOUT_MS);
-  const [speaker, victim] = cluster.nodes as [Node, Node];
-  const { state } = speaker.machine;
-  const everybody = new Map<NodeId, GossipEntry>();
+  const [sender, victim] = cluster.nodes as [Node, Node];
+  const { state } = sender.machine;
+  const gossipEntries = new Map<NodeId, GossipEntry>();
   let header: Header | undefined;
   let messages: SentMessage[] = [];
-  speaker.listener = (link, message, isOffer) => {
+  sender.listener = (link, message, isOffer) => {
     const node = state.links.get(link)?.node;
     // As in link-codec.ts, messages to unknown peers use Redis's format, which needs no per-link state.
     messages.push({ link, message, inRedisFormat: isOffer || node === undefined || isInHandshake(node) });
     header = message.header;
-    if ("gossip" in message.body) for (const entry of message.body.gossip) everybody.set(entry.id, entry);
+    if ("gossip" in message.body) for (const entry of message.body.gossip) gossipEntries.set(entry.id, entry);
   };
   const recordPhase = (name: string): Phase => {
     messages = [];
     cluster.run(seconds * 1000);
     return { name, messages };
   };
-  const links = [...speaker.ends.keys()];
+  const links = [...sender.ends.keys()];
   const idle = recordPhase("idle");
   // Model long-lived links, which have already carried a gossip entry for every node.
-  const body = { type: "pong", gossip: [...everybody.values()], extensions: {} } as const;
+  const body = { type: "pong", gossip: [...gossipEntries.values()], extensions: {} } as const;
   const before = links.map((link) => ({ link, message: { header: header!, body }, inRedisFormat: false }));
   const { ip } = cluster.start();
   const { port, busPort } = DEFAULT_OPTIONS;
-  cluster.ask(speaker, { type: "meet", ip, port, busPort });
+  cluster.ask(sender, { type: "meet", ip, port, busPort });
   const joining = recordPhase("one joins");
   cluster.kill(victim);
   return { before, phases: [idle, joining, recordPhase("a master fails")] };

@@ -8,11 +8,11 @@ import type { CommandLink, LinkTarget } from "./command-link.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
 import { join, untilHealthy } from "./join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "./node-directories.ts";
-import { isAway, type NodeLine, type NodeView } from "./node-view.ts";
+import { isUnreachable, type NodeLine, type NodeView } from "./node-view.ts";
 import { untilTakenOver } from "./takeover.ts";
 
 /** Time allowed for a failover, in addition to the time that failure detection takes. */
-const FAILOVER_MS = 5000;
+const FAILOVER_TIMEOUT_MS = 5000;
 
 export class ClusterFormation implements Formation {
   constructor(private readonly plan: ClusterPlan) {}
@@ -41,7 +41,7 @@ export class ClusterFormation implements Formation {
     const { masters, replicas, ports } = this.plan;
     const { view, elsewhere, created } = await join(links, { masters, replicas, timeoutMs });
     const here = view.nodes.filter((node) => !elsewhere.includes(node));
-    const unreachable = elsewhere.filter(isAway).map(({ ip, port }) => `${ip}:${port}`);
+    const unreachable = elsewhere.filter(isUnreachable).map(({ ip, port }) => `${ip}:${port}`);
     return {
       headline: created ? "created a new cluster:" : "restarted the existing cluster:",
       rows: [
@@ -61,7 +61,7 @@ export class ClusterFormation implements Formation {
   }
 
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
-    const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_MS;
+    const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
     return (await untilTakenOver(port, others, untilMs))
       ? undefined
       : "its replica has the data but was not promoted: send CLUSTER FAILOVER TAKEOVER to the replica";

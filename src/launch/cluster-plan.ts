@@ -49,11 +49,11 @@ export interface ClusterPlan {
   readonly nodeTimeoutMs: number;
 }
 
-type Own = keyof typeof COMMANDS.cluster.flags;
-const OWN = Object.keys(COMMANDS.cluster.flags) as Own[];
+type OwnFlag = keyof typeof COMMANDS.cluster.flags;
+const OWN_FLAGS = Object.keys(COMMANDS.cluster.flags) as OwnFlag[];
 
 /** Directives that need a different value on each node, and therefore cannot be shared. */
-const PER_NODE = [
+const PER_NODE_DIRECTIVES = [
   "cluster-port",
   "cluster-announce-port",
   "cluster-announce-bus-port",
@@ -67,11 +67,11 @@ const PER_NODE = [
  */
 const ALONE = ["daemonize", "supervised"] as const;
 /** Commands that the supervisor and the nodes send. `rename-command` must not rename them. */
-const NEEDED = ["auth", "cluster", "info", "ping", "psync", "replconf"] as const;
+const REQUIRED_COMMANDS = ["auth", "cluster", "info", "ping", "psync", "replconf"] as const;
 /** Additional commands that sentinels send. */
-const NEEDED_BY_SENTINELS = ["client", "config", "exec", "multi", "publish", "slaveof", "subscribe"] as const;
+const SENTINEL_COMMANDS = ["client", "config", "exec", "multi", "publish", "slaveof", "subscribe"] as const;
 
-const SEE = "see slotmesh cluster --help";
+const SEE_HELP = "see slotmesh cluster --help";
 
 /**
  * Returns the cluster to start. Throws a StartError if the command line or the configuration is invalid.
@@ -79,11 +79,11 @@ const SEE = "see slotmesh cluster --help";
  */
 export function planCluster(args: readonly string[]): ClusterPlan {
   const { own, rest } = separate(args);
-  const sentinels = count(own, "sentinels", 0, 0);
+  const sentinels = readCount(own, "sentinels", 0, 0);
   const isCluster = sentinels === 0;
-  const masters = count(own, "masters", isCluster ? 3 : 1, 1);
-  const replicas = count(own, "replicas", 1, 0);
-  const firstPort = count(own, "port", isCluster ? 8001 : 6379, 1);
+  const masters = readCount(own, "masters", isCluster ? 3 : 1, 1);
+  const replicas = readCount(own, "replicas", 1, 0);
+  const firstPort = readCount(own, "port", isCluster ? 8001 : 6379, 1);
   const nodes = masters * (1 + replicas);
   const lastPort = firstPort + nodes - 1;
   const sentinelPorts = isCluster ? [] : portsOfSentinels(own, firstPort, lastPort, sentinels);
@@ -120,12 +120,12 @@ export function planCluster(args: readonly string[]): ClusterPlan {
 }
 
 function portsOfSentinels(
-  own: ReadonlyMap<Own, string>,
+  own: ReadonlyMap<OwnFlag, string>,
   firstPort: number,
   lastPort: number,
   sentinels: number,
 ): readonly number[] {
-  const first = count(own, "sentinel-port", firstPort + SENTINEL_OFFSET, 1);
+  const first = readCount(own, "sentinel-port", firstPort + SENTINEL_OFFSET, 1);
   const last = first + sentinels - 1;
   if (last > 65535)
     throw new StartError(
@@ -140,40 +140,46 @@ function portsOfSentinels(
  * Separates the command's own flags from the remaining arguments, which keep their order. A flag can be
  * written as `--name value` (one argument or two) or `--name=value`.
  */
-function separate(args: readonly string[]): { own: ReadonlyMap<Own, string>; rest: readonly string[] } {
-  const own = new Map<Own, string>();
+function separate(args: readonly string[]): { own: ReadonlyMap<OwnFlag, string>; rest: readonly string[] } {
+  const own = new Map<OwnFlag, string>();
   const rest: string[] = [];
   for (let i = 0; i < args.length; i++) {
     const arg = args[i]!;
     const [, name, value] = /^--([a-z-]+)(?:[= ](.*))?$/s.exec(arg) ?? [];
-    const flag = OWN.find((known) => known === name);
+    const flag = OWN_FLAGS.find((known) => known === name);
     if (flag === undefined) {
-      const isOfNodes =
+      const isNodeArgument =
         name === undefined || name === "engine" || OTHER_LINES.has(name) || findDirective(name) !== undefined;
-      if (!isOfNodes && rest.length === 0) throw unknown(arg);
+      if (!isNodeArgument && rest.length === 0) throw unknown(arg);
       rest.push(arg);
       continue;
     }
     const isBoolean = !("value" in COMMANDS.cluster.flags[flag]);
     const flagValue = isBoolean ? "yes" : (value ?? args[++i]);
-    if (flagValue === undefined || flagValue === "") throw new StartError(`--${flag} needs a value; ${SEE}`);
+    if (flagValue === undefined || flagValue === "")
+      throw new StartError(`--${flag} needs a value; ${SEE_HELP}`);
     own.set(flag, flagValue);
   }
   return { own, rest };
 }
 
 function unknown(arg: string): StartError {
-  const known = [...OWN, ...Object.keys(DIRECTIVES)].map((name) => `--${name}`);
+  const known = [...OWN_FLAGS, ...Object.keys(DIRECTIVES)].map((name) => `--${name}`);
   const hint = suggestion(arg.replace(/[= ].*/s, ""), known);
-  return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint}; ${SEE}`);
+  return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint}; ${SEE_HELP}`);
 }
 
-function count(own: ReadonlyMap<Own, string>, flag: Own, initial: number, min: number): number {
+function readCount(
+  own: ReadonlyMap<OwnFlag, string>,
+  flag: OwnFlag,
+  defaultValue: number,
+  min: number,
+): number {
   const text = own.get(flag);
-  if (text === undefined) return initial;
+  if (text === undefined) return defaultValue;
   const value = /^\d{1,5}$/.test(text) ? Number(text) : -1;
   if (value < min || value > 65535) {
-    throw new StartError(`--${flag} must be a number from ${min} to 65535, not '${text}'; ${SEE}`);
+    throw new StartError(`--${flag} must be a number from ${min} to 65535, not '${text}'; ${SEE_HELP}`);
   }
   return value;
 }
@@ -201,14 +207,14 @@ function readDirectives(
           `slotmesh cluster manages its nodes itself and does not support ${name}: set it to no`,
         );
     }
-    for (const name of PER_NODE) {
+    for (const name of PER_NODE_DIRECTIVES) {
       if (config.text(name) !== "" && config.text(name) !== "0") {
         throw new StartError(
           `${name} must be different on each node, so it cannot be set for all of them: remove it`,
         );
       }
     }
-    refuseRenamed(config, isCluster ? NEEDED : [...NEEDED, ...NEEDED_BY_SENTINELS]);
+    refuseRenamed(config, isCluster ? REQUIRED_COMMANDS : [...REQUIRED_COMMANDS, ...SENTINEL_COMMANDS]);
     const directives = lines.map(argumentOf);
     if (engine !== "release") directives.push(`--engine ${engine}`);
     return { config, directives, engine };

@@ -16,7 +16,7 @@ import { type CommandLink, isLoading, retryWhileLoading } from "./command-link.t
 import {
   countSlots,
   checkView,
-  isAway,
+  isUnreachable,
   isBlank,
   type NodeLine,
   parseView,
@@ -47,12 +47,12 @@ export interface JoinedCluster {
 
 /** Initial polling interval. It grows up to `MAX_POLL_MS`, because polling slows the nodes down. */
 const POLL_MS = 5;
-const LONGEST_POLL_MS = 50;
+const MAX_POLL_MS = 50;
 /**
  * How long to wait for externally managed nodes once all other nodes are ready. They may not be started until
  * later.
  */
-const AWAY_MS = 2000;
+const EXTERNAL_NODE_WAIT_MS = 2000;
 
 /**
  * Forms the cluster if necessary, and waits until it is ready. On timeout, rejects with an Error that
@@ -95,11 +95,11 @@ const idsOf = (views: readonly NodeView[]): ReadonlySet<string> =>
 function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): boolean {
   if (views.length === 1) return true;
   const others = views.filter((other) => other.myself !== myself);
-  const knowsUs = (other: NodeView): boolean => other.nodes.some(({ id }) => id === myself.id);
+  const knowsThisNode = (other: NodeView): boolean => other.nodes.some(({ id }) => id === myself.id);
   const isForgotten = others.some(
-    (other) => !knowsUs(other) && nodes.some(({ id }) => id === other.myself.id),
+    (other) => !knowsThisNode(other) && nodes.some(({ id }) => id === other.myself.id),
   );
-  return !isForgotten && others.some(knowsUs);
+  return !isForgotten && others.some(knowsThisNode);
 }
 
 /**
@@ -132,7 +132,7 @@ async function form(
       if (isBlank(view)) await link.ask("CLUSTER", "SET-CONFIG-EPOCH", i + 1);
       const range = ranges[i];
       if (range === undefined || view.myself.masterId !== undefined) return;
-      const free = freeRuns(taken, range.start, range.end);
+      const free = unassignedRanges(taken, range.start, range.end);
       if (free.length > 0) await link.ask("CLUSTER", "ADDSLOTSRANGE", ...free);
     }),
   );
@@ -156,7 +156,7 @@ function ownedSlots(views: readonly NodeView[]): Uint8Array {
 }
 
 /** Returns the unassigned slot ranges between `start` and `end`, as a flat list `start end start end ...`. */
-function freeRuns(taken: Uint8Array, start: number, end: number): number[] {
+function unassignedRanges(taken: Uint8Array, start: number, end: number): number[] {
   const runs: number[] = [];
   for (let slot = start; slot <= end; slot++) {
     if (taken[slot] !== 0) continue;
@@ -222,13 +222,13 @@ async function agreement(
   ids: ReadonlySet<string>,
   deadlineMs: number,
 ): Promise<Agreement> {
-  let awayUntilMs = Infinity;
-  for (let waitMs = POLL_MS; ; waitMs = Math.min(waitMs * 1.3, LONGEST_POLL_MS)) {
-    const found = await agreed(links, ids);
+  let externalDeadlineMs = Infinity;
+  for (let waitMs = POLL_MS; ; waitMs = Math.min(waitMs * 1.3, MAX_POLL_MS)) {
+    const found = await checkAgreement(links, ids);
     const ms = nowMs();
     if (typeof found !== "string") {
-      awayUntilMs = Math.min(awayUntilMs, ms + AWAY_MS);
-      if (!found.elsewhere.some(isAway) || ms > awayUntilMs) return found;
+      externalDeadlineMs = Math.min(externalDeadlineMs, ms + EXTERNAL_NODE_WAIT_MS);
+      if (!found.elsewhere.some(isUnreachable) || ms > externalDeadlineMs) return found;
     } else if (ms > deadlineMs) throw new Error(`the cluster is not ready: ${found}`);
     await pause(waitMs);
   }
@@ -239,7 +239,10 @@ async function agreement(
  * Fewer requests leave the nodes more time to converge.
  * @returns the agreed topology, or a description of the unmet condition
  */
-async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): Promise<Agreement | string> {
+async function checkAgreement(
+  links: readonly CommandLink[],
+  ids: ReadonlySet<string>,
+): Promise<Agreement | string> {
   let first: NodeView | undefined;
   for (let at = 0; at < links.length; at = 2 * at + 1) {
     const batch = links.slice(at, 2 * at + 1);
@@ -304,7 +307,9 @@ function checkNodeReady(
   if (problem !== undefined) return problem;
   if (signatureOf(view) !== signatureOf(first))
     return `${who} disagrees with the others about roles or slots`;
-  const unreachable = new Set(nodes.filter((node) => !ids.has(node.id) && isAway(node)).map(({ id }) => id));
+  const unreachable = new Set(
+    nodes.filter((node) => !ids.has(node.id) && isUnreachable(node)).map(({ id }) => id),
+  );
   if (unreachable.size === 0 && !info.includes("cluster_state:ok"))
     return `${who} reports cluster_state:fail`;
   const replicas = nodes.filter(({ id, masterId }) => masterId !== undefined && !unreachable.has(id));

@@ -31,7 +31,7 @@ import { DiskFailure, Node, SimulatedFailure } from "../server/node/node.ts";
 import { signalRequest } from "../server/node/shutdown.ts";
 import { VERSION } from "../server/node/version.ts";
 import { provideEngine } from "./engine-build.ts";
-import type { NetworkNews } from "./chaos/node-network.ts";
+import type { NetworkFaultMessage } from "./chaos/node-network.ts";
 
 /** The exit code of redis-sentinel after SENTINEL SIMULATE-FAILURE. */
 const SIMULATED_EXIT_CODE = 99;
@@ -40,7 +40,7 @@ const SIMULATED_EXIT_CODE = 99;
  * Delay before the startup banner is logged. A process's first output takes 10 ms, so clients that are
  * already waiting are served first.
  */
-const GREETING_MS = 5;
+const BANNER_DELAY_MS = 5;
 
 /** The PID file of a daemon, in `dir`, if `pidfile` is not set. */
 const DAEMON_PID_FILE = "slotmesh.pid";
@@ -57,7 +57,7 @@ export async function runNode(
   startedDaemon: (() => void) | undefined,
 ): Promise<void> {
   const manager = serviceManager(config.value("supervised"));
-  if (manager === "systemd") greetSystemd();
+  if (manager === "systemd") notifySystemdLoading();
   const node = await makeNode(config, engine);
   let removePidFile = (): void => {};
   node.crashed = (cause) => {
@@ -72,8 +72,8 @@ export async function runNode(
     exit(0);
   };
   installSignalHandlers(node, () => removePidFile());
-  onParentMessage((message) => void onNetworkFault(node, message as NetworkNews));
-  for (const message of initialMessages()) await onNetworkFault(node, message as NetworkNews);
+  onParentMessage((message) => void onNetworkFault(node, message as NetworkFaultMessage));
+  for (const message of initialMessages()) await onNetworkFault(node, message as NetworkFaultMessage);
   try {
     await node.start(() => {
       if (startedDaemon !== undefined && config.isDefault("pidfile"))
@@ -89,11 +89,11 @@ export async function runNode(
   if (canSetProcessTitle && config.flag("set-proc-title"))
     config.watch("proc-title-template", () => setProcessTitle(toUnicode(titleOf(config))));
   notifyReady(node, manager);
-  after(GREETING_MS, () => logBanner(node));
+  after(BANNER_DELAY_MS, () => logBanner(node));
 }
 
-async function onNetworkFault(node: Node, message: NetworkNews): Promise<void> {
-  (await import("./chaos/node-network.ts")).breakNetwork(node, message);
+async function onNetworkFault(node: Node, message: NetworkFaultMessage): Promise<void> {
+  (await import("./chaos/node-network.ts")).applyNetworkFault(node, message);
 }
 
 async function makeNode(config: Config, engine: EngineBuild): Promise<Node> {
@@ -154,7 +154,7 @@ function logIgnoredDirectives({ config, log }: Node): void {
  * Reports the loading status to systemd before a possibly long startup. Throws a StartError if the runtime
  * cannot notify systemd, which would then wait for readiness in vain.
  */
-function greetSystemd(): void {
+function notifySystemdLoading(): void {
   if (canNotifySystemd) return void notifySystemd("STATUS=Loading the data");
   throw new StartError(
     `${runtimeName} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,
@@ -165,12 +165,12 @@ function notifyReady({ config, log }: Node, manager: ServiceManager | undefined)
   const expected = config.value("supervised");
   if (manager === "upstart") return notifyUpstart();
   if (manager === undefined && ["no", "auto"].includes(expected)) return;
-  const trouble =
+  const failure =
     manager === undefined
       ? `this process was not started by ${expected}`
       : notifySystemd("READY=1\nSTATUS=Ready to accept connections");
-  if (trouble !== undefined)
-    log.warn(`Could not notify the service manager that the node is ready: ${trouble}`);
+  if (failure !== undefined)
+    log.warn(`Could not notify the service manager that the node is ready: ${failure}`);
 }
 
 /**

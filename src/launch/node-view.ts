@@ -89,13 +89,14 @@ export function isBlank({ myself, nodes }: NodeView): boolean {
 }
 
 /** Flags that mark a node as not healthy. */
-const UNSETTLED = ["fail", "fail?", "handshake", "noaddr"];
+const UNHEALTHY_FLAGS = ["fail", "fail?", "handshake", "noaddr"];
 
-const unsettledFlagOf = (node: NodeLine): string | undefined =>
-  UNSETTLED.find((name) => node.flags.has(name));
+const unhealthyFlagOf = (node: NodeLine): string | undefined =>
+  UNHEALTHY_FLAGS.find((name) => node.flags.has(name));
 
 /** Returns true if the reporting node has no link to this node, or flags it as not healthy. */
-export const isAway = (node: NodeLine): boolean => !node.connected || unsettledFlagOf(node) !== undefined;
+export const isUnreachable = (node: NodeLine): boolean =>
+  !node.connected || unhealthyFlagOf(node) !== undefined;
 
 /**
  * Returns the reason why a view does not show a healthy cluster, or undefined if it does.
@@ -108,7 +109,7 @@ export function checkView({ myself, nodes }: NodeView, ids: ReadonlySet<string>)
   for (const node of nodes) {
     // A node in handshake has a temporary ID, so it could be any of the required nodes.
     if (!ids.has(node.id) && !node.flags.has("handshake")) continue;
-    const flag = unsettledFlagOf(node);
+    const flag = unhealthyFlagOf(node);
     if (flag !== undefined) return `${who} sees ${node.ip}:${node.port} as ${flag}`;
     if (!node.connected) return `${who} has no link to ${node.ip}:${node.port}`;
   }

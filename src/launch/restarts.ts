@@ -1,5 +1,5 @@
 // Limits how often a crashed process is restarted, to prevent an endless crash loop.
-export class Restarts {
+export class RestartLimiter {
   #startedAtMs: number[] = [];
 
   /** @param maxRestarts the number of restarts allowed within `withinMs` */

@@ -10,7 +10,7 @@ import {
   type CommandName,
   COMMANDS,
   MISUSED,
-  OF_RUNNING,
+  RUNNING_CLUSTER_COMMANDS,
   type Operation,
   type Shell,
 } from "./command-line/commands.ts";
@@ -55,7 +55,9 @@ export async function runCommand(args: readonly string[]): Promise<void> {
 /** `slotmesh cluster drain` means `slotmesh drain`. */
 function withoutClusterPrefix(args: readonly string[]): readonly string[] {
   const [first, second] = args;
-  return first === "cluster" && OF_RUNNING.some((name) => name === second) ? args.slice(1) : args;
+  return first === "cluster" && RUNNING_CLUSTER_COMMANDS.some((name) => name === second)
+    ? args.slice(1)
+    : args;
 }
 
 function printHelp(topic: readonly string[]): void {

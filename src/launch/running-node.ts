@@ -1,13 +1,13 @@
 // The supervisor's record of one node process of `slotmesh cluster`.
 import type { Child } from "../io/children.ts";
-import type { Restarts } from "./restarts.ts";
+import type { RestartLimiter } from "./restarts.ts";
 
 export interface RunningNode {
   readonly port: number;
   readonly password: Uint8Array | undefined;
   readonly logPath: string;
   readonly command: readonly string[];
-  readonly restarts: Restarts;
+  readonly restarts: RestartLimiter;
   child: Child;
   /**
    * `paused` and `down` mean that `slotmesh chaos` paused or stopped the node. `crashed` means that a restart

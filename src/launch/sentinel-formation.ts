@@ -9,7 +9,7 @@ import { CommandLink, type LinkTarget } from "./command-link.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "./node-directories.ts";
 import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "./sentinel-files.ts";
-import { type Placement, placementOf, untilWatched } from "./watching.ts";
+import { type ReplicationGroup, replicationGroupOf, untilSentinelsReady } from "./watching.ts";
 
 /** The sentinels' `down-after-milliseconds`. */
 const DOWN_AFTER_MS = 1000;
@@ -39,10 +39,10 @@ export class SentinelFormation implements Formation {
   prepare(dir: string): readonly Member[] {
     const { ports, directives, file, host, masters, password } = this.plan;
     const dirs = makeNodeDirectories(dir, ports.length);
-    const watchers = this.plan.sentinelPorts.map((port, i) =>
+    const sentinels = this.plan.sentinelPorts.map((port, i) =>
       this.#sentinel(`${dir}/sentinel-${i + 1}`, port),
     );
-    const saved = savedMasters(watchers.map((watcher) => readByteText(`${watcher.dir}/sentinel.conf`)));
+    const saved = savedMasters(sentinels.map((watcher) => readByteText(`${watcher.dir}/sentinel.conf`)));
     const servers = ports.map((port, i): Member => {
       const own = dirs[i]!;
       const configuration = makeNodeConfiguration(own, file);
@@ -52,7 +52,7 @@ export class SentinelFormation implements Formation {
       const flags = [...directives, "--port", String(port), "--dir", own];
       return { port, dir: own, args: ["server", configuration, ...flags], password };
     });
-    return [...servers, ...watchers];
+    return [...servers, ...sentinels];
   }
 
   #sentinel(dir: string, port: number): Member {
@@ -70,9 +70,9 @@ export class SentinelFormation implements Formation {
   async untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready> {
     const { replicas, ports } = this.plan;
     const names = this.#names;
-    const placements = await untilWatched(links.slice(ports.length), names, replicas, timeoutMs);
+    const groups = await untilSentinelsReady(links.slice(ports.length), names, replicas, timeoutMs);
     const rows = ports.map((port): ReadyNode => {
-      const [name, found] = [...placements].find(([, placement]) => isIn(placement, port)) ?? [];
+      const [name, found] = [...groups].find(([, group]) => isIn(group, port)) ?? [];
       if (found === undefined) throw new StartError(`no sentinel knows the server on port ${port}`);
       const { master } = found;
       return master === port
@@ -84,7 +84,7 @@ export class SentinelFormation implements Formation {
             jsonFields: { name, replicaOf: master },
           };
     });
-    const watchers = this.plan.sentinelPorts.map((port): ReadyNode => ({
+    const sentinels = this.plan.sentinelPorts.map((port): ReadyNode => ({
       port,
       role: "sentinel",
       serves: `monitors ${names.join(", ")}`,
@@ -92,14 +92,19 @@ export class SentinelFormation implements Formation {
     }));
     return {
       headline: "masters and replicas monitored by sentinels:",
-      rows: [...rows, ...watchers],
+      rows: [...rows, ...sentinels],
       summary: `a failover starts when ${majorityOf(this.plan.sentinelPorts.length)} sentinels agree that a master is down`,
       next: `-p ${this.plan.sentinelPorts[0]} sentinel get-master-addr-by-name ${masterName(0)}`,
     };
   }
 
   async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
-    await untilWatched(links.slice(this.plan.ports.length), this.#names, this.plan.replicas, timeoutMs);
+    await untilSentinelsReady(
+      links.slice(this.plan.ports.length),
+      this.#names,
+      this.plan.replicas,
+      timeoutMs,
+    );
   }
 
   /**
@@ -113,9 +118,9 @@ export class SentinelFormation implements Formation {
     while (nowMs() < untilMs) {
       const sentinels = others().filter((target) => this.plan.sentinelPorts.includes(target.port));
       if (sentinels.length === 0) return undefined; // the supervisor is stopping, or no sentinel is running
-      const found = (await Promise.all(sentinels.map((target) => this.#placementWith(target, port)))).filter(
-        (placement) => placement !== undefined,
-      );
+      const found = (
+        await Promise.all(sentinels.map((target) => this.#groupContaining(target, port)))
+      ).filter((group) => group !== undefined);
       const masters = new Set(found.map(({ master }) => master));
       if (masters.size === 1 && !masters.has(port)) {
         setMaster(configuration, `${this.plan.host} ${[...masters][0]}`);
@@ -130,12 +135,12 @@ export class SentinelFormation implements Formation {
    * Asks a sentinel for the master and replicas of the group that contains `port`. Returns undefined if the
    * sentinel does not respond or does not know the port.
    */
-  async #placementWith(target: LinkTarget, port: number): Promise<Placement | undefined> {
+  async #groupContaining(target: LinkTarget, port: number): Promise<ReplicationGroup | undefined> {
     let link: CommandLink | undefined;
     try {
       const opened = (link = await CommandLink.open(target, REPLY_TIMEOUT_MS));
-      const placements = await Promise.all(this.#names.map((name) => placementOf(opened, name)));
-      return placements.find((placement) => isIn(placement, port));
+      const groups = await Promise.all(this.#names.map((name) => replicationGroupOf(opened, name)));
+      return groups.find((group) => isIn(group, port));
     } catch {
       return undefined;
     } finally {
@@ -144,5 +149,5 @@ export class SentinelFormation implements Formation {
   }
 }
 
-const isIn = ({ master, replicas }: Placement, port: number): boolean =>
+const isIn = ({ master, replicas }: ReplicationGroup, port: number): boolean =>
   master === port || replicas.includes(port);

@@ -38,7 +38,7 @@ import { describeExit } from "./endings.ts";
 import { provideEngine } from "./engine-build.ts";
 import { Faults, type Supervised } from "./chaos/faults.ts";
 import type { Formation, Ready } from "./formation.ts";
-import { Restarts } from "./restarts.ts";
+import { RestartLimiter } from "./restarts.ts";
 import type { RunningNode } from "./running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../server/config/start-error.ts";
@@ -49,7 +49,7 @@ const READY_TIMEOUT_MS = 30_000;
  * The slowest expected loading speed on a busy machine, in bytes per millisecond. Extends the timeout for
  * large snapshots.
  */
-const LOADED_PER_MS = 5000;
+const LOAD_BYTES_PER_MS = 5000;
 /**
  * Time allowed for a node to exit. After that the node is killed or, if its files are kept, a warning is
  * printed.
@@ -60,7 +60,7 @@ const POLL_MS = 10;
 const SHOWN_LINES = 8;
 
 /** A crashed node is restarted at most this many times within `RESTARTS_WITHIN_MS`. */
-const MOST_RESTARTS = 3;
+const MAX_RESTARTS = 3;
 const RESTARTS_WITHIN_MS = 10_000;
 /**
  * How long and how often to retry a failed restart. Another socket may be using the node's port for a moment.
@@ -142,7 +142,7 @@ class Supervisor implements Supervised {
   }
 
   #requestStop(): void {
-    if (this.#isStopRequested) return this.#insist();
+    if (this.#isStopRequested) return this.#forceStop();
     this.#isStopRequested = true;
     this.#stopRequestedAtMs = nowMs();
     this.#isStopping = true;
@@ -152,7 +152,7 @@ class Supervisor implements Supervised {
   }
 
   /** Handles a second stop signal: kills all nodes, even those that are still saving. */
-  #insist(): void {
+  #forceStop(): void {
     if (nowMs() - this.#stopRequestedAtMs < SAME_SIGNAL_MS) return;
     for (const { child } of this.nodes) child.signal("SIGKILL");
   }
@@ -174,7 +174,7 @@ class Supervisor implements Supervised {
     for (const { port, dir, args, password } of this.#formation.prepare(this.#dir)) {
       const logPath = `${dir}/node.log`;
       const command = [...ownCommand(), ...args];
-      const restarts = new Restarts(MOST_RESTARTS, RESTARTS_WITHIN_MS);
+      const restarts = new RestartLimiter(MAX_RESTARTS, RESTARTS_WITHIN_MS);
       const child = startChild(command, logPath);
       const node: RunningNode = {
         port,
@@ -201,15 +201,15 @@ class Supervisor implements Supervised {
     node.state = "ended";
     if (this.#isStopping || !this.#isReady) return;
     const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
-    if (isCrash && node.restarts.tryRestart(nowMs())) return void this.#startAgain(node);
+    if (isCrash && node.restarts.tryRestart(nowMs())) return void this.#restartAfterCrash(node);
     if (!isCrash && wasStarting && nowMs() < node.retryUntilMs) {
       node.state = "crashed";
       after(RETRY_EVERY_MS, () => void this.start(node));
       return;
     }
-    const again = isCrash ? `, more than ${MOST_RESTARTS} times in ${RESTARTS_WITHIN_MS / 1000} s` : "";
+    const limitNote = isCrash ? `, more than ${MAX_RESTARTS} times in ${RESTARTS_WITHIN_MS / 1000} s` : "";
     printError(
-      `node ${node.port} (process ${node.child.pid}) ${describe(ending)}${again}. ${this.#reportRemaining()}\n`,
+      `node ${node.port} (process ${node.child.pid}) ${describe(ending)}${limitNote}. ${this.#reportRemaining()}\n`,
     );
     printError(`its log: ${node.logPath}\n`);
   }
@@ -223,7 +223,7 @@ class Supervisor implements Supervised {
     return "All nodes have exited.";
   }
 
-  async #startAgain(node: RunningNode): Promise<void> {
+  async #restartAfterCrash(node: RunningNode): Promise<void> {
     node.state = "crashed";
     const { port, child, logPath } = node;
     const ending = describe({ code: CRASH_EXIT_CODE });
@@ -317,7 +317,7 @@ class Supervisor implements Supervised {
   #readyTimeoutMs(): number {
     const dirs = this.nodes.map(({ logPath }) => directoryOf(logPath));
     const bytes = dirs.reduce((sum, dir) => sum + bytesInDirectory(dir, ".rdb"), 0);
-    return READY_TIMEOUT_MS + bytes / LOADED_PER_MS;
+    return READY_TIMEOUT_MS + bytes / LOAD_BYTES_PER_MS;
   }
 
   /** Connects to all nodes, and returns the links in the order of `nodes`. */

@@ -6,42 +6,42 @@ import type { CommandLink } from "./command-link.ts";
 const POLL_MS = 20;
 
 /** The ports of a master and its replicas. */
-export interface Placement {
+export interface ReplicationGroup {
   readonly master: number;
   readonly replicas: readonly number[];
 }
 
 /** Replication groups by master name. */
-export type Placements = ReadonlyMap<string, Placement>;
+export type ReplicationGroups = ReadonlyMap<string, ReplicationGroup>;
 
 /**
  * Waits until each sentinel sees every master as up, with all its replicas, and knows all other sentinels. On
  * timeout, rejects with an Error that describes the unmet condition.
  */
-export async function untilWatched(
+export async function untilSentinelsReady(
   links: readonly CommandLink[],
   names: readonly string[],
   replicas: number,
   timeoutMs: number,
-): Promise<Placements> {
+): Promise<ReplicationGroups> {
   const deadlineMs = nowMs() + timeoutMs;
   for (;;) {
     const results = await Promise.all(
-      links.flatMap((link) => names.map((name) => missing(link, name, replicas, links.length - 1))),
+      links.flatMap((link) => names.map((name) => checkSentinel(link, name, replicas, links.length - 1))),
     );
-    const gap = results.find((result) => result !== undefined);
-    if (gap === undefined) break;
-    if (nowMs() > deadlineMs) throw new Error(`the sentinels are not ready: ${gap}`);
+    const unmet = results.find((result) => result !== undefined);
+    if (unmet === undefined) break;
+    if (nowMs() > deadlineMs) throw new Error(`the sentinels are not ready: ${unmet}`);
     await pause(POLL_MS);
   }
   const [first] = links;
   if (first === undefined) throw new Error("there are no sentinels");
   return new Map(
-    await Promise.all(names.map(async (name) => [name, await placementOf(first, name)] as const)),
+    await Promise.all(names.map(async (name) => [name, await replicationGroupOf(first, name)] as const)),
   );
 }
 
-async function missing(
+async function checkSentinel(
   link: CommandLink,
   name: string,
   replicas: number,
@@ -76,7 +76,7 @@ async function replicasOf(link: CommandLink, name: string): Promise<readonly Rea
   return Array.isArray(replicas) ? replicas.map(pairsOf) : [];
 }
 
-export async function placementOf(link: CommandLink, name: string): Promise<Placement> {
+export async function replicationGroupOf(link: CommandLink, name: string): Promise<ReplicationGroup> {
   const master = await instance(link, "MASTER", name);
   const ports = (await replicasOf(link, name)).map((replica) => Number(replica.get("port")));
   return { master: Number(master.get("port")), replicas: ports.toSorted((a, b) => a - b) };

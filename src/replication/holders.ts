@@ -190,7 +190,7 @@ export class CommitTracker {
   }
 
   /** Recomputes the committed offset. Returns true if it advanced. */
-  count(replicas: readonly ConnectedReplica[]): boolean {
+  updateCommittedOffset(replicas: readonly ConnectedReplica[]): boolean {
     this.#former = this.#former.filter((former) => !this.#isOver(former, replicas));
     if (this.#former.length > 0) return false;
     const { requiredAcks } = this.#inSyncReplicas;

@@ -59,7 +59,7 @@ export class ReplicaMachine {
   #effects: ReplicaEffect[] = [];
 
   constructor(
-    private readonly around: ReplicaSurroundings,
+    private readonly context: ReplicaSurroundings,
     private readonly bufferLimitBytes = BUFFER_LIMIT_BYTES,
   ) {}
 
@@ -170,9 +170,9 @@ export class ReplicaMachine {
       }
       return;
     }
-    if (this.#nowMs - this.#receivedAtMs > this.around.timeoutMs) {
+    if (this.#nowMs - this.#receivedAtMs > this.context.timeoutMs) {
       this.#fail(
-        `MASTER timeout: no data received for ${this.around.timeoutMs} ms (repl-timeout) in state '${phase.name}'`,
+        `MASTER timeout: no data received for ${this.context.timeoutMs} ms (repl-timeout) in state '${phase.name}'`,
         "warning",
       );
     } else if (phase.name === "online" && this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) {
@@ -182,7 +182,7 @@ export class ReplicaMachine {
 
   #connect(): void {
     if (this.#master === undefined) return;
-    if (this.around.isLoading) {
+    if (this.context.isLoading) {
       this.#phase = { name: "waiting", retryAtMs: this.#nowMs };
       return;
     }
@@ -255,7 +255,7 @@ export class ReplicaMachine {
   #greeted(line: string): void {
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
-    const { user, password, port, announceIp, member, masterId } = this.around;
+    const { user, password, port, announceIp, member, masterId } = this.context;
     const awaited: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
       awaited.push(name);
@@ -281,14 +281,14 @@ export class ReplicaMachine {
     }
     if (awaited.length > 0) return;
     this.#phase = { name: "psync" };
-    const { replId, offset, isFailingOver } = this.around;
+    const { replId, offset, isFailingOver } = this.context;
     const asksFor = replId === undefined ? ["?", -1] : [replId, offset + 1];
     this.#send("PSYNC", ...asksFor, ...(isFailingOver ? ["FAILOVER"] : []));
   }
 
   #onPsyncReply(line: string): void {
-    const answer = parsePsyncReply(line, this.around.replId !== undefined);
-    if (this.around.isFailingOver) {
+    const answer = parsePsyncReply(line, this.context.replId !== undefined);
+    if (this.context.isFailingOver) {
       const isAccepted = answer.type === "full" || answer.type === "partial";
       this.#effects.push({ type: "failoverResult", refusal: isAccepted ? undefined : line });
       if (!isAccepted)
@@ -360,7 +360,7 @@ export class ReplicaMachine {
 
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
-    const { offset, syncedOffset, isFenced } = this.around;
+    const { offset, syncedOffset, isFenced } = this.context;
     if (isFenced) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
     // Masters older than Redis 7.2 ignore the arguments after the offset.
     if (syncedOffset === undefined) this.#send("REPLCONF", "ACK", offset);

@@ -200,14 +200,14 @@ function reconfigure(
     reconfigureReplica(step, replica, promoted, "+slave-reconf-sent");
     freeSlots--;
   }
-  const isLate = nowMs - sinceMs > master.settings.failoverTimeoutMs;
+  const hasTimedOut = nowMs - sinceMs > master.settings.failoverTimeoutMs;
   const hasPendingReplicas = others.some((replica) => replica.reconfiguration !== "done" && !replica.isDown);
   // If the promoted replica is down too, finish now, so that it becomes the master and can be failed over in
   // turn.
-  if (hasPendingReplicas && !isLate && !promoted.isDown) return;
-  if (isLate) step.emitInstanceEvent("warning", "+failover-end-for-timeout", master);
+  if (hasPendingReplicas && !hasTimedOut && !promoted.isDown) return;
+  if (hasTimedOut) step.emitInstanceEvent("warning", "+failover-end-for-timeout", master);
   step.emitInstanceEvent("warning", "+failover-end", master);
-  for (const replica of isLate ? others : []) {
+  for (const replica of hasTimedOut ? others : []) {
     if (replica.reconfiguration === "not asked" && isConnected(replica))
       reconfigureReplica(step, replica, promoted, "+slave-reconf-sent-be");
   }

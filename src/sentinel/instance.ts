@@ -147,7 +147,7 @@ export const masterOf = (instance: Instance): Master =>
   instance.kind === "master" ? instance : instance.master;
 
 /** Formats `host:port`, with an IPv6 address in brackets. */
-export const joined = (host: string, port: number): string =>
+export const formatHostPort = (host: string, port: number): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 
 function watched(name: string, address: Address, link: Link): Watched {

@@ -6,7 +6,7 @@ import {
   createPeer,
   createReplica,
   type Instance,
-  joined,
+  formatHostPort,
   type Master,
   type MasterSettings,
   type Peer,
@@ -60,7 +60,7 @@ export function addReplica(
   address: Address,
   nowMs: number,
 ): Replica | undefined {
-  const name = joined(state.announced(address), address.port);
+  const name = formatHostPort(state.announced(address), address.port);
   if (master.replicas.has(name)) return undefined;
   const replica = attachToLink(createReplica(master, name, address, createLink(nowMs), nowMs));
   master.replicas.set(name, replica);

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandEntries, OF_RUNNING } from "../../src/launch/command-line/commands.ts";
+import { commandEntries, RUNNING_CLUSTER_COMMANDS } from "../../src/launch/command-line/commands.ts";
 import { helpOf, overview } from "../../src/launch/command-line/help.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { info } from "../support/cluster.ts";
@@ -23,7 +23,7 @@ test("--help names every command, and that of each tells its own options", async
   expect(cluster).toContain("--sentinel-port <port>");
   expect(cluster).not.toContain("--dry-run");
   expect((await slotmesh("server", "-h")).stdout).toMatch(/^ +70 /m);
-  for (const name of OF_RUNNING)
+  for (const name of RUNNING_CLUSTER_COMMANDS)
     expect((await slotmesh("cluster", name, "--help")).stdout).toContain(`usage: slotmesh ${name} `);
 });
 

@@ -162,7 +162,11 @@ export class AckedStreams extends Replication {
   #count(master: SimNode): void {
     const data = this.#of(master);
     const { committedOffset } = data.writes;
-    if (!isMaster(master.machine.state.myself) || !data.writes.count(this.#eligibleLinks(master))) return;
+    if (
+      !isMaster(master.machine.state.myself) ||
+      !data.writes.updateCommittedOffset(this.#eligibleLinks(master))
+    )
+      return;
     for (const entry of data.stream.slice(committedOffset, data.writes.committedOffset)) {
       if (typeof entry !== "number") continue;
       const slot = this.#slots[entry]!;

@@ -86,15 +86,15 @@ export function settle(world: World): void {
   forgive(world);
   const collision = world.invariants.collision();
   if (collision !== undefined) world.fail(collision);
-  let trouble: string | undefined = "not checked yet";
-  for (let round = 0; round < ROUNDS && trouble !== undefined; round++) {
+  let problem: string | undefined = "not checked yet";
+  for (let round = 0; round < ROUNDS && problem !== undefined; round++) {
     const searchOwners = round % 2 === 1;
     const error = finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners })), SETTLE_MS);
     decideConflicts(world);
     world.run(5000);
-    trouble = error ?? world.disagreement() ?? openSlots(world)[0] ?? world.ledger.findViolation();
+    problem = error ?? world.disagreement() ?? openSlots(world)[0] ?? world.ledger.findViolation();
   }
-  if (trouble !== undefined) world.fail(trouble);
+  if (problem !== undefined) world.fail(problem);
   world.run(5000);
   const after = world.disagreement() ?? openSlots(world)[0] ?? world.ledger.findViolation();
   if (after !== undefined) world.fail(`5 s after the repair: ${after}`);

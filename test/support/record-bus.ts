@@ -17,7 +17,7 @@ const SAMPLES_PER_TYPE = 4;
 const packets: Buffer[] = [];
 
 /** Moves the complete packets from `pending` to `packets`. Returns the remaining bytes. */
-function cut(pending: Buffer): Buffer {
+function takePackets(pending: Buffer): Buffer {
   let rest = pending;
   while (rest.length >= 8 && rest.length >= rest.readUInt32BE(4)) {
     packets.push(Buffer.from(rest.subarray(0, rest.readUInt32BE(4))));
@@ -35,7 +35,7 @@ interface Way {
 const handlers = {
   data(socket: Bun.Socket<Way>, chunk: Buffer): void {
     const way = socket.data;
-    way.pending = cut(Buffer.concat([way.pending, chunk]));
+    way.pending = takePackets(Buffer.concat([way.pending, chunk]));
     if (way.to === undefined) way.waiting.push(Buffer.from(chunk));
     else way.to.write(chunk);
   },

@@ -148,7 +148,10 @@ export class AppendFile implements Resource {
    * Registers an fsync of the current content and returns its completion callback.
    * @param isMainFile true if this file is synced, false if the journal is
    */
-  #beginSync(isHere: boolean, done: (problem: DiskError | undefined) => void): (error: Error | null) => void {
+  #beginSync(
+    isMainFile: boolean,
+    done: (problem: DiskError | undefined) => void,
+  ): (error: Error | null) => void {
     const size = this.sizeBytes;
     this.#syncCount++;
     const notify = contained((error: Error | null) => done(asDiskError(this.path, error)));
@@ -156,7 +159,7 @@ export class AppendFile implements Resource {
       this.#syncCount--;
       if (error === null) {
         this.syncedBytes = Math.max(this.syncedBytes, size);
-        if (isHere) this.#settledBytes = Math.max(this.#settledBytes, size);
+        if (isMainFile) this.#settledBytes = Math.max(this.#settledBytes, size);
       }
       if (this.#isClosed && !this.isSyncing) this.#closeLater(); // even if the fault domain has failed
       notify(error);

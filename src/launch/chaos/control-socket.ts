@@ -15,7 +15,7 @@ import { listenOnPath } from "../../server/client/listen.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 const SOCKET_SUFFIX = ".sock";
-const ONLY_USER = 0o600;
+const OWNER_ONLY_MODE = 0o600;
 
 const encoder = new TextEncoder();
 
@@ -32,7 +32,7 @@ const addressOf = (port: number): string =>
 
 async function openListener(port: number): Promise<Listener> {
   const path = pathOf(port);
-  if (!IS_WINDOWS) return await listenOnPath(path, path, ONLY_USER);
+  if (!IS_WINDOWS) return await listenOnPath(path, path, OWNER_ONLY_MODE);
   replaceFile(path, "", false);
   const pipe = await listenAt(addressOf(port), path);
   return {
@@ -76,7 +76,7 @@ export async function listenForControl(
 }
 
 /** Returns the first port of each cluster that the current user is running on this machine. */
-export async function controlledPorts(): Promise<readonly number[]> {
+export async function runningClusterPorts(): Promise<readonly number[]> {
   const names = listDirectory(userDirectory()).filter((name) => name.endsWith(SOCKET_SUFFIX));
   const ports = names.map((name) => Number(name.slice(0, -SOCKET_SUFFIX.length)));
   const areServed = await Promise.all(ports.map((port) => isServed(addressOf(port))));

@@ -37,7 +37,7 @@ export interface Supervised {
 }
 
 /** Timeout for a manual failover. The nodes themselves abort one after five seconds. */
-const FAILOVER_MS = 6000;
+const FAILOVER_TIMEOUT_MS = 6000;
 const POLL_INTERVAL_MS = 10;
 /** Maximum time to wait for a node's process to exit. */
 const EXIT_TIMEOUT_MS = 60_000;
@@ -204,7 +204,7 @@ export class Faults {
     try {
       await this.#requireReplica(node, link);
       await link.ask("CLUSTER", "FAILOVER");
-      const deadlineMs = nowMs() + FAILOVER_MS;
+      const deadlineMs = nowMs() + FAILOVER_TIMEOUT_MS;
       while (parseView(await link.text("CLUSTER", "NODES")).myself.masterId !== undefined) {
         if (nowMs() > deadlineMs)
           throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);

@@ -1,7 +1,7 @@
 // The supervisor's side of network fault injection for `slotmesh chaos`. Validates each fault and broadcasts
 // it to all node processes. Each node applies the fault to the connections that it opens (node-network.ts).
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
-import type { NetworkFault, NetworkNews } from "./node-network.ts";
+import type { NetworkFault, NetworkFaultMessage } from "./node-network.ts";
 
 export class NetworkFaults {
   /** The faults since the last heal, to be replayed to processes that start later. */
@@ -45,8 +45,8 @@ export class NetworkFaults {
   }
 
   /** The messages that give a newly started process the current faults. */
-  get activeFaultMessages(): readonly NetworkNews[] {
-    return this.#faults.map((fault) => this.#newsOf(fault));
+  get activeFaultMessages(): readonly NetworkFaultMessage[] {
+    return this.#faults.map((fault) => this.#messageOf(fault));
   }
 
   #portsNamed(text: string): readonly number[] {
@@ -55,10 +55,10 @@ export class NetworkFaults {
 
   #spread(fault: NetworkFault): void {
     this.#faults.push(fault);
-    for (const { child } of this.nodes) child.send(this.#newsOf(fault));
+    for (const { child } of this.nodes) child.send(this.#messageOf(fault));
   }
 
-  #newsOf(fault: NetworkFault): NetworkNews {
+  #messageOf(fault: NetworkFault): NetworkFaultMessage {
     return { ports: this.nodes.map(portOf), fault };
   }
 }

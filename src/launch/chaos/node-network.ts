@@ -17,7 +17,7 @@ export type NetworkFault =
   | { readonly type: "heal" };
 
 /** The message that the supervisor sends to each node process. */
-export interface NetworkNews {
+export interface NetworkFaultMessage {
   /** Client ports of all nodes. */
   readonly ports: readonly number[];
   readonly fault: NetworkFault;
@@ -30,7 +30,7 @@ const network = new Network(() => [...nodesByPort.values()]);
  * Applies a network fault in this process.
  * @param node the node that this process runs
  */
-export function breakNetwork(node: Node, { ports, fault }: NetworkNews): void {
+export function applyNetworkFault(node: Node, { ports, fault }: NetworkFaultMessage): void {
   for (const port of ports)
     if (!nodesByPort.has(port))
       nodesByPort.set(port, {

@@ -5,15 +5,15 @@ import { pathAndReasonOf } from "../../io/disk.ts";
 import { exit, onSignal, print, printError } from "../../io/process.ts";
 import { randomFraction, seededFractions } from "../../io/random.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
-import { Flags, misused } from "../command-line/flags.ts";
-import { askSupervisor, controlledPorts } from "./control-socket.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+import { askSupervisor, runningClusterPorts } from "./control-socket.ts";
 import { RESTART_WITH_DATA, type ClusterShape } from "./faults.ts";
 
 /**
  * Maximum duration of a random fault, in multiples of `cluster-node-timeout`. Some faults then last long
  * enough to cause a failover, and others do not.
  */
-const LONGEST_FAULT = 2;
+const MAX_FAULT_NODE_TIMEOUTS = 2;
 const LONGEST_DELAY_MS = 500;
 
 /** @param args the arguments after `chaos`, as byte strings (one character per byte) */
@@ -22,15 +22,16 @@ export async function runChaos(args: readonly string[]): Promise<void> {
     const flags = new Flags("chaos", args);
     const seconds = readNumber(flags, "for");
     if ((seconds === undefined) === (flags.words.length === 0))
-      throw misused("chaos", "specify either a fault or --for");
+      throw usageError("chaos", "specify either a fault or --for");
     const keepsData = flags.has("keep-data");
-    if (keepsData && flags.words[0] !== "restart") throw misused("chaos", "--keep-data is only for restart");
+    if (keepsData && flags.words[0] !== "restart")
+      throw usageError("chaos", "--keep-data is only for restart");
     const words = keepsData ? [RESTART_WITH_DATA, ...flags.words.slice(1)] : flags.words;
     const seed = readNumber(flags, "seed") ?? Math.floor(randomFraction() * 1e6);
-    const port = await clusterFrom(readNumber(flags, "port"));
+    const port = await selectCluster(readNumber(flags, "port"));
     const ask = (...request: readonly string[]): Promise<string> => askSupervisor(port, request);
     if (seconds === undefined) print(`${await ask(...words)}\n`);
-    else await breakAtRandom(ask, seconds * 1000, seed);
+    else await injectRandomFaults(ask, seconds * 1000, seed);
     exit(0);
   } catch (error) {
     printError(`slotmesh chaos: ${pathAndReasonOf(error)}\n`);
@@ -40,7 +41,7 @@ export async function runChaos(args: readonly string[]): Promise<void> {
 
 function readNumber(flags: Flags, name: string): number | undefined {
   const text = flags.value(name);
-  if (text !== undefined && !/^\d{1,9}$/.test(text)) throw misused("chaos", `--${name} needs a number`);
+  if (text !== undefined && !/^\d{1,9}$/.test(text)) throw usageError("chaos", `--${name} needs a number`);
   return text === undefined ? undefined : Number(text);
 }
 
@@ -49,8 +50,8 @@ function readNumber(flags: Flags, name: string): number | undefined {
  * ambiguous.
  * @param wanted the value of `--port`; may be undefined if only one cluster is running
  */
-async function clusterFrom(wanted: number | undefined): Promise<number> {
-  const running = await controlledPorts();
+async function selectCluster(wanted: number | undefined): Promise<number> {
+  const running = await runningClusterPorts();
   const [first] = running;
   if (first === undefined) throw new Error("no `slotmesh cluster` is running for this user on this machine");
   if (wanted === undefined && running.length === 1) return first;
@@ -66,7 +67,7 @@ type Ask = (...request: readonly string[]) => Promise<string>;
  * Injects random faults. Each is healed before the next, so that a shard never loses its master and its
  * replica at the same time.
  */
-async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<void> {
+async function injectRandomFaults(ask: Ask, lengthMs: number, seed: number): Promise<void> {
   const random = seededFractions(seed);
   const { ports, nodeTimeoutMs } = JSON.parse(await ask("shape")) as ClusterShape;
   const endAtMs = nowMs() + lengthMs;
@@ -77,10 +78,10 @@ async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<
   print(`use --seed ${seed} to repeat these faults\n`);
   while (nowMs() < endAtMs && !(await Promise.race([stopRequested, false]))) {
     const fault = randomFault(random, ports);
-    const lastsMs = Math.min(random() * LONGEST_FAULT * nodeTimeoutMs, endAtMs - nowMs());
-    print(`${fault.join(" ")}, for ${(lastsMs / 1000).toFixed(1)} s\n`);
+    const durationMs = Math.min(random() * MAX_FAULT_NODE_TIMEOUTS * nodeTimeoutMs, endAtMs - nowMs());
+    print(`${fault.join(" ")}, for ${(durationMs / 1000).toFixed(1)} s\n`);
     await ask(...fault);
-    await Promise.race([stopRequested, pause(lastsMs)]);
+    await Promise.race([stopRequested, pause(durationMs)]);
     print(`${await ask("heal")}\n`);
   }
 }

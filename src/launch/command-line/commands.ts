@@ -42,7 +42,7 @@ const NODE_FLAGS = {
 } as const satisfies Record<string, Flag>;
 
 /** Flags that specify how to connect to a running cluster. */
-const ENTRY = {
+const CONNECTION_FLAGS = {
   port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
   host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
   user: { value: "name", about: "ACL user to authenticate as (default: the default user)" },
@@ -52,8 +52,8 @@ const ENTRY = {
   },
 } as const satisfies Record<string, Flag>;
 
-const CHANGE = {
-  ...ENTRY,
+const RESHARD_FLAGS = {
+  ...CONNECTION_FLAGS,
   by: {
     value: "measure",
     choices: MEASURES,
@@ -67,12 +67,12 @@ const CHANGE = {
   yes: { about: "do not ask for confirmation; required in scripts" },
 } as const satisfies Record<string, Flag>;
 
-const SERVED = {
+const SERVER_EXITS = {
   0: "shut down on request",
   1: "failed to start, or a disk error occurred; see standard error or the log",
   70: "crashed because of an internal error; the log has a crash report",
 };
-const CHANGED = {
+const RESHARD_EXITS = {
   0: "success, or nothing to do",
   1: "the operation was rejected or failed, or the plan was not confirmed",
   [INTERRUPTED]: "interrupted by Ctrl-C",
@@ -84,7 +84,7 @@ export const COMMANDS = {
     synopsis: "[redis.conf] [--directive value ...]",
     takesDirectives: true,
     usual: ["port", "dir", "bind", "requirepass", "maxmemory", "appendonly", "replicaof", "daemonize"],
-    exits: SERVED,
+    exits: SERVER_EXITS,
   },
   cluster: {
     summary: "run a local cluster, one process per node, until Ctrl-C",
@@ -114,7 +114,7 @@ export const COMMANDS = {
     summary: "run a sentinel, which monitors masters and performs automatic failover",
     synopsis: "sentinel.conf [--port 26379] [--directive value ...]",
     takesDirectives: true,
-    exits: SERVED,
+    exits: SERVER_EXITS,
   },
   proxy: {
     summary: "run a sharding proxy in front of several masters or a cluster",
@@ -126,7 +126,7 @@ export const COMMANDS = {
     summary: "show the roles, slots, keys, memory, throughput and links of a running cluster",
     synopsis: "[host:port] [--watch] [--json]",
     flags: {
-      ...ENTRY,
+      ...CONNECTION_FLAGS,
       watch: { about: "refresh every second until Ctrl-C" },
       json: { about: "print one line of JSON instead of a table" },
     },
@@ -139,26 +139,26 @@ export const COMMANDS = {
   rebalance: {
     summary: "balance the slots of a running cluster across its masters",
     synopsis: "[--by slots|keys|memory] [--weight node=2]",
-    flags: CHANGE,
-    exits: CHANGED,
+    flags: RESHARD_FLAGS,
+    exits: RESHARD_EXITS,
   },
   "add-node": {
     summary: "add a running, empty node to a cluster, as a master with a share of the slots or as a replica",
     synopsis: "host:port [--replica-of node|fewest]",
     flags: {
-      ...CHANGE,
+      ...RESHARD_FLAGS,
       "replica-of": {
         value: "node",
         about: 'add the node as a replica of this master; "fewest" picks the master with the fewest replicas',
       },
     },
-    exits: CHANGED,
+    exits: RESHARD_EXITS,
   },
   drain: {
     summary: "move a node's slots and replicas to other masters, then remove the node from the cluster",
     synopsis: "port|host:port|node-id",
-    flags: CHANGE,
-    exits: CHANGED,
+    flags: RESHARD_FLAGS,
+    exits: RESHARD_EXITS,
   },
   chaos: {
     summary: "inject node and network faults into a running `slotmesh cluster`",
@@ -219,7 +219,11 @@ export type Operation = (typeof OPERATIONS)[number];
 /**
  * Subcommands that act on a running cluster. They also accept a `cluster` prefix: `slotmesh cluster drain`.
  */
-export const OF_RUNNING = ["status", "chaos", ...OPERATIONS] as const satisfies readonly CommandName[];
+export const RUNNING_CLUSTER_COMMANDS = [
+  "status",
+  "chaos",
+  ...OPERATIONS,
+] as const satisfies readonly CommandName[];
 
 export const commandEntries = Object.entries<Command>(COMMANDS);
 

@@ -40,12 +40,12 @@ function choose(written: (offer: Offer) => string): string {
     ];
   });
   const directiveCommands = commandEntries.filter(([, { takesDirectives }]) => takesDirectives);
-  const isTaker = directiveCommands.map(([name]) => `'${name} '*' -'*`).join("|");
+  const directivePattern = directiveCommands.map(([name]) => `'${name} '*' -'*`).join("|");
   const more = directives.map((offer) => inQuotes(written(offer))).join(" ");
   return `  case "$line" in
 ${branch("' '*", commands)}${branches.join("")}  esac
   case "$line" in
-    ${isTaker}) offers+=(${more}) ;;
+    ${directivePattern}) offers+=(${more}) ;;
   esac
 `;
 }

@@ -6,11 +6,11 @@ import { suggestion } from "../../server/config/nearest.ts";
 import { OperatorError } from "./operator-error.ts";
 import { type Command, type CommandName, commandEntries, COMMANDS } from "./commands.ts";
 
-export const misused = (command: CommandName, reason: string): OperatorError =>
+export const usageError = (command: CommandName, reason: string): OperatorError =>
   new OperatorError(`${reason}: see slotmesh ${command} --help`);
 
 /** Returns a hint for an unknown flag: the subcommands that accept it, or else a flag with a similar name. */
-function hintAt(flag: string, own: readonly string[]): string {
+function hintFor(flag: string, own: readonly string[]): string {
   const owners = commandEntries.filter(([, { flags = {} }]) => Object.hasOwn(flags, flag));
   if (owners.length > 0) return `; it belongs to ${owners.map(([name]) => name).join(" and ")}`;
   return suggestion(
@@ -48,13 +48,14 @@ export class Flags {
     for (const { name, rawName, value } of parsed) {
       const flag = flags[name];
       if (flag === undefined || rawName !== `--${name}`) {
-        const hint = hintAt(name, Object.keys(flags));
-        throw misused(command, `unknown flag ${toUnicode(rawName)}${hint}`);
+        const hint = hintFor(name, Object.keys(flags));
+        throw usageError(command, `unknown flag ${toUnicode(rawName)}${hint}`);
       }
-      if (flag.value === undefined && value !== undefined) throw misused(command, `--${name} takes no value`);
-      if (flag.value !== undefined && !value) throw misused(command, `--${name} needs a value`);
+      if (flag.value === undefined && value !== undefined)
+        throw usageError(command, `--${name} takes no value`);
+      if (flag.value !== undefined && !value) throw usageError(command, `--${name} needs a value`);
       if (flag.choices?.includes(value!) === false)
-        throw misused(
+        throw usageError(
           command,
           `--${name} must be one of ${flag.choices.join(", ")}, not ${toUnicode(value!)}`,
         );

@@ -24,7 +24,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const isNew = !before.nodes.some(({ id }) => id === node.id);
   if (isNew) await requireEmpty(node);
   cluster.add(node);
-  const survey = isNew ? await joined(before, node) : before;
+  const survey = isNew ? await surveyWithNode(before, node) : before;
   const line = survey.nodes.find(({ id }) => id === node.id)!;
 
   if (replicaOf !== undefined) {
@@ -36,7 +36,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
     }
     const master = await masterFor(survey, line, replicaOf);
     const plan = `${node.address} becomes a replica of ${survey.nameOf(master)}.`;
-    if (!(await dialogue.agreesTo(plan, "Add it?"))) return;
+    if (!(await dialogue.confirm(plan, "Add it?"))) return;
     if (isNew) await meet(cluster, before, node, dialogue);
     return replicate(node, master, survey, dialogue);
   }
@@ -47,9 +47,9 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const join = isNew ? [`add-node ${node.address} ${cluster.entry.address}`] : [];
   await moves.check((commands) => [...join, ...commands]);
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
-  if (!isNew && moves.areNone)
+  if (!isNew && moves.isEmpty)
     return dialogue.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
-  if (!(await dialogue.agreesTo(moves.text, question))) return;
+  if (!(await dialogue.confirm(moves.text, question))) return;
   if (isNew) {
     await copyFunctions(cluster.entry, node, (why) => dialogue.printLine(why));
     await meet(cluster, before, node, dialogue);
@@ -62,7 +62,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
  * conflict with the cluster's.
  */
 async function requireEmpty(node: LiveNode): Promise<void> {
-  const { myself, nodes } = node.first;
+  const { myself, nodes } = node.initialView;
   const keyspace = await node.text("INFO", "keyspace");
   const problem = [
     nodes.length > 1 && `belongs to another cluster of ${nodes.length} nodes`,
@@ -76,9 +76,9 @@ async function requireEmpty(node: LiveNode): Promise<void> {
 }
 
 /** Returns the survey as it will be once the new node has joined. */
-async function joined(survey: Survey, node: LiveNode): Promise<Survey> {
+async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
   const { host } = node.target;
-  const line: NodeLine = { ...node.first.myself, ip: (await resolveHost(host)) ?? host };
+  const line: NodeLine = { ...node.initialView.myself, ip: (await resolveHost(host)) ?? host };
   const nodes = [...survey.nodes, line];
   return { ...survey, nodes, masters: [...survey.masters, line], nameOf: namesOf(nodes) };
 }
@@ -103,13 +103,13 @@ async function meet(
   node: LiveNode,
   dialogue: Dialogue,
 ): Promise<void> {
-  dialogue.whenInterrupted = () =>
+  dialogue.interruptMessage = () =>
     `Interrupted: ${node.address} may have joined the cluster. Run the same command again to resume.`;
   const { entry, isAlone } = cluster;
   if (isAlone) await entry.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT_COUNT - 1);
   if (nodes.length === 1) {
     const { host, port } = node.target;
-    const { busPort } = node.first.myself;
+    const { busPort } = node.initialView.myself;
     await entry.ask("CLUSTER", "MEET", (await resolveHost(host)) ?? host, port, busPort);
   } else {
     // The new node meets every other node directly, which is faster than waiting for gossip.
@@ -129,7 +129,7 @@ async function replicate(
   dialogue: Dialogue,
 ): Promise<void> {
   await node.ask("CLUSTER", "REPLICATE", master);
-  dialogue.whenInterrupted = () =>
+  dialogue.interruptMessage = () =>
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
   while (!(await node.text("INFO", "replication")).includes("master_link_status:up"))
     await pause(POLL_INTERVAL_MS);

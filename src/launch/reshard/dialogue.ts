@@ -14,7 +14,7 @@ const PROGRESS_INTERVAL_MS = 10_000;
 
 export class Dialogue {
   /** Returns the message to print when Ctrl-C exits the command. While undefined, Ctrl-C is ignored. */
-  whenInterrupted: (() => string) | undefined = () => "Nothing was changed.";
+  interruptMessage: (() => string) | undefined = () => "Nothing was changed.";
   /** Cleanup that runs before Ctrl-C exits the command. */
   cleanUp: () => Promise<void> = async () => {};
   #hasBar = false;
@@ -27,8 +27,8 @@ export class Dialogue {
   }
 
   #onInterrupt(): void {
-    if (this.whenInterrupted === undefined) return;
-    this.printLine(this.whenInterrupted());
+    if (this.interruptMessage === undefined) return;
+    this.printLine(this.interruptMessage());
     after(CLEANUP_TIMEOUT_MS, () => exit(INTERRUPTED));
     void this.cleanUp().then(() => exit(INTERRUPTED));
   }
@@ -38,10 +38,10 @@ export class Dialogue {
    * continue as if the plan had been carried out.
    * @returns false for a dry run
    */
-  async agreesTo(plan: string, question: string): Promise<boolean> {
+  async confirm(plan: string, question: string): Promise<boolean> {
     this.printLine(plan);
-    if (this.options.isDry) return false;
-    if (this.options.isSure) return true;
+    if (this.options.isDryRun) return false;
+    if (this.options.skipsConfirmation) return true;
     print(`${question} (yes/no) `);
     const answer = (await readLine()).trim();
     if (/^y(es)?$/i.test(answer)) return true;

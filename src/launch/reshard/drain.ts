@@ -19,7 +19,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const name = nameOf(line.id);
   const others = nodes.filter((each) => each !== line);
   if (isAlive(line)) requireAllAlive(others, survey, name);
-  await cluster.untilAgreed({ without: line.id, everybody: true }); // a node that is loading cannot run CLUSTER FORGET
+  await cluster.untilAgreed({ without: line.id, includeLoading: true }); // a node that is loading cannot run CLUSTER FORGET
 
   const weights = new Map([...options.weights, [line.id, 0]]);
   const masters = await mastersOf(survey, { ...options, weights }, (id) =>
@@ -30,22 +30,22 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const replicas = others.filter((each) => each.masterId === line.id && isAlive(each));
   const newMasters = placeReplicas(others, replicas);
   const plan = [
-    moves.areNone ? "" : moves.text,
+    moves.isEmpty ? "" : moves.text,
     ...Array.from(
       newMasters,
       ([replica, master]) => `${nameOf(replica)} becomes a replica of ${nameOf(master)}`,
     ),
     `${name} is removed from the cluster`,
   ];
-  const question = moves.areNone ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
-  if (!(await dialogue.agreesTo(plan.filter(Boolean).join("\n"), question))) return;
+  const question = moves.isEmpty ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
+  if (!(await dialogue.confirm(plan.filter(Boolean).join("\n"), question))) return;
 
-  const givers = moves.areNone ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
-  const restore = await disableReplicaMigration(givers);
+  const shardNodes = moves.isEmpty ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
+  const restore = await disableReplicaMigration(shardNodes);
   dialogue.cleanUp = restore;
   try {
     await moves.run();
-    dialogue.whenInterrupted = undefined; // after a partial FORGET, gossip would soon add the node back
+    dialogue.interruptMessage = undefined; // after a partial FORGET, gossip would soon add the node back
     await removeNode(cluster, line.id, others, newMasters);
   } finally {
     await restore();
@@ -84,7 +84,7 @@ async function removeNode(
 ): Promise<void> {
   const isEmptied = (view: NodeView): boolean =>
     view.nodes.every((each) => each.id !== id || each.slots.length === 0);
-  await cluster.untilAgreed({ isSo: isEmptied, without: id, everybody: true });
+  await cluster.untilAgreed({ isSo: isEmptied, without: id, includeLoading: true });
   await Promise.all(
     others.filter(isAlive).map(async (other) => {
       const node = cluster.node(other.id);

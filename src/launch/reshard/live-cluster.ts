@@ -10,11 +10,11 @@ import { CommandLink, type LinkTarget } from "../command-link.ts";
 import { type NodeLine, type NodeView, parseView, signatureOf } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 
-const CONNECT_MS = 5000;
+const CONNECT_TIMEOUT_MS = 5000;
 /** Default request timeout. A node that takes longer is considered stalled. */
 const REPLY_TIMEOUT_MS = 30_000;
 /** Timeout for the nodes to agree about the topology. Gossip normally reaches all nodes within seconds. */
-const AGREE_MS = 30_000;
+const AGREEMENT_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 50;
 
 /** An error reply from a node. */
@@ -35,7 +35,7 @@ function failureOf(error: unknown, { host, port }: LinkTarget, request: string):
 }
 
 export class LiveNode {
-  #first: NodeView | undefined;
+  #initialView: NodeView | undefined;
 
   private constructor(
     private readonly link: CommandLink,
@@ -47,14 +47,14 @@ export class LiveNode {
    * not support CLUSTER NODES.
    */
   static async open(target: LinkTarget, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
-    const link = await CommandLink.open(target, Math.min(CONNECT_MS, replyTimeoutMs)).catch(
+    const link = await CommandLink.open(target, Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs)).catch(
       (error: unknown) => {
         throw failureOf(error, target, "AUTH");
       },
     );
     const node = new LiveNode(link, replyTimeoutMs);
     try {
-      node.#first = await node.fetchView();
+      node.#initialView = await node.fetchView();
       return node;
     } catch (error) {
       link.close();
@@ -63,12 +63,12 @@ export class LiveNode {
   }
 
   /** The node's view of the cluster when the connection was opened. */
-  get first(): NodeView {
-    return this.#first!;
+  get initialView(): NodeView {
+    return this.#initialView!;
   }
 
   get id(): string {
-    return this.first.myself.id;
+    return this.initialView.myself.id;
   }
 
   get target(): LinkTarget {
@@ -88,15 +88,15 @@ export class LiveNode {
    * timeout or a closed connection.
    */
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
-    let isLate = false;
+    let isTimedOut = false;
     const limit = after(this.replyTimeoutMs, () => {
-      isLate = true;
+      isTimedOut = true;
       this.link.close();
     });
     try {
       return await this.link.ask(...request);
     } catch (error) {
-      if (isLate)
+      if (isTimedOut)
         throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);
       throw failureOf(error, this.target, request.slice(0, 2).join(" "));
     } finally {
@@ -117,10 +117,10 @@ export class LiveNode {
   }
 }
 
-interface Due {
+interface AgreementOptions {
   readonly isSo?: (view: NodeView) => boolean;
   readonly without?: string;
-  readonly everybody?: boolean;
+  readonly includeLoading?: boolean;
 }
 
 export class LiveCluster {
@@ -135,7 +135,7 @@ export class LiveCluster {
    * Connects to the entry node, through which the other nodes are discovered.
    * @param replyTimeoutMs the timeout of every request
    */
-  static async enter(target: LinkTarget, replyTimeoutMs?: number): Promise<LiveCluster> {
+  static async connect(target: LinkTarget, replyTimeoutMs?: number): Promise<LiveCluster> {
     return new LiveCluster(await LiveNode.open(target, replyTimeoutMs));
   }
 
@@ -153,7 +153,7 @@ export class LiveCluster {
    * any.
    */
   get isAlone(): boolean {
-    return this.entry.first.nodes.length === 1 && this.entry.first.myself.slots.length === 0;
+    return this.entry.initialView.nodes.length === 1 && this.entry.initialView.myself.slots.length === 0;
   }
 
   /**
@@ -173,10 +173,10 @@ export class LiveCluster {
    * @param due.without the ID of a node that is not queried
    * @param due.includeLoading also wait for nodes that reply with LOADING; by default they are skipped
    */
-  async untilAgreed(due: Due = {}): Promise<NodeView> {
-    const deadlineMs = nowMs() + AGREE_MS;
+  async untilAgreed(due: AgreementOptions = {}): Promise<NodeView> {
+    const deadlineMs = nowMs() + AGREEMENT_TIMEOUT_MS;
     for (;;) {
-      const found = await this.#agreed(due).catch((error: unknown) => {
+      const found = await this.#checkAgreement(due).catch((error: unknown) => {
         if (error instanceof OperatorError) return error.message; // a node may be starting or may have just stopped
         throw error;
       });
@@ -187,26 +187,30 @@ export class LiveCluster {
   }
 
   /** Polls every node once. Returns the common view, or the reason why there is none. */
-  async #agreed({ isSo = () => true, without, everybody = false }: Due): Promise<NodeView | string> {
+  async #checkAgreement({
+    isSo = () => true,
+    without,
+    includeLoading = false,
+  }: AgreementOptions): Promise<NodeView | string> {
     const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
     const results = await Promise.allSettled(asked.map((node) => node.fetchView()));
     const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
     // Take the union of all views, because a node that has just joined may know only itself.
-    const living = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
-    if (without !== undefined) living.delete(without);
+    const alive = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
+    if (without !== undefined) alive.delete(without);
     const views = await Promise.all(
-      Array.from(living.values(), async (line) => {
+      Array.from(alive.values(), async (line) => {
         try {
           return await (await this.connectTo(line)).fetchView();
         } catch (error) {
           const isLoading = error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
-          if (!isLoading || everybody) throw error;
+          if (!isLoading || includeLoading) throw error;
           return undefined;
         }
       }),
     );
     const [first, ...others] = views.filter((view) => view !== undefined);
-    const isAgreed = others.every((view) => storyOf(view) === storyOf(first!));
+    const isAgreed = others.every((view) => liveSignatureOf(view) === liveSignatureOf(first!));
     if (first === undefined) return "no node responds";
     if (isAgreed && [first, ...others].every(isSo)) return first;
     return `the nodes do not agree about the cluster: see redis-cli --cluster check ${this.entry.address}`;
@@ -239,7 +243,7 @@ export class LiveCluster {
   }
 }
 
-const storyOf = ({ myself, nodes }: NodeView): string =>
+const liveSignatureOf = ({ myself, nodes }: NodeView): string =>
   signatureOf({ myself, nodes: nodes.filter(isAlive) });
 
 /** Returns true unless the node is flagged as failed, without an address, or in handshake. */
@@ -267,14 +271,14 @@ export function parseAddress(text: string, host: string): { host: string; port: 
   return { host: name ?? host, port: Number(port) };
 }
 
-const ID_PART = /^[0-9a-f]{8,40}$/;
+const ID_PREFIX = /^[0-9a-f]{8,40}$/;
 
 /**
  * Finds the node that a user named by its ID, an ID prefix of at least 8 digits, its port, or `host:port`.
  * Rejects with an OperatorError unless exactly one node matches.
  */
 export async function findNode(nodes: readonly NodeLine[], text: string): Promise<NodeLine> {
-  const found = ID_PART.test(text)
+  const found = ID_PREFIX.test(text)
     ? nodes.filter(({ id }) => id.startsWith(text))
     : await nodesAt(nodes, text);
   const [node] = found;

@@ -2,7 +2,7 @@
 import { environment } from "../../io/process.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { LinkTarget } from "../command-link.ts";
-import { Flags, misused } from "../command-line/flags.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
 import { MEASURES, type Operation } from "../command-line/commands.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import { parseAddress } from "./live-cluster.ts";
@@ -21,9 +21,9 @@ export interface Options {
   /** The master that the new node replicates, or `fewest`. Undefined adds a master. */
   readonly replicaOf: string | undefined;
   /** True with `--yes`: do not ask for confirmation. */
-  readonly isSure: boolean;
+  readonly skipsConfirmation: boolean;
   /** True with `--dry-run`: only show the plan. */
-  readonly isDry: boolean;
+  readonly isDryRun: boolean;
 }
 
 /**
@@ -35,7 +35,7 @@ export function readOptions(operation: Operation, args: readonly string[]): Opti
   const [node = "", ...more] = flags.words;
   const wantsNode = operation !== "rebalance";
   if (wantsNode !== (node !== "") || more.length > 0)
-    throw misused(
+    throw usageError(
       operation,
       wantsNode ? "expected exactly one node" : `unexpected argument ${toUnicode(flags.words[0]!)}`,
     );
@@ -46,8 +46,8 @@ export function readOptions(operation: Operation, args: readonly string[]): Opti
     by: MEASURES.find((known) => known === flags.value("by")) ?? "slots",
     weights: new Map(flags.all("weight").map(readWeight)),
     replicaOf: replicaOf === undefined ? undefined : toUnicode(replicaOf),
-    isSure: flags.has("yes"),
-    isDry: flags.has("dry-run"),
+    skipsConfirmation: flags.has("yes"),
+    isDryRun: flags.has("dry-run"),
   };
 }
 

@@ -16,9 +16,9 @@ export const TOLERANCE = 0.01;
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, options.by, dialogue);
   const moves = new SlotMoves(cluster, survey, await mastersOf(survey, options), dialogue, TOLERANCE);
-  if (moves.areNone) return dialogue.printLine(`${moves.text}\nThe cluster is already balanced.`);
+  if (moves.isEmpty) return dialogue.printLine(`${moves.text}\nThe cluster is already balanced.`);
   await moves.check();
-  if (await dialogue.agreesTo(moves.text, `Move ${moves.size}?`)) await moves.run();
+  if (await dialogue.confirm(moves.text, `Move ${moves.size}?`)) await moves.run();
 }
 
 /**
@@ -28,12 +28,12 @@ export async function rebalance(cluster: LiveCluster, options: Options, dialogue
 export async function mastersOf(
   { masters, nodes }: Survey,
   { weights }: Options,
-  mayOf: (id: string) => Master["may"] = () => "both",
+  roleOf: (id: string) => Master["role"] = () => "both",
 ): Promise<Master[]> {
   const weightOf = new Map<string, number>();
   for (const [text, weight] of weights) weightOf.set((await findNode(nodes, text)).id, weight);
   const found = masters.map(({ id, slots }) => {
-    return { id, slots, weight: weightOf.get(id) ?? 1, may: mayOf(id) };
+    return { id, slots, weight: weightOf.get(id) ?? 1, role: roleOf(id) };
   });
   if (found.every(({ weight }) => weight === 0))
     throw new OperatorError("no master would be left with slots");

@@ -17,7 +17,7 @@ export async function runOperation(operation: Operation, args: readonly string[]
   try {
     const options = readOptions(operation, args);
     const dialogue = new Dialogue(options);
-    const cluster = await LiveCluster.enter(options.entry);
+    const cluster = await LiveCluster.connect(options.entry);
     await RUN[operation](cluster, options, dialogue);
     exit(0); // standard input may still be open
   } catch (error) {

@@ -9,7 +9,7 @@ import { copyFunctions } from "../functions.ts";
 import type { Dialogue } from "./dialogue.ts";
 import type { Job } from "./jobs.ts";
 import { type LiveCluster, type LiveNode, NodeReplyError } from "./live-cluster.ts";
-import { cut, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
+import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
 
@@ -21,7 +21,7 @@ export const MAX_KEYS_PER_BATCH = 100_000;
 const FIRST_POLL_MS = 5;
 const MAX_POLL_MS = 200;
 
-type Around = (commands: readonly string[]) => readonly string[];
+type CommandWrapper = (commands: readonly string[]) => readonly string[];
 
 export class SlotMoves {
   readonly #moves: readonly SlotMove[];
@@ -45,7 +45,7 @@ export class SlotMoves {
     this.#keys = this.#moves.reduce((sum, move) => sum + this.#keysOf(move), 0);
   }
 
-  get areNone(): boolean {
+  get isEmpty(): boolean {
     return this.#moves.length === 0;
   }
 
@@ -62,20 +62,20 @@ export class SlotMoves {
    * a redis-server. The error lists equivalent `redis-cli --cluster` commands.
    * @param wrapCommands adds the redis-cli commands that are needed before or after the ones that move slots
    */
-  async check(around: Around = (commands) => commands): Promise<void> {
+  async check(wrapCommands: CommandWrapper = (commands) => commands): Promise<void> {
     const ids = new Set(this.#moves.flatMap(({ source, target }) => [source, target]));
     for (const id of ids) {
       const node = this.cluster.node(id);
-      if ((await exportsOf(node)) === undefined) throw this.#cannot(node, around);
+      if ((await exportsOf(node)) === undefined) throw this.#unsupportedError(node, wrapCommands);
     }
   }
 
-  #cannot(node: LiveNode, around: Around): OperatorError {
+  #unsupportedError(node: LiveNode, wrapCommands: CommandWrapper): OperatorError {
     const commands = this.#moves.map(
       ({ source, target, slots }) =>
         `reshard ${node.address} --cluster-from ${source} --cluster-to ${target} --cluster-slots ${slots.length} --cluster-yes`,
     );
-    const lines = around(commands).map((command) => `\n  redis-cli --cluster ${command}`);
+    const lines = wrapCommands(commands).map((command) => `\n  redis-cli --cluster ${command}`);
     return new OperatorError(
       `${node.address} does not support CLUSTER MIGRATESLOTS; it may be a redis-server. Nothing was changed. ` +
         `Use redis-cli to move the slots key by key:${lines.join("")}`,
@@ -83,15 +83,15 @@ export class SlotMoves {
   }
 
   async run(): Promise<void> {
-    if (this.areNone) return;
+    if (this.isEmpty) return;
     const startedAtMs = nowMs();
-    this.dialogue.whenInterrupted = () => this.#interruptMessage();
+    this.dialogue.interruptMessage = () => this.#interruptMessage();
     await this.#provideFunctions();
     for (const move of this.#moves) {
-      for (const batch of cut(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
+      for (const batch of splitIntoBatches(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
         await this.#moveBatch(batch, startedAtMs).catch((error: unknown) => {
           if (!(error instanceof OperatorError)) throw error;
-          throw new OperatorError(`${error.message}\n${this.#done()}`, { cause: error });
+          throw new OperatorError(`${error.message}\n${this.#progressSummary()}`, { cause: error });
         });
         this.#batch = undefined;
         this.#movedSlots += batch.slots.length;
@@ -166,10 +166,10 @@ export class SlotMoves {
     const { keys, nameOf } = this.survey;
     const inProgress =
       this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;
-    return ["Interrupted.", inProgress, this.#done()].filter(Boolean).join("\n");
+    return ["Interrupted.", inProgress, this.#progressSummary()].filter(Boolean).join("\n");
   }
 
-  #done(): string {
+  #progressSummary(): string {
     return (
       `Moved so far: ${countOf(this.#movedSlots, this.#slots, "slot")}, with ${count(this.#movedKeys, "key")}. ` +
       "Run the same command again to resume."

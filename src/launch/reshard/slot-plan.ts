@@ -17,7 +17,7 @@ export interface Master {
    * slots.
    */
   readonly weight: number;
-  readonly may: "give" | "take" | "both";
+  readonly role: "give" | "take" | "both";
 }
 
 export interface SlotMove {
@@ -28,7 +28,7 @@ export interface SlotMove {
 }
 
 /** The planner's working state for one master. */
-interface Party {
+interface Participant {
   readonly master: Master;
   /** Load above the master's share. Negative if the master is below its share. */
   excess: number;
@@ -41,12 +41,12 @@ interface Party {
  * @returns at most one move for each pair of masters
  */
 export function planMoves(masters: readonly Master[], loads: Float64Array, tolerance = 0): SlotMove[] {
-  const movable = withoutGiants(masters, loads);
+  const movable = withoutOversizedSlots(masters, loads);
   const leaving = new Set(masters.filter(({ weight }) => weight === 0).map(({ id }) => id));
-  const parties = partiesOf(movable, loads);
-  const isFar = ({ master, excess }: Party): boolean =>
+  const participants = participantsOf(movable, loads);
+  const isUnbalanced = ({ master, excess }: Participant): boolean =>
     Math.abs(excess) > (loadOf(master.slots, loads) - excess) * tolerance;
-  return parties.some(isFar) ? new Planner(parties, loads, leaving).plan() : [];
+  return participants.some(isUnbalanced) ? new Planner(participants, loads, leaving).plan() : [];
 }
 
 /** Returns each master's target load if the load is divided among these masters. */
@@ -61,14 +61,14 @@ function sharesOf(masters: readonly Master[], loads: Float64Array): number[] {
  * because it would overload any master. That master gives up all its other slots, and the remaining masters
  * are balanced without the oversized slot.
  */
-function withoutGiants(masters: readonly Master[], loads: Float64Array): readonly Master[] {
+function withoutOversizedSlots(masters: readonly Master[], loads: Float64Array): readonly Master[] {
   const shares = sharesOf(masters, loads);
   for (const [i, master] of masters.entries()) {
-    if (master.weight === 0 || master.may === "take") continue;
-    const giant = slotsIn(master.slots).find((slot) => loads[slot]! > shares[i]!);
-    if (giant === undefined) continue;
-    const slots = rangesOf(slotsIn(master.slots).filter((slot) => slot !== giant));
-    return withoutGiants(masters.with(i, { ...master, slots, weight: 0 }), loads);
+    if (master.weight === 0 || master.role === "take") continue;
+    const oversized = slotsIn(master.slots).find((slot) => loads[slot]! > shares[i]!);
+    if (oversized === undefined) continue;
+    const slots = rangesOf(slotsIn(master.slots).filter((slot) => slot !== oversized));
+    return withoutOversizedSlots(masters.with(i, { ...master, slots, weight: 0 }), loads);
   }
   return masters;
 }
@@ -78,17 +78,20 @@ function withoutGiants(masters: readonly Master[], loads: Float64Array): readonl
  * but are not above their share are excluded, and the shares are recomputed. Then the same applies to masters
  * that may only take but are above their share.
  */
-function partiesOf(masters: readonly Master[], loads: Float64Array): Party[] {
+function participantsOf(masters: readonly Master[], loads: Float64Array): Participant[] {
   const shares = sharesOf(masters, loads);
-  const parties = masters.map((master, i) => ({ master, excess: loadOf(master.slots, loads) - shares[i]! }));
+  const participants = masters.map((master, i) => ({
+    master,
+    excess: loadOf(master.slots, loads) - shares[i]!,
+  }));
   for (const isFit of [
-    ({ master, excess }: Party): boolean => master.may !== "give" || excess > 0,
-    ({ master, excess }: Party): boolean => master.may !== "take" || excess <= 0,
+    ({ master, excess }: Participant): boolean => master.role !== "give" || excess > 0,
+    ({ master, excess }: Participant): boolean => master.role !== "take" || excess <= 0,
   ]) {
-    const eligible = parties.filter(isFit).map(({ master }) => master);
-    if (eligible.length < parties.length) return partiesOf(eligible, loads);
+    const eligible = participants.filter(isFit).map(({ master }) => master);
+    if (eligible.length < participants.length) return participantsOf(eligible, loads);
   }
-  return parties;
+  return participants;
 }
 
 export const loadOf = (ranges: readonly SlotRange[], loads: Float64Array): number =>
@@ -99,13 +102,17 @@ export const sumOf = (slots: readonly number[], values: Float64Array): number =>
   slots.reduce((sum, slot) => sum + values[slot]!, 0);
 
 /** Splits a move into batches of at most `maxKeys` keys. A slot with more keys forms a batch of its own. */
-export function cut({ source, target, slots }: SlotMove, keys: Float64Array, mostKeys: number): SlotMove[] {
+export function splitIntoBatches(
+  { source, target, slots }: SlotMove,
+  keys: Float64Array,
+  maxKeys: number,
+): SlotMove[] {
   const batches: number[][] = [];
   let capacity = 0;
   for (const slot of slots) {
     if (batches.length === 0 || keys[slot]! > capacity) {
       batches.push([]);
-      capacity = mostKeys;
+      capacity = maxKeys;
     }
     batches.at(-1)!.push(slot);
     capacity -= keys[slot]!;
@@ -121,28 +128,28 @@ class Planner {
   readonly #owners = new Int32Array(SLOT_COUNT).fill(NONE);
   readonly #moved = new Map<string, number[]>();
   readonly #isMoved = new Uint8Array(SLOT_COUNT);
-  readonly #givers: readonly Party[];
-  readonly #takers: readonly Party[];
+  readonly #givers: readonly Participant[];
+  readonly #takers: readonly Participant[];
   /** The average load of a slot. Smaller imbalances are ignored. */
   readonly #average: number;
 
   /** @param leaving IDs of the masters that must give up all their slots */
   constructor(
-    private readonly parties: readonly Party[],
+    private readonly participants: readonly Participant[],
     private readonly loads: Float64Array,
     private readonly leaving: ReadonlySet<string>,
   ) {
-    for (const [i, { master }] of parties.entries())
+    for (const [i, { master }] of participants.entries())
       for (const { start, end } of master.slots) this.#owners.fill(i, start, end + 1);
-    this.#givers = parties.filter(({ excess }) => excess > 0).toSorted((a, b) => b.excess - a.excess);
-    this.#takers = parties.filter(({ excess, master }) => excess <= 0 && master.weight > 0);
-    const slots = parties.flatMap(({ master }) => master.slots);
+    this.#givers = participants.filter(({ excess }) => excess > 0).toSorted((a, b) => b.excess - a.excess);
+    this.#takers = participants.filter(({ excess, master }) => excess <= 0 && master.weight > 0);
+    const slots = participants.flatMap(({ master }) => master.slots);
     this.#average = loadOf(slots, loads) / Math.max(1, countSlots(slots));
   }
 
   plan(): SlotMove[] {
     if (this.#takers.length === 0) return [];
-    for (const giver of this.#givers) this.#giveRuns(giver);
+    for (const giver of this.#givers) this.#giveRanges(giver);
     this.#level();
     for (const giver of this.#givers) if (this.leaving.has(giver.master.id)) this.#empty(giver);
     const moves = Array.from(this.#moved, ([pair, slots]): SlotMove => {
@@ -156,7 +163,7 @@ class Planner {
    * Moves slots away from a giver as long as neither the giver nor the taker crosses its share. Takes the
    * shortest ranges first, each from its end.
    */
-  #giveRuns(giver: Party): void {
+  #giveRanges(giver: Participant): void {
     const runs = giver.master.slots.toSorted((a, b) => a.end - a.start - (b.end - b.start));
     for (const { start, end } of runs) {
       const takers = this.#takersFor(start, end);
@@ -173,11 +180,12 @@ class Planner {
    * Returns the takers for a range in order of preference: the owners of the adjacent slots, then those
    * furthest below their share.
    */
-  #takersFor(start: number, end: number): readonly Party[] {
-    const beside = [this.#owners[start - 1], this.#owners[end + 1]].map(
-      (owner) => this.parties[owner ?? NONE],
+  #takersFor(start: number, end: number): readonly Participant[] {
+    const neighbours = [this.#owners[start - 1], this.#owners[end + 1]].map(
+      (owner) => this.participants[owner ?? NONE],
     );
-    const rank = (party: Party): number => (beside.includes(party) ? beside.indexOf(party) : beside.length);
+    const rank = (party: Participant): number =>
+      neighbours.includes(party) ? neighbours.indexOf(party) : neighbours.length;
     return this.#takers
       .filter(({ excess }) => -excess >= this.#average / 2)
       .toSorted((a, b) => rank(a) - rank(b) || a.excess - b.excess);
@@ -189,14 +197,14 @@ class Planner {
   #level(): void {
     const givers = new Set(this.#givers);
     for (;;) {
-      const giver = greatest(givers, ({ excess }) => excess);
+      const giver = maxBy(givers, ({ excess }) => excess);
       const taker = this.#neediest;
       if (giver === undefined || giver.excess <= 0 || taker.excess >= 0) return;
       const gap = giver.excess - taker.excess;
       if (gap <= this.#average) return;
       // Pick the slot that best halves the gap. On a tie, take the last one, which may be adjacent to slots
       // that have already moved.
-      const slot = greatest(
+      const slot = maxBy(
         this.#slotsOf(giver)
           .filter((each) => this.loads[each]! < gap)
           .toReversed(),
@@ -208,24 +216,24 @@ class Planner {
   }
 
   /** Moves all remaining slots of a giver, heaviest first. */
-  #empty(giver: Party): void {
+  #empty(giver: Participant): void {
     const slots = this.#slotsOf(giver).toSorted((a, b) => this.loads[b]! - this.loads[a]!);
     for (const slot of slots) this.#move(slot, giver, this.#neediest);
   }
 
-  get #neediest(): Party {
-    return greatest(this.#takers, ({ excess }) => -excess)!; // `plan` returns early if there are no takers
+  get #neediest(): Participant {
+    return maxBy(this.#takers, ({ excess }) => -excess)!; // `plan` returns early if there are no takers
   }
 
   /** Returns the master's slots that have not been moved yet. */
-  #slotsOf({ master }: Party): number[] {
+  #slotsOf({ master }: Participant): number[] {
     return slotsIn(master.slots).filter((slot) => this.#isMoved[slot] === 0);
   }
 
-  #move(slot: number, giver: Party, taker: Party): void {
+  #move(slot: number, giver: Participant, taker: Participant): void {
     giver.excess -= this.loads[slot]!;
     taker.excess += this.loads[slot]!;
-    this.#owners[slot] = this.parties.indexOf(taker);
+    this.#owners[slot] = this.participants.indexOf(taker);
     this.#isMoved[slot] = 1;
     const pair = `${giver.master.id} ${taker.master.id}`;
     const slots = this.#moved.get(pair);
@@ -235,7 +243,7 @@ class Planner {
 }
 
 /** Returns the first item with the highest `valueOf`, or undefined if there are no items. */
-function greatest<T>(items: Iterable<T>, valueOf: (item: T) => number): T | undefined {
+function maxBy<T>(items: Iterable<T>, valueOf: (item: T) => number): T | undefined {
   let found: T | undefined;
   let value = -Infinity;
   for (const item of items) {

@@ -30,7 +30,7 @@ export interface Survey {
  * cluster needs repair first.
  */
 export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue: Dialogue): Promise<Survey> {
-  const view = await untilNothingMoves(cluster, dialogue);
+  const view = await untilNoMigrations(cluster, dialogue);
   const nodes = view.nodes.length === 1 ? [onlyNode(cluster, view)] : view.nodes;
   const nameOf = namesOf(nodes);
   const masters = nodes.filter((line) => line.masterId === undefined && isAlive(line));
@@ -63,7 +63,7 @@ function onlyNode({ entry, isAlone }: LiveCluster, { myself }: NodeView): NodeLi
  * Waits for atomic slot migrations, which finish by themselves. Rejects if a slot is MIGRATING or IMPORTING,
  * because an abandoned key-by-key migration never finishes.
  */
-async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Promise<NodeView> {
+async function untilNoMigrations(cluster: LiveCluster, dialogue: Dialogue): Promise<NodeView> {
   let printed = "";
   for (;;) {
     const view = await cluster.untilAgreed();
@@ -130,7 +130,7 @@ async function computeLoads(
 ): Promise<void> {
   const stats = by === "memory" ? await memoryOfSlots(node) : new Map<number, number>();
   let bytes = 1;
-  if (by === "memory" && stats.size === 0) bytes = await bytesOfKey(node, slots, keys);
+  if (by === "memory" && stats.size === 0) bytes = await averageKeyBytes(node, slots, keys);
   for (const { start, end } of slots)
     for (let slot = start; slot <= end; slot++)
       loads[slot] = (stats.get(slot) ?? keys[slot]! * bytes) + bytes;
@@ -156,7 +156,11 @@ async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
 }
 
 /** Returns the average size in bytes of a key on this node. */
-async function bytesOfKey(node: LiveNode, slots: readonly SlotRange[], keys: Float64Array): Promise<number> {
+async function averageKeyBytes(
+  node: LiveNode,
+  slots: readonly SlotRange[],
+  keys: Float64Array,
+): Promise<number> {
   const info = await node.text("INFO", "memory");
   const bytes = Number(/^used_memory_dataset:(\d+)/m.exec(info)?.[1] ?? 0);
   return Math.max(1, bytes / Math.max(1, loadOf(slots, keys)));

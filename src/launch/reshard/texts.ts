@@ -9,21 +9,23 @@ const byNumber = new Intl.Collator("en", { numeric: true });
 export const { format: grouped } = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 
 /** Formats a count with its noun: `273,107 keys`, `1 key`. */
-export function count(value: number, thing: string): string {
-  return `${grouped(value)} ${thing}${value === 1 ? "" : "s"}`;
+export function count(value: number, noun: string): string {
+  return `${grouped(value)} ${noun}${value === 1 ? "" : "s"}`;
 }
 
 /** Formats a part of a total: `68,280 of 273,107 keys`. */
-export function countOf(part: number, whole: number, thing: string): string {
-  return `${grouped(part)} of ${count(whole, thing)}`;
+export function countOf(part: number, whole: number, noun: string): string {
+  return `${grouped(part)} of ${count(whole, noun)}`;
 }
 
-const RUNS_SHOWN = 6;
+const MAX_RANGES_SHOWN = 6;
 
 /** Formats slot ranges as `4096-5460 7000`. A long list is truncated. */
 export function rangesText(ranges: readonly SlotRange[]): string {
-  const shown = ranges.slice(0, RUNS_SHOWN).map(rangeText).join(" ");
-  return ranges.length > RUNS_SHOWN ? `${shown} and ${ranges.length - RUNS_SHOWN} more ranges` : shown;
+  const shown = ranges.slice(0, MAX_RANGES_SHOWN).map(rangeText).join(" ");
+  return ranges.length > MAX_RANGES_SHOWN
+    ? `${shown} and ${ranges.length - MAX_RANGES_SHOWN} more ranges`
+    : shown;
 }
 
 export function moveText({ source, target, slots }: SlotMove, keys: Float64Array, nameOf: NameOf): string {
@@ -43,14 +45,14 @@ export function planText(
   const inOrder = masters.toSorted((a, b) => byNumber.compare(nameOf(a.id), nameOf(b.id)));
   const rows = inOrder.map(({ id, slots }) => {
     const now = { slots: countSlots(slots), keys: loadOf(slots, keys) };
-    const then = { ...now };
+    const after = { ...now };
     for (const move of moves) {
       if (move.target !== id && move.source !== id) continue;
       const sign = move.target === id ? 1 : -1;
-      then.slots += sign * move.slots.length;
-      then.keys += sign * sumOf(move.slots, keys);
+      after.slots += sign * move.slots.length;
+      after.keys += sign * sumOf(move.slots, keys);
     }
-    return [nameOf(id), now.slots, then.slots, now.keys, then.keys].map((cell) =>
+    return [nameOf(id), now.slots, after.slots, now.keys, after.keys].map((cell) =>
       typeof cell === "number" ? grouped(cell) : cell,
     );
   });
@@ -76,12 +78,12 @@ const BAR_WIDTH = 16;
  * Formats a progress line: `[####------------]  25%  68,280 of 273,107 keys, 41,200/s, 5 s left`.
  * @param noun the unit that is counted: "key", or "slot" if there are no keys
  */
-export function progressText(done: number, total: number, thing: string, elapsedMs: number): string {
+export function progressText(done: number, total: number, noun: string, elapsedMs: number): string {
   const part = total === 0 ? 1 : Math.min(1, done / total);
   const filled = Math.floor(part * BAR_WIDTH);
   const bar = "#".repeat(filled).padEnd(BAR_WIDTH, "-");
   const percent = `${Math.floor(part * 100)}%`.padStart(4);
-  const text = `[${bar}] ${percent}  ${countOf(done, total, thing)}`;
+  const text = `[${bar}] ${percent}  ${countOf(done, total, noun)}`;
   if (done === 0 || elapsedMs === 0) return text;
   const rate = done / (elapsedMs / 1000);
   return `${text}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left`;

@@ -3,13 +3,13 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { isAway, type NodeLine, type NodeView, parseView } from "../node-view.ts";
+import { isUnreachable, type NodeLine, type NodeView, parseView } from "../node-view.ts";
 import type { LiveCluster, LiveNode } from "../reshard/live-cluster.ts";
 
 const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
 /** Statistics that a node reports about itself. The property names appear in the `--json` output. */
-export interface Vitals {
+export interface NodeStats {
   readonly keys: number;
   readonly memoryBytes: number;
   readonly opsPerSecond: number;
@@ -27,19 +27,19 @@ export interface ClusterStatus {
   readonly unreachable: readonly NodeLine[];
   readonly nodes: readonly NodeLine[];
   /** Statistics by node ID, or an error message for a node that does not respond. */
-  readonly vitals: ReadonlyMap<string, Vitals | string>;
+  readonly stats: ReadonlyMap<string, NodeStats | string>;
 }
 
 export class Observer {
   #view: NodeView;
 
   constructor(private readonly cluster: LiveCluster) {
-    this.#view = cluster.entry.first;
+    this.#view = cluster.entry.initialView;
   }
 
   async collect(): Promise<ClusterStatus> {
-    const speaker = await this.#speaker();
-    const state = await speaker?.text("CLUSTER", "INFO").catch(reasonOf);
+    const source = await this.#refreshView();
+    const state = await source?.text("CLUSTER", "INFO").catch(reasonOf);
     const isOk = /^cluster_state:ok\r?$/m.test(state ?? "");
     // A node that has never met another does not know its own address, and serves every slot without owning
     // any.
@@ -49,18 +49,18 @@ export class Observer {
       ip: line.ip || this.cluster.entry.target.host,
       slots: isAlone ? [ALL_SLOTS] : line.slots,
     }));
-    const vitals = await Promise.all(
-      nodes.map(async (line) => [line.id, await this.#vitalsOf(line).catch(reasonOf)] as const),
+    const stats = await Promise.all(
+      nodes.map(async (line) => [line.id, await this.#statsOf(line).catch(reasonOf)] as const),
     );
-    const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof vitals[i]![1] === "string");
-    return { isOk: isOk && unreachable.length === 0, unreachable, nodes, vitals: new Map(vitals) };
+    const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
+    return { isOk: isOk && unreachable.length === 0, unreachable, nodes, stats: new Map(stats) };
   }
 
   /**
    * Refreshes the topology and returns the node that supplied it: the same node as last time or, if that
    * fails, the first one that responds.
    */
-  async #speaker(): Promise<LiveNode | undefined> {
+  async #refreshView(): Promise<LiveNode | undefined> {
     const { myself, nodes } = this.#view;
     for (const line of [myself, ...nodes.filter(({ id }) => id !== myself.id)]) {
       try {
@@ -74,7 +74,7 @@ export class Observer {
     return undefined;
   }
 
-  async #vitalsOf(line: NodeLine): Promise<Vitals> {
+  async #statsOf(line: NodeLine): Promise<NodeStats> {
     const node = await this.cluster.connectTo(line);
     const [nodes, info] = await Promise.all([node.text("CLUSTER", "NODES"), node.text("INFO")]);
     const fields = new Map(
@@ -87,7 +87,8 @@ export class Observer {
       memoryBytes: number("used_memory"),
       opsPerSecond: number("instantaneous_ops_per_sec"),
       clients: number("connected_clients"),
-      links: parseView(nodes).nodes.filter((other) => !other.flags.has("myself") && !isAway(other)).length,
+      links: parseView(nodes).nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other))
+        .length,
       isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
     };
   }

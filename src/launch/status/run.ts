@@ -3,7 +3,7 @@ import { pause } from "../../io/clock.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
 import { onOutputClosed, replaceScreen } from "../../io/terminal.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
-import { Flags, misused } from "../command-line/flags.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import { LiveCluster, parseAddress } from "../reshard/live-cluster.ts";
 import { readEntry } from "../reshard/options.ts";
@@ -19,19 +19,19 @@ export async function runStatus(args: readonly string[]): Promise<void> {
   try {
     const flags = new Flags("status", args);
     const [address, ...more] = flags.words;
-    if (more.length > 0) throw misused("status", "expected at most one address");
+    if (more.length > 0) throw usageError("status", "expected at most one address");
     const entry = readEntry(flags);
     const target =
       address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
-    const cluster = await LiveCluster.enter(target, REPLY_TIMEOUT_MS);
-    const observer = new Observer(cluster);
+    const cluster = await LiveCluster.connect(target, REPLY_TIMEOUT_MS);
+    const collector = new Observer(cluster);
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
     onOutputClosed(() => exit(0));
     while (flags.has("watch")) {
-      show(textOf(await observer.collect()));
+      show(textOf(await collector.collect()));
       await pause(REFRESH_MS);
     }
-    const status = await observer.collect();
+    const status = await collector.collect();
     print(textOf(status));
     cluster.close();
     exitAtEnd(status.isOk ? 0 : 1);

@@ -5,7 +5,7 @@ import { ROLE_COLOURS } from "../announcement.ts";
 import { countSlots, type NodeLine } from "../node-view.ts";
 import { namesOf } from "../reshard/live-cluster.ts";
 import { columns, count, countOf, grouped, rangesText } from "../reshard/texts.ts";
-import type { ClusterStatus, Vitals } from "./look.ts";
+import type { ClusterStatus, NodeStats } from "./look.ts";
 
 const MEGABYTE = 2 ** 20;
 const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "clients", "links"];
@@ -20,17 +20,17 @@ const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
 
 const slotsOf = (nodes: readonly NodeLine[]): number => countSlots(nodes.flatMap(({ slots }) => slots));
 
-export function statusTable({ isOk, unreachable, nodes, vitals }: ClusterStatus): string {
+export function statusTable({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
   const nameOf = namesOf(nodes);
   const inOrder = nodes.toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
   const rows = inOrder.map((line) => {
     const { id, masterId, slots } = line;
-    const own = vitals.get(id);
-    const isHere = typeof own === "object";
-    const link = isHere && own.isReplicating === false ? ", link down" : "";
+    const own = stats.get(id);
+    const hasStats = typeof own === "object";
+    const link = hasStats && own.isReplicating === false ? ", link down" : "";
     const serves = masterId === undefined ? rangesText(slots) : `replica of ${nameOf(masterId)}${link}`;
     const slotCount = masterId === undefined ? grouped(countSlots(slots)) : "";
-    const cells = isHere ? cellsOf(own, nodes.length - 1) : NOTHING;
+    const cells = hasStats ? cellsOf(own, nodes.length - 1) : NOTHING;
     return [nameOf(id), roleOf(line), serves, slotCount, ...cells];
   });
   const [head = "", ...lines] = columns([HEAD, ...rows], TEXT_COLUMNS);
@@ -42,7 +42,7 @@ export function statusTable({ isOk, unreachable, nodes, vitals }: ClusterStatus)
     inColour(head, "dim"),
     ...lines.map((text, i) => {
       const line = inOrder[i]!;
-      const own = vitals.get(line.id);
+      const own = stats.get(line.id);
       if (typeof own === "string") return inColour(`${text.trimEnd()}  ${own}`, "red");
       return text.replace(roleOf(line), (role) => inColour(role, ROLE_COLOURS[roleOf(line)]));
     }),
@@ -50,7 +50,10 @@ export function statusTable({ isOk, unreachable, nodes, vitals }: ClusterStatus)
   ].join("\n");
 }
 
-const cellsOf = ({ keys, memoryBytes, opsPerSecond, clients, links }: Vitals, others: number): string[] => [
+const cellsOf = (
+  { keys, memoryBytes, opsPerSecond, clients, links }: NodeStats,
+  others: number,
+): string[] => [
   grouped(keys),
   `${(memoryBytes / MEGABYTE).toFixed(1)} MB`,
   grouped(opsPerSecond),
@@ -58,10 +61,10 @@ const cellsOf = ({ keys, memoryBytes, opsPerSecond, clients, links }: Vitals, ot
   `${links}/${others}`,
 ];
 
-export function statusJson({ isOk, unreachable, nodes, vitals }: ClusterStatus): string {
+export function statusJson({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
   const each = nodes.map((line) => {
     const { id, ip: host, port, masterId, slots } = line;
-    const own = vitals.get(id);
+    const own = stats.get(id);
     return {
       id,
       host,

@@ -2,7 +2,7 @@
 // Sentinel section of INFO. Field names match Redis. An instance's timestamps are reported as elapsed
 // milliseconds.
 import type { Field } from "../../resp/info-fields.ts";
-import { type Instance, joined, type Master, type Peer, type Server } from "../instance.ts";
+import { type Instance, formatHostPort, type Master, type Peer, type Server } from "../instance.ts";
 import { isConnected } from "../link.ts";
 import { failoverState, isPromoted } from "../phase.ts";
 import { CRASHES, type SentinelState } from "../state.ts";
@@ -116,7 +116,7 @@ export function sentinelFields(state: SentinelState, nowMs: number): readonly Fi
     ],
     ...Array.from(masters.values(), (master, i) => {
       const { name, address, replicas, sentinels } = master;
-      const hostPort = joined(state.announced(address), address.port);
+      const hostPort = formatHostPort(state.announced(address), address.port);
       const counts = { slaves: replicas.size, sentinels: sentinels.size + 1 };
       return [`master${i}`, { name, status: statusOf(master), address: hostPort, ...counts }] as const;
     }),

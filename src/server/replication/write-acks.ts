@@ -161,7 +161,7 @@ export class WriteAcks implements OutputBuffer {
   }
 
   #count(): void {
-    if (!this.#writes.count(this.master.eligibleReplicas)) return;
+    if (!this.#writes.updateCommittedOffset(this.master.eligibleReplicas)) return;
     this.#release(this.#writes.committedOffset);
     if (this.#hasTimedOut) this.#notice();
   }

@@ -60,7 +60,7 @@ export function rest(world: World): void {
     tidy(world);
     const endAtMs = world.nowMs + REST_MS;
     while (unrest(world) !== undefined && world.nowMs < endAtMs) world.run(100);
-    const trouble = unrest(world);
-    if (trouble !== undefined) world.fail(trouble);
+    const problem = unrest(world);
+    if (problem !== undefined) world.fail(problem);
   }
 }

@@ -1,11 +1,11 @@
 // When a node that crashed is started again: not too often, and not while its replica is to take its place.
 import { expect, test } from "bun:test";
 import { parseView } from "../../../src/launch/node-view.ts";
-import { Restarts } from "../../../src/launch/restarts.ts";
+import { RestartLimiter } from "../../../src/launch/restarts.ts";
 import { awaitsTakeover } from "../../../src/launch/takeover.ts";
 
 test("so many times within so long, counted anew as time goes on", () => {
-  const restarts = new Restarts(3, 10_000);
+  const restarts = new RestartLimiter(3, 10_000);
   expect([0, 1, 9999, 9999].map((atMs) => restarts.tryRestart(atMs))).toEqual([true, true, true, false]);
   expect([10_000, 10_000, 10_001, 10_002].map((atMs) => restarts.tryRestart(atMs))).toEqual([
     true,

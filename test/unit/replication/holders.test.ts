@@ -41,7 +41,7 @@ class Master {
   }
 
   heldTo(followers: readonly ConnectedReplica[]): number {
-    this.writes.count(followers);
+    this.writes.updateCommittedOffset(followers);
     return this.writes.committedOffset;
   }
 }

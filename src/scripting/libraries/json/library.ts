@@ -105,8 +105,8 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   function push(L: Pointer): void {
     api.lua_createtable(L, 0, 0);
     const options = api.lua_newuserdata(L, OPTIONS_SIZE);
-    for (const [name, { first }] of Object.entries(OPTIONS))
-      setOption(lua, options, name as OptionName, first);
+    for (const [name, { defaultValue }] of Object.entries(OPTIONS))
+      setOption(lua, options, name as OptionName, defaultValue);
     for (const { name, at } of pointers) {
       api.lua_pushvalue(L, -1);
       api.lua_pushcclosure(L, at, 1);

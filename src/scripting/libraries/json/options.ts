@@ -6,16 +6,16 @@ import type { Lua } from "../../lua/lua.ts";
 
 /** Each option's index in the block, in 32-bit words, and its default value. */
 export const OPTIONS = {
-  sparseConvert: { at: 0, first: 0 },
-  sparseRatio: { at: 1, first: 2 },
-  sparseSafe: { at: 2, first: 10 },
-  encodeMaxDepth: { at: 3, first: 1000 },
+  sparseConvert: { at: 0, defaultValue: 0 },
+  sparseRatio: { at: 1, defaultValue: 2 },
+  sparseSafe: { at: 2, defaultValue: 10 },
+  encodeMaxDepth: { at: 3, defaultValue: 1000 },
   /** How to encode NaN and infinity: 0 = raise an error, 1 = as nan and inf, 2 = as null. */
-  encodeInvalidNumbers: { at: 4, first: 0 },
-  encodePrecision: { at: 5, first: 14 },
-  keepBuffer: { at: 6, first: 1 },
-  decodeMaxDepth: { at: 7, first: 1000 },
-  decodeInvalidNumbers: { at: 8, first: 1 },
+  encodeInvalidNumbers: { at: 4, defaultValue: 0 },
+  encodePrecision: { at: 5, defaultValue: 14 },
+  keepBuffer: { at: 6, defaultValue: 1 },
+  decodeMaxDepth: { at: 7, defaultValue: 1000 },
+  decodeInvalidNumbers: { at: 8, defaultValue: 1 },
 } as const;
 
 export type OptionName = keyof typeof OPTIONS;

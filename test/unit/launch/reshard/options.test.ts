@@ -11,8 +11,8 @@ test("port 8001 of this machine, by number of slots, unless told otherwise", () 
     entry: { host: "127.0.0.1", port: 8001, username: undefined },
     by: "slots",
     weights: new Map(),
-    isSure: false,
-    isDry: false,
+    skipsConfirmation: false,
+    isDryRun: false,
   });
   const said = read(
     "add-node",
@@ -26,9 +26,9 @@ test("port 8001 of this machine, by number of slots, unless told otherwise", () 
       ["8007", 2],
       ["a:1", 0.5],
     ]),
-    isSure: true,
+    skipsConfirmation: true,
   });
-  expect(read("drain", "--dry-run 8003").isDry).toBe(true);
+  expect(read("drain", "--dry-run 8003").isDryRun).toBe(true);
   expect(read("add-node", "8007 --replica-of fewest").replicaOf).toBe("fewest");
 });
 

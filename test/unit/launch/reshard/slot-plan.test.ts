@@ -4,7 +4,7 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { rangesOf, rangeText, type SlotRange } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { countSlots, splitSlots } from "../../../../src/launch/node-view.ts";
 import {
-  cut,
+  splitIntoBatches,
   loadOf,
   type Master,
   planMoves,
@@ -18,15 +18,15 @@ const master = (id: string, slots: readonly SlotRange[], rest: Partial<Master> =
   id,
   slots,
   weight: 1,
-  may: "both",
+  role: "both",
   ...rest,
 });
 
 const without = (id: string, masters: readonly Master[]): Master[] =>
   masters.map((each) =>
     each.id === id
-      ? master(id, each.slots, { may: "give", weight: 0 })
-      : master(each.id, each.slots, { may: "take" }),
+      ? master(id, each.slots, { role: "give", weight: 0 })
+      : master(each.id, each.slots, { role: "take" }),
   );
 
 const range = (start: number, end: number): SlotRange => ({ start, end });
@@ -58,8 +58,8 @@ const three = splitSlots(3).map((slots, i) => master("abc"[i]!, [slots]));
 describe("by number of slots", () => {
   test("a new master takes the end of each range, and gives them back to where they came from", () => {
     const joined = [
-      ...three.map((each) => master(each.id, each.slots, { may: "give" })),
-      master("d", [], { may: "take" }),
+      ...three.map((each) => master(each.id, each.slots, { role: "give" })),
+      master("d", [], { role: "take" }),
     ];
     const moves = planMoves(joined, ALIKE);
     expect(shown(moves)).toEqual(["a>d 4096-5460", "b>d 9557-10922", "c>d 15019-16383"]);
@@ -95,8 +95,8 @@ describe("by number of slots", () => {
       master("c", [range(16_000, 16_383)]),
     ];
     const joined = [
-      ...uneven.map((each) => master(each.id, each.slots, { may: "give" })),
-      master("d", [], { may: "take" }),
+      ...uneven.map((each) => master(each.id, each.slots, { role: "give" })),
+      master("d", [], { role: "take" }),
     ];
     // 5461 for each of a, b and d: c has less and is left alone.
     expect(counts(after(joined, planMoves(joined, ALIKE)))).toEqual([5333, 5334, 384, 5333]);
@@ -129,8 +129,8 @@ function draw(random: Random): { masters: Master[]; loads: Float64Array } {
   const masters = dealt.map((slots, i) => {
     const isIt = i === 0;
     if (kind === "rebalance") return master(`m${i}`, slots, { weight: random.pick([1, 1, 1, 2, 0.5]) });
-    if (kind === "add") return master(`m${i}`, slots, { may: isIt ? "take" : "give" });
-    return master(`m${i}`, slots, isIt ? { may: "give", weight: 0 } : { may: "take" });
+    if (kind === "add") return master(`m${i}`, slots, { role: isIt ? "take" : "give" });
+    return master(`m${i}`, slots, isIt ? { role: "give", weight: 0 } : { role: "take" });
   });
   const spread = random.pick([0, 5, 1000]);
   const loads = ALIKE.map(() => 1 + random.below(spread + 1));
@@ -156,9 +156,9 @@ test("every plan: each slot keeps one owner and moves once at most, nobody gives
       [...givers].filter((id) => takers.has(id)),
       told,
     ).toEqual([]);
-    for (const { id, may, weight, slots } of ended) {
-      if (may === "take") expect(givers.has(id), told).toBe(false);
-      if (may === "give") expect(takers.has(id), told).toBe(false);
+    for (const { id, role, weight, slots } of ended) {
+      if (role === "take") expect(givers.has(id), told).toBe(false);
+      if (role === "give") expect(takers.has(id), told).toBe(false);
       if (weight === 0) expect(slots, told).toEqual([]);
     }
     // The average the plan goes by is that of the masters that take part.
@@ -178,7 +178,7 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
   for (const giver of all) {
     const own = giver.slots.flatMap(({ start, end }) => [...loads.subarray(start, end + 1)]);
     for (const taker of all) {
-      if (giver === taker || giver.may === "take" || taker.may === "give") continue;
+      if (giver === taker || giver.role === "take" || taker.role === "give") continue;
       // So much would leave both with the same for their weights, and twice that as far apart as they are.
       const wanted =
         (held.get(giver)! * taker.weight - held.get(taker)! * giver.weight) / (giver.weight + taker.weight);
@@ -191,6 +191,6 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
 test("a plan is cut into pieces of so many keys, and a slot is never cut", () => {
   const keys = new Float64Array(SLOT_COUNT);
   keys.set([5, 5, 1, 50, 0, 4, 6], 0);
-  const pieces = cut({ source: "a", target: "b", slots: [0, 1, 2, 3, 4, 5, 6, 9] }, keys, 10);
+  const pieces = splitIntoBatches({ source: "a", target: "b", slots: [0, 1, 2, 3, 4, 5, 6, 9] }, keys, 10);
   expect(shown(pieces)).toEqual(["a>b 0-1", "a>b 2", "a>b 3", "a>b 4-6 9"]);
 });

@@ -9,7 +9,7 @@ test("a plan tells what each master has and will have", () => {
     id,
     slots: [{ start, end }],
     weight: 1,
-    may: "both",
+    role: "both",
   });
   const keys = new Float64Array(SLOT_COUNT).fill(2);
   const moves = [{ source: "a", target: "b", slots: [7, 8, 9] }];
