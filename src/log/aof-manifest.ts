@@ -38,7 +38,7 @@ export class ManifestError extends Error {
 }
 
 /** Content of a manifest that lists no files. Both slotmesh and redis-server reject an empty manifest. */
-const NOTHING_YET = "# no files yet\n";
+const EMPTY_MANIFEST_TEXT = "# no files yet\n";
 
 /** Maximum line length in bytes, including the newline. Same as in redis-server. */
 const LINE_LIMIT = 1024;
@@ -99,7 +99,7 @@ export function formatManifest({ base, history, increments }: AofManifest): stri
     ...history.map((part) => lineOf(part, "h")),
     ...increments.map((part) => lineOf(part, "i")),
   ];
-  return lines.length === 0 ? NOTHING_YET : lines.join("");
+  return lines.length === 0 ? EMPTY_MANIFEST_TEXT : lines.join("");
 }
 
 /** Returns the files that contain the data, in load order. */

@@ -14,7 +14,7 @@ export class AofStream extends RecordStream {
   /** True if `aof-timestamp-enabled` is set. */
   hasTimestamps = false;
   /** Called after each record is appended. */
-  appended: () => void = () => {};
+  onAppend: () => void = () => {};
   #file: LogReader | undefined;
   #stampedSecond = 0;
 
@@ -62,7 +62,7 @@ export class AofStream extends RecordStream {
   override append(database: number, slot: number, record: LogRecord): void {
     this.#stamp();
     super.append(database, slot, record);
-    this.appended();
+    this.onAppend();
   }
 
   override endUnit(): void {

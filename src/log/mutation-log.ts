@@ -14,11 +14,11 @@ import type { LongRequest } from "../resp/encode.ts";
 export type LogRecord = Uint8Array | LongRequest;
 
 /** The propagation targets that a script can select with `redis.set_repl`. */
-export type Audience = "replicas" | "file";
+export type PropagationTarget = "replicas" | "file";
 
 export interface RecordReader {
   /** Undefined if a script cannot exclude this reader. */
-  readonly audience?: Audience;
+  readonly audience?: PropagationTarget;
   /** True if the reader currently accepts records. */
   readonly wantsRecords: boolean;
   /** True if the reader also accepts Pub/Sub messages, which are transient and change no data. */
@@ -50,7 +50,7 @@ export class MutationLog {
   #all: readonly RecordReader[] = [];
   /** The readers that are not currently excluded. */
   #readers: readonly RecordReader[] = [];
-  #excluded: readonly Audience[] = [];
+  #excluded: readonly PropagationTarget[] = [];
   /**
    * The readers that have received a record of the current unit. A reader can start accepting records in the
    * middle of a unit.
@@ -67,12 +67,12 @@ export class MutationLog {
     this.#choose();
   }
 
-  get excluded(): readonly Audience[] {
+  get excluded(): readonly PropagationTarget[] {
     return this.#excluded;
   }
 
   /** Excludes these readers from the records that follow. */
-  exclude(audiences: readonly Audience[]): void {
+  exclude(audiences: readonly PropagationTarget[]): void {
     if (audiences === this.#excluded) return;
     this.#excluded = audiences;
     this.#choose();

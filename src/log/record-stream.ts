@@ -14,7 +14,7 @@ import { SharedBytes } from "./shared-bytes.ts";
 export const CONTROL_RECORD_PREFIX = "slotmesh:";
 
 /** Encodes the commands that select a database. */
-export function selecting(database: number): Uint8Array {
+export function encodeSelect(database: number): Uint8Array {
   const staging = stagingName(database);
   if (staging === undefined) return encodeRequest(["SELECT", database]);
   return joinBytes([
@@ -63,6 +63,6 @@ export abstract class RecordStream extends SharedBytes implements RecordReader {
   #select(database: number): void {
     if (database === this.#selected) return;
     this.#selected = database;
-    this.write(selecting(database));
+    this.write(encodeSelect(database));
   }
 }

@@ -4,7 +4,7 @@ import { monotonicUs, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { NewFile } from "../../io/new-file.ts";
 import { timestampLine } from "../../log/aof-stream.ts";
-import { selecting } from "../../log/record-stream.ts";
+import { encodeSelect } from "../../log/record-stream.ts";
 import { RequestSink } from "../../rdb/as-requests.ts";
 import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import { RdbReader } from "../../rdb/reader.ts";
@@ -165,7 +165,7 @@ export class SnapshotFile {
     if (this.host.config.flag("aof-timestamp-enabled"))
       this.#file.write(timestampLine(Math.floor(this.startedAtMs / 1000)));
     const requests = new RequestSink(checker, this.host.rdb, ({ database }, request) => {
-      if (database !== selected) this.#file.write(selecting(database));
+      if (database !== selected) this.#file.write(encodeSelect(database));
       selected = database;
       if (request instanceof Uint8Array) return this.#file.write(request);
       for (const bytes of [request.head, ...request.blocks, request.tail]) this.#file.write(bytes);

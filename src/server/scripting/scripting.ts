@@ -8,7 +8,7 @@ import type { ScriptForm, Scripting } from "../../commands/scripting/scripting.t
 import { UNKNOWN } from "../../commands/table.ts";
 import { readModule } from "../../engine/wasm-files.ts";
 import { digest } from "../../io/hash.ts";
-import type { Audience } from "../../log/mutation-log.ts";
+import type { PropagationTarget } from "../../log/mutation-log.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import { NO_SCRIPT, ReplyError } from "../../resp/errors.ts";
@@ -56,7 +56,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   /** What runs the commands of the script at hand; undefined = no script runs. */
   #calls: ScriptCalls | undefined;
   /** Readers of the log that the script has excluded with `redis.set_repl`. */
-  #excludedReaders: readonly Audience[] = [];
+  #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
   #protocol: 2 | 3 = 2;
   readonly #long: LongScripts;
@@ -265,7 +265,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   replicateTo(readers: number): void {
-    const excludedReaders: Audience[] = [];
+    const excludedReaders: PropagationTarget[] = [];
     if ((readers & REPLICATE_AOF) === 0) excludedReaders.push("file");
     if ((readers & REPLICATE_REPLICAS) === 0) excludedReaders.push("replicas");
     this.#excludedReaders = excludedReaders;

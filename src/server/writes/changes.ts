@@ -13,7 +13,7 @@ import {
 import type { Args } from "../../engine/args.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { eachRecord, recordBytes } from "../../engine/record.ts";
-import type { Audience, LogRecord, MutationLog } from "../../log/mutation-log.ts";
+import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutation-log.ts";
 import { encodeAround, encodeRequest, type Part } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { LogUnit } from "./log-unit.ts";
@@ -188,7 +188,7 @@ export class Changes {
   }
 
   /** Readers of these kinds are not told of what follows. */
-  excludeReaders(audiences: readonly Audience[]): void {
+  excludeReaders(audiences: readonly PropagationTarget[]): void {
     this.flush();
     this.log.exclude(audiences);
   }

@@ -1,6 +1,6 @@
 // Records that are not in the mutation log yet, in order. The bytes are copied into shared blocks, and neighbouring records
 // with the same properties form one entry, so a script with millions of writes needs few JavaScript objects.
-import type { Audience, LogRecord, MutationLog } from "../../log/mutation-log.ts";
+import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutation-log.ts";
 import type { LongRequest } from "../../resp/encode.ts";
 
 const BLOCK_BYTES = 16_384;
@@ -11,7 +11,7 @@ interface Entry {
   readonly slot: number;
   readonly isMessage: boolean;
   /** Readers that `redis.set_repl` excluded when the records were added. */
-  readonly excludedReaders: readonly Audience[];
+  readonly excludedReaders: readonly PropagationTarget[];
   /** A block, of which the entry is the range `from` to `to`; or a long request, which is kept without a copy. */
   readonly source: Uint8Array | LongRequest;
   readonly from: number;

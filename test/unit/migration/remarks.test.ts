@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
-import { selecting } from "../../../src/log/record-stream.ts";
+import { encodeSelect } from "../../../src/log/record-stream.ts";
 import { formatControlRecord, parseControlRecord } from "../../../src/migration/remarks.ts";
 
 const NODE = "0123456789abcdef".repeat(3).slice(0, 40);
@@ -21,7 +21,7 @@ test("remarks about slots are read as they were written", () => {
 
 test("databases that no client gets into are read as they were selected", () => {
   for (const database of [IMPORTING_DATABASE, EXPORTED_DATABASE]) {
-    const [, text = ""] = /(slotmesh:\w+)\r\n$/.exec(Buffer.from(selecting(database)).toString()) ?? [];
+    const [, text = ""] = /(slotmesh:\w+)\r\n$/.exec(Buffer.from(encodeSelect(database)).toString()) ?? [];
     expect(parseControlRecord(text)).toEqual({ type: "database", database });
   }
 });

@@ -88,7 +88,7 @@ export class AofWriter {
     private readonly host: AofWriterHost,
   ) {
     this.#syncedAtMs = host.nowMs();
-    stream.appended = () => this.#wake();
+    stream.onAppend = () => this.#wake();
   }
 
   get isSyncing(): boolean {
