@@ -21,17 +21,17 @@ export class RestoreReplies {
   error: string | undefined;
   /** Unparsed input: an incomplete line, or everything received before `expect` is called. */
   #rest = NOTHING;
-  #preludesLeft = 0;
+  #setupRepliesLeft = 0;
   /** Number of RESTORE requests; undefined until they have all been written. */
   #restores: number | undefined;
   /**
    * The error that AUTH or SELECT returned. If set, every RESTORE counts as failed regardless of its reply.
    */
-  #prelude: string | undefined;
+  #setupError: string | undefined;
 
   /** True once every request has a reply. Always false before `expect` is called. */
   get isComplete(): boolean {
-    return this.#preludesLeft === 0 && this.acknowledged.length === this.#restores;
+    return this.#setupRepliesLeft === 0 && this.acknowledged.length === this.#restores;
   }
 
   /**
@@ -42,7 +42,7 @@ export class RestoreReplies {
    * @returns the same as `feed`
    */
   expect(preludes: number, restores: number): boolean {
-    this.#preludesLeft = preludes;
+    this.#setupRepliesLeft = preludes;
     this.#restores = restores;
     return this.feed(NOTHING);
   }
@@ -68,7 +68,7 @@ export class RestoreReplies {
   #lines(bytes: Uint8Array): number | undefined {
     let at = 0;
     while (!this.isComplete) {
-      if (this.#preludesLeft === 0 && this.#prelude === undefined && isOk(bytes, at)) {
+      if (this.#setupRepliesLeft === 0 && this.#setupError === undefined && isOk(bytes, at)) {
         this.acknowledged.push(true);
         at += OK.length;
         continue;
@@ -76,20 +76,20 @@ export class RestoreReplies {
       const end = bytes.indexOf(LF, at);
       if (end < 0) break;
       if (end === at) return undefined; // redis-server treats a bare LF as a broken connection
-      this.#line(bytes, at, bytes[end - 1] === CR && end > at ? end - 1 : end);
+      this.#onLine(bytes, at, bytes[end - 1] === CR && end > at ? end - 1 : end);
       at = end + 1;
     }
     return at;
   }
 
-  #line(bytes: Uint8Array, from: number, to: number): void {
+  #onLine(bytes: Uint8Array, from: number, to: number): void {
     const refusal = bytes[from] === MINUS ? byteText(bytes, from + 1, to) : undefined;
-    if (this.#preludesLeft > 0) {
-      this.#preludesLeft--;
-      this.#prelude ??= refusal;
+    if (this.#setupRepliesLeft > 0) {
+      this.#setupRepliesLeft--;
+      this.#setupError ??= refusal;
       return;
     }
-    const error = this.#prelude ?? refusal;
+    const error = this.#setupError ?? refusal;
     this.acknowledged.push(error === undefined);
     this.error ??= error;
   }

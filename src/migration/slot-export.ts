@@ -36,7 +36,7 @@ export type ExportEvent =
    * A reply line from the target, without the line ending.
    * @param behindBytes bytes written to the target since the request that this line answers
    */
-  | { readonly type: "answered"; readonly line: string; readonly behindBytes: number }
+  | { readonly type: "answered"; readonly line: string; readonly lagBytes: number }
   /** The whole snapshot has been written to the connection. */
   | { readonly type: "copied" }
   /** The cluster state machine has paused the slots. */
@@ -78,11 +78,11 @@ export type ExportEffect =
  * The slots are paused once the target lags by at most this many bytes, which it applies in a few
  * milliseconds. The limit doubles every second.
  */
-const NEARLY_ALL_BYTES = 65_536;
+const MAX_LAG_BYTES = 65_536;
 /** The migration fails if the target neither replies nor reads data for this long. */
 const SILENCE_MS = 10_000;
 /** After TAKE, reconnect and ask for the outcome if the target has not replied for this long. */
-const DOUBT_MS = 1000;
+const TAKE_TIMEOUT_MS = 1000;
 const RETRY_MS = 100;
 
 /**
@@ -139,11 +139,11 @@ export class SlotExport {
 
   /** True if the migration can still be cancelled. That is impossible once the target may own the slots. */
   get canStop(): boolean {
-    return !this.isOver && !this.#isDoubtful;
+    return !this.isOver && !this.#isInDoubt;
   }
 
   /** True if the target may already own the slots. */
-  get #isDoubtful(): boolean {
+  get #isInDoubt(): boolean {
     return this.phase === "taking" || this.phase === "doubting";
   }
 
@@ -151,7 +151,7 @@ export class SlotExport {
    * Resets the timeout. Called when the connection accepts more of the data that the target must read before
    * it can reply: the snapshot, or the writes before a MARK.
    */
-  progressed(nowMs: number): void {
+  onProgress(nowMs: number): void {
     if (this.phase === "copying" || this.phase === "following") this.#receivedAtMs = nowMs;
   }
 
@@ -175,16 +175,16 @@ export class SlotExport {
         this.phase = "asking";
         return this.#send("BEGIN", this.id, this.source, ...this.ranges);
       case "closed":
-        if (this.#isDoubtful) this.#lose();
+        if (this.#isInDoubt) this.#onLinkLost();
         else this.#fail(event.reason);
         return;
       case "answered":
         this.#receivedAtMs = this.#nowMs;
-        return this.#onReply(event.line, event.behindBytes);
+        return this.#onReply(event.line, event.lagBytes);
       case "copied":
         this.phase = "following";
         this.#followsSinceMs = this.#nowMs;
-        this.#do({ type: "announce" });
+        this.#emit({ type: "announce" });
         return this.#mark();
       case "held":
         this.phase = "taking";
@@ -201,10 +201,10 @@ export class SlotExport {
     }
   }
 
-  #onReply(line: string, behindBytes: number): void {
+  #onReply(line: string, lagBytes: number): void {
     if (line === "") return; // keepalive
     const epoch = /^\+TAKEN (\d+)$/.exec(line)?.[1];
-    if (epoch !== undefined) return this.#do({ type: "give", epoch: Number(epoch) });
+    if (epoch !== undefined) return this.#emit({ type: "give", epoch: Number(epoch) });
     if (this.phase === "doubting") {
       // Other replies, such as LOADING, do not settle the outcome. If a third node owns the slots, the
       // cluster bus reports that.
@@ -217,13 +217,13 @@ export class SlotExport {
     switch (this.phase) {
       case "asking":
         this.phase = "copying";
-        return this.#do({ type: "copy" });
+        return this.#emit({ type: "copy" });
       case "following": {
         const [mark, reserved] = line.split(" ");
         if (mark !== `:${this.#marks}`) return;
         this.#epoch = Number(reserved);
         const seconds = (this.#nowMs - this.#followsSinceMs) / 1000;
-        if (behindBytes <= NEARLY_ALL_BYTES * 2 ** Math.min(seconds, 20)) return this.#pauseSlots();
+        if (lagBytes <= MAX_LAG_BYTES * 2 ** Math.min(seconds, 20)) return this.#pauseSlots();
         return this.#mark();
       }
       default:
@@ -239,7 +239,7 @@ export class SlotExport {
 
   #tick(fate: TransferStatus): void {
     const silentMs = this.#nowMs - this.#receivedAtMs;
-    if (!this.#isDoubtful) {
+    if (!this.#isInDoubt) {
       if (silentMs > SILENCE_MS) this.#fail("timed out waiting for the target to reply");
       return;
     }
@@ -247,19 +247,19 @@ export class SlotExport {
     if (fate === "moot") return this.#end("failed", "this node is no longer a master");
     // A FAIL flag alone is not enough: the target may have been partitioned from the other nodes and be
     // reachable again.
-    if (fate === "abandoned" && this.#isUnreachable) return this.#do({ type: "release", isInDoubt: true });
-    if (this.#hasLink && silentMs > DOUBT_MS) {
-      this.#lose();
-      this.#do({ type: "disconnect" });
+    if (fate === "abandoned" && this.#isUnreachable) return this.#emit({ type: "release", isInDoubt: true });
+    if (this.#hasLink && silentMs > TAKE_TIMEOUT_MS) {
+      this.#onLinkLost();
+      this.#emit({ type: "disconnect" });
     } else if (!this.#hasLink && silentMs >= RETRY_MS) {
       this.#hasLink = true;
       this.#receivedAtMs = this.#nowMs;
-      this.#do({ type: "connect" });
+      this.#emit({ type: "connect" });
     }
   }
 
   /** Handles a lost or unresponsive connection after TAKE. A later tick reconnects to ask for the outcome. */
-  #lose(): void {
+  #onLinkLost(): void {
     this.#hasLink = false;
     this.#receivedAtMs = this.#nowMs;
     this.#isUnreachable = this.phase === "doubting";
@@ -273,7 +273,7 @@ export class SlotExport {
   #pauseSlots(): void {
     this.#pausedAtMs = this.#nowMs;
     this.phase = "holding";
-    this.#do({ type: "hold", epoch: this.#epoch });
+    this.#emit({ type: "hold", epoch: this.#epoch });
   }
 
   /**
@@ -282,7 +282,7 @@ export class SlotExport {
    */
   #resume(): void {
     this.phase = "following";
-    this.#do({ type: "release", isInDoubt: false });
+    this.#emit({ type: "release", isInDoubt: false });
     this.#mark();
   }
 
@@ -297,16 +297,16 @@ export class SlotExport {
     this.message = message;
     // The release has no effect if the cluster state machine has already transferred or reclaimed the slots.
     if (as !== "done" && (phase === "holding" || phase === "taking" || phase === "doubting"))
-      this.#do({ type: "release", isInDoubt: false });
-    this.#do({ type: "disconnect" });
-    this.#do({ type: "ended" });
+      this.#emit({ type: "release", isInDoubt: false });
+    this.#emit({ type: "disconnect" });
+    this.#emit({ type: "ended" });
   }
 
   #send(...words: (string | number)[]): void {
-    this.#do({ type: "send", words });
+    this.#emit({ type: "send", words });
   }
 
-  #do(effect: ExportEffect): void {
+  #emit(effect: ExportEffect): void {
     this.#effects.push(effect);
   }
 }

@@ -66,7 +66,7 @@ const PAUSED_REPLICA_TIMEOUT_MS = 100;
 /** The import is aborted if the source sends nothing for this long. */
 const SILENCE_MS = 10_000;
 /** Timeout for the masters' votes. It expires shortly before the source would time out. */
-const VOTE_MS = 8000;
+const VOTE_TIMEOUT_MS = 8000;
 
 export const FLUSHED = "ERR the target was flushed during the migration";
 
@@ -78,7 +78,7 @@ export class SlotImport {
   /** The MARK or TAKE request that is waiting for the replicas. */
   #awaited: { readonly mark: number } | { readonly epoch: number } | undefined;
   /** The MARK request that is waiting for an epoch, and the start of that wait. */
-  #unvoted: { readonly mark: number; readonly sinceMs: number } | undefined;
+  #awaitingEpoch: { readonly mark: number; readonly sinceMs: number } | undefined;
   /** The epoch in the source's TAKE request. */
   #epoch = 0;
   #effects: ImportEffect[] = [];
@@ -118,14 +118,14 @@ export class SlotImport {
       case "marked":
         return this.#await({ mark: event.mark }, REPLICA_TIMEOUT_MS);
       case "takeRequested":
-        if (this.#isLate(nowMs)) return;
+        if (this.#rejectIfLate(nowMs)) return;
         this.phase = "taking";
         this.#epoch = event.epoch;
         return this.#await({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
       case "replicasCaughtUp":
         return this.#onReplicasCaughtUp(nowMs);
       case "reserved":
-        return this.#reserved(event.epoch, nowMs);
+        return this.#onReserved(event.epoch, nowMs);
       case "lagging":
         return this.#keepWaiting(nowMs);
       case "answered":
@@ -142,7 +142,7 @@ export class SlotImport {
         return this.#drop(event.reason);
       case "tick":
         if (nowMs - this.#receivedAtMs > SILENCE_MS) this.#drop("timed out waiting for data from the source");
-        else if (this.#unvoted !== undefined) this.#effects.push({ type: "reserve" });
+        else if (this.#awaitingEpoch !== undefined) this.#effects.push({ type: "reserve" });
         return;
       default:
         event satisfies never;
@@ -159,21 +159,22 @@ export class SlotImport {
     this.#awaited = undefined;
     if (awaited === undefined) return;
     if ("epoch" in awaited) {
-      if (!this.#isLate(nowMs)) this.#effects.push({ type: "take", epoch: awaited.epoch });
+      if (!this.#rejectIfLate(nowMs)) this.#effects.push({ type: "take", epoch: awaited.epoch });
       return;
     }
-    this.#unvoted = { mark: awaited.mark, sinceMs: nowMs };
+    this.#awaitingEpoch = { mark: awaited.mark, sinceMs: nowMs };
     this.#effects.push({ type: "reserve" });
   }
 
-  #reserved(epoch: number | undefined, nowMs: number): void {
-    const waiting = this.#unvoted;
+  #onReserved(epoch: number | undefined, nowMs: number): void {
+    const waiting = this.#awaitingEpoch;
     if (waiting === undefined) return;
     if (epoch === undefined) {
-      if (nowMs - waiting.sinceMs > VOTE_MS) this.#refuse("ERR too few masters voted for the slot migration");
+      if (nowMs - waiting.sinceMs > VOTE_TIMEOUT_MS)
+        this.#refuse("ERR too few masters voted for the slot migration");
       return;
     }
-    this.#unvoted = undefined;
+    this.#awaitingEpoch = undefined;
     this.#answeredAtMs = nowMs;
     this.#effects.push({ type: "send", line: `:${waiting.mark} ${epoch}` });
   }
@@ -184,14 +185,14 @@ export class SlotImport {
    */
   #keepWaiting(nowMs: number): void {
     const awaited = this.#awaited;
-    if (awaited === undefined || ("epoch" in awaited && this.#isLate(nowMs))) return;
+    if (awaited === undefined || ("epoch" in awaited && this.#rejectIfLate(nowMs))) return;
     this.#effects.push(
       { type: "send", line: "" },
       { type: "waitForReplicas", withinMs: PAUSED_REPLICA_TIMEOUT_MS },
     );
   }
 
-  #isLate(nowMs: number): boolean {
+  #rejectIfLate(nowMs: number): boolean {
     const isLate = nowMs - this.#answeredAtMs > this.graceMs;
     if (isLate) this.#refuse("ERR the ownership transfer request arrived too late");
     return isLate;

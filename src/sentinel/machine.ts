@@ -86,7 +86,7 @@ export class SentinelMachine {
         return;
       }
       case "closed":
-        return this.#lose(step, event.channel);
+        return this.#onClosed(step, event.channel);
       case "replied": {
         const link = state.channels.get(event.channel);
         if (link === undefined) return; // the connection was closed before this reply arrived
@@ -155,7 +155,7 @@ export class SentinelMachine {
     step.announce("warning", "+tilt", "#tilt mode entered");
   }
 
-  #lose(step: StepContext, channel: ChannelId): void {
+  #onClosed(step: StepContext, channel: ChannelId): void {
     const link = step.state.channels.get(channel);
     if (link === undefined) return;
     if (link.commands !== channel) return dropHellos(step, link, true);

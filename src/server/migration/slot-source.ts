@@ -211,7 +211,7 @@ export class SlotSource {
       connected: () => this.#feed({ type: "connected" }),
       onLine: (line) => {
         this.times.ackedAtMs = nowMs();
-        this.#feed({ type: "answered", line, behindBytes: this.#log.end - this.#markedAt });
+        this.#feed({ type: "answered", line, lagBytes: this.#log.end - this.#markedAt });
       },
       drained: () => this.#pump(),
       closed: (reason) => {
@@ -325,7 +325,7 @@ export class SlotSource {
       if (remaining <= 0) return this.#schedule();
       link.send(run);
       bytes.advance(reader, run.length);
-      if (isSnapshot || reader.position <= this.#markedAt) this.machine.progressed(monotonicMs());
+      if (isSnapshot || reader.position <= this.#markedAt) this.machine.onProgress(monotonicMs());
       remaining -= run.length;
     }
     // A socket that takes no more says when it does.

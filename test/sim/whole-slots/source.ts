@@ -155,8 +155,8 @@ export class MoveSource {
       end.handler = {
         received: (item) => {
           if (item.type !== "line" || this.#link !== end) return;
-          const behindBytes = (this.#changes - this.#changesAtMark) * CHANGE_BYTES;
-          this.#feed({ type: "answered", line: item.line, behindBytes });
+          const lagBytes = (this.#changes - this.#changesAtMark) * CHANGE_BYTES;
+          this.#feed({ type: "answered", line: item.line, lagBytes });
         },
         closed: () => {
           if (this.#link !== end) return;
@@ -200,7 +200,7 @@ export class MoveSource {
     const link = this.#link;
     if (link === undefined || this.#log === undefined || this.machine.phase === "doubting") return;
     if (!link.isFree) return this.#schedule(PACE_MS);
-    this.machine.progressed(this.world.nowMs);
+    this.machine.onProgress(this.world.nowMs);
     const piece = this.#snapshot.shift();
     if (piece !== undefined) {
       link.send(piece);

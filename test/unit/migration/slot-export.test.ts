@@ -20,7 +20,7 @@ class Source {
   }
 
   hear(line: string): readonly ExportEffect[] {
-    return this.step({ type: "answered", line, behindBytes: 0 });
+    return this.step({ type: "answered", line, lagBytes: 0 });
   }
 
   wait(forMs: number, fate: TransferStatus = "open"): readonly ExportEffect[] {
@@ -50,7 +50,7 @@ test("a target that takes no keys any more is given up, and one that takes them 
   const takeSlowly = (): void => {
     for (let n = 0; n < 5; n++) {
       source.wait(9000);
-      source.machine.progressed(source.nowMs);
+      source.machine.onProgress(source.nowMs);
     }
   };
   takeSlowly();
