@@ -4,7 +4,7 @@ import { type Hash, type HashName, hashNamed, type Md5 } from "./hashes.ts";
 
 export const DISTRIBUTIONS = ["ketama", "modula", "random"] as const;
 
-export interface Spread {
+export interface DistributionOptions {
   readonly distribution: (typeof DISTRIBUTIONS)[number];
   readonly hash: HashName;
   /**
@@ -14,7 +14,7 @@ export interface Spread {
   readonly hashTag: string;
 }
 
-export interface Placed {
+export interface WeightedShard {
   /**
    * The name that ketama hashes. A shard keeps its keys across an address change as long as it keeps its
    * name.
@@ -30,18 +30,18 @@ interface Point {
 }
 
 /** Maximum total weight of all shards. The sum must fit in 32 bits. */
-export const MOST_WEIGHT = 4_294_967_295;
+export const MAX_TOTAL_WEIGHT = 4_294_967_295;
 
 /**
  * Number of ketama ring points for a shard of average weight, and the number of points that one MD5 digest
  * yields.
  */
-const POINTS = 160;
-const POINTS_A_DIGEST = 4;
+const POINTS_PER_SHARD = 160;
+const POINTS_PER_DIGEST = 4;
 /** The ring is indexed by this many equal buckets, so that few buckets contain more than one point. */
-const CIRCLE_PARTS = 4096;
-const CIRCLE_BITS = 32;
-const PART_BITS = 12;
+const RING_BUCKETS = 4096;
+const RING_BITS = 32;
+const BUCKET_BITS = 12;
 
 export class Distribution {
   readonly #hash: Hash;
@@ -62,14 +62,14 @@ export class Distribution {
   /** The shard index of each point. */
   #owners = new Uint32Array(0);
   /** For each bucket, the index of the first point at or after the bucket's start. */
-  readonly #firstPoints = new Uint32Array(CIRCLE_PARTS);
+  readonly #firstPoints = new Uint32Array(RING_BUCKETS);
   /** Shifting a ring position right by this many bits gives its bucket. */
-  #partShift = 0;
+  #bucketShift = 0;
 
   /** @param random returns a number from 0 to less than 1 */
   constructor(
-    private readonly shards: readonly Placed[],
-    private readonly spread: Spread,
+    private readonly shards: readonly WeightedShard[],
+    private readonly spread: DistributionOptions,
     private readonly md5: Md5,
     private readonly random: () => number,
   ) {
@@ -94,7 +94,7 @@ export class Distribution {
     if (this.#isRandom) this.#owners = Uint32Array.from(indexes);
     else
       this.#setPoints(
-        this.spread.distribution === "ketama" ? this.#manyPoints(indexes) : this.#shares(indexes),
+        this.spread.distribution === "ketama" ? this.#ketamaPoints(indexes) : this.#modulaPoints(indexes),
       );
   }
 
@@ -110,7 +110,7 @@ export class Distribution {
         : this.#hash(bytes, from, to);
     if (this.#total > 0) hash %= this.#total;
     const points = this.#points;
-    let next = this.#firstPoints[hash >>> this.#partShift]!;
+    let next = this.#firstPoints[hash >>> this.#bucketShift]!;
     while (next < points.length && points[next]! < hash) next++;
     return owners[next === points.length ? 0 : next]!;
   }
@@ -123,7 +123,7 @@ export class Distribution {
     return from === to ? 0 : this.#hash(bytes, from, to);
   }
 
-  #manyPoints(indexes: readonly number[]): Point[] {
+  #ketamaPoints(indexes: readonly number[]): Point[] {
     const total = indexes.reduce((sum, index) => sum + this.shards[index]!.weight, 0);
     const found: Point[] = [];
     for (const owner of indexes) {
@@ -132,21 +132,22 @@ export class Distribution {
       for (let i = 0; i < digests; i++) {
         const digest = this.md5(new TextEncoder().encode(`${name}-${i}`));
         const view = new DataView(digest.buffer, digest.byteOffset, digest.length);
-        for (let at = 0; at < POINTS_A_DIGEST; at++) found.push({ at: view.getUint32(at * 4, true), owner });
+        for (let at = 0; at < POINTS_PER_DIGEST; at++)
+          found.push({ at: view.getUint32(at * 4, true), owner });
       }
     }
-    this.#partShift = CIRCLE_BITS - PART_BITS;
+    this.#bucketShift = RING_BITS - BUCKET_BITS;
     return found.toSorted((a, b) => a.at - b.at);
   }
 
-  #shares(indexes: readonly number[]): Point[] {
+  #modulaPoints(indexes: readonly number[]): Point[] {
     this.#total = 0;
     const found = indexes.map((owner) => {
       this.#total += this.shards[owner]!.weight;
       return { at: this.#total - 1, owner };
     });
-    const bits = CIRCLE_BITS - Math.clz32(this.#total - 1);
-    this.#partShift = Math.max(0, bits - PART_BITS);
+    const bits = RING_BITS - Math.clz32(this.#total - 1);
+    this.#bucketShift = Math.max(0, bits - BUCKET_BITS);
     return found;
   }
 
@@ -157,8 +158,8 @@ export class Distribution {
   #setPoints(found: readonly Point[]): void {
     this.#points = Uint32Array.from(found, ({ at }) => at);
     this.#owners = Uint32Array.from(found, ({ owner }) => owner);
-    for (let bucket = 0, next = 0; bucket < CIRCLE_PARTS; bucket++) {
-      while (next < found.length && found[next]!.at >>> this.#partShift < bucket) next++;
+    for (let bucket = 0, next = 0; bucket < RING_BUCKETS; bucket++) {
+      while (next < found.length && found[next]!.at >>> this.#bucketShift < bucket) next++;
       this.#firstPoints[bucket] = next;
     }
   }
@@ -171,7 +172,7 @@ export class Distribution {
 function digestsOf(weight: number, total: number, count: number): number {
   const { fround } = Math;
   const share = fround(fround(weight) / fround(total));
-  const digests = fround(fround(fround(share * POINTS) / POINTS_A_DIGEST) * fround(count));
+  const digests = fround(fround(fround(share * POINTS_PER_SHARD) / POINTS_PER_DIGEST) * fround(count));
   return Math.floor(fround(digests + 1e-10));
 }
 

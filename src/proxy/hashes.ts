@@ -138,10 +138,10 @@ const murmur: Hash = (bytes, from, to) => {
   return (hash ^ (hash >>> 15)) >>> 0;
 };
 
-const turned = (word: number, bits: number): number => (word << bits) | (word >>> (32 - bits));
+const rotateLeft = (word: number, bits: number): number => (word << bits) | (word >>> (32 - bits));
 
 /** Reads up to four bytes as a little-endian integer. Bytes at or after `to` count as 0. */
-function partAt(bytes: Uint8Array, at: number, to: number): number {
+function partialWordAt(bytes: Uint8Array, at: number, to: number): number {
   let word = 0;
   for (let i = Math.min(at + 4, to) - 1; i >= at; i--) word = (word << 8) | bytes[i]!;
   return word;
@@ -153,33 +153,33 @@ const jenkins: Hash = (bytes, from, to) => {
   let c = a;
   let at = from;
   for (; to - at > 12; at += 12) {
-    a = (a + partAt(bytes, at, to)) | 0;
-    b = (b + partAt(bytes, at + 4, to)) | 0;
-    c = (c + partAt(bytes, at + 8, to)) | 0;
-    a = ((a - c) | 0) ^ turned(c, 4);
+    a = (a + partialWordAt(bytes, at, to)) | 0;
+    b = (b + partialWordAt(bytes, at + 4, to)) | 0;
+    c = (c + partialWordAt(bytes, at + 8, to)) | 0;
+    a = ((a - c) | 0) ^ rotateLeft(c, 4);
     c = (c + b) | 0;
-    b = ((b - a) | 0) ^ turned(a, 6);
+    b = ((b - a) | 0) ^ rotateLeft(a, 6);
     a = (a + c) | 0;
-    c = ((c - b) | 0) ^ turned(b, 8);
+    c = ((c - b) | 0) ^ rotateLeft(b, 8);
     b = (b + a) | 0;
-    a = ((a - c) | 0) ^ turned(c, 16);
+    a = ((a - c) | 0) ^ rotateLeft(c, 16);
     c = (c + b) | 0;
-    b = ((b - a) | 0) ^ turned(a, 19);
+    b = ((b - a) | 0) ^ rotateLeft(a, 19);
     a = (a + c) | 0;
-    c = ((c - b) | 0) ^ turned(b, 4);
+    c = ((c - b) | 0) ^ rotateLeft(b, 4);
     b = (b + a) | 0;
   }
   if (at === to) return c >>> 0;
-  a = (a + partAt(bytes, at, to)) | 0;
-  b = (b + partAt(bytes, at + 4, to)) | 0;
-  c = (c + partAt(bytes, at + 8, to)) | 0;
-  c = ((c ^ b) - turned(b, 14)) | 0;
-  a = ((a ^ c) - turned(c, 11)) | 0;
-  b = ((b ^ a) - turned(a, 25)) | 0;
-  c = ((c ^ b) - turned(b, 16)) | 0;
-  a = ((a ^ c) - turned(c, 4)) | 0;
-  b = ((b ^ a) - turned(a, 14)) | 0;
-  return ((c ^ b) - turned(b, 24)) >>> 0;
+  a = (a + partialWordAt(bytes, at, to)) | 0;
+  b = (b + partialWordAt(bytes, at + 4, to)) | 0;
+  c = (c + partialWordAt(bytes, at + 8, to)) | 0;
+  c = ((c ^ b) - rotateLeft(b, 14)) | 0;
+  a = ((a ^ c) - rotateLeft(c, 11)) | 0;
+  b = ((b ^ a) - rotateLeft(a, 25)) | 0;
+  c = ((c ^ b) - rotateLeft(b, 16)) | 0;
+  a = ((a ^ c) - rotateLeft(c, 4)) | 0;
+  b = ((b ^ a) - rotateLeft(a, 14)) | 0;
+  return ((c ^ b) - rotateLeft(b, 24)) >>> 0;
 };
 
 const HASHES = {
@@ -202,5 +202,5 @@ export const HASH_NAMES = [...(Object.keys(HASHES) as HashName[]), "md5"] as con
 
 export function hashNamed(name: HashName, md5: Md5): Hash {
   if (name !== "md5") return HASHES[name];
-  return (bytes, from, to) => partAt(md5(bytes.subarray(from, to)), 0, 4) >>> 0;
+  return (bytes, from, to) => partialWordAt(md5(bytes.subarray(from, to)), 0, 4) >>> 0;
 }

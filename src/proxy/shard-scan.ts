@@ -11,7 +11,7 @@
 // allows.
 import { hashNamed } from "./hashes.ts";
 
-export interface Stop {
+export interface ScanPosition {
   /** The shard's index in the list passed to `ShardOrder`. */
   readonly index: number;
   /** The shard's own SCAN cursor. 0 is the start. */
@@ -59,7 +59,7 @@ export class ShardOrder {
   }
 
   /** Decodes a client's cursor. Returns undefined if all shards have been scanned. */
-  stopAt(cursor: bigint): Stop | undefined {
+  positionAt(cursor: bigint): ScanPosition | undefined {
     const mark = Number(BigInt.asUintN(Number(MARK_BITS), cursor));
     const exact = this.#shards.find((shard) => shard.mark === mark);
     if (exact !== undefined) return { index: exact.index, shardCursor: cursor >> MARK_BITS };
@@ -73,7 +73,7 @@ export class ShardOrder {
    * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
    * @param shardCursor the cursor that the shard returned
    */
-  cursorAfter({ index }: Stop, shardCursor: bigint): bigint {
+  cursorAfter({ index }: ScanPosition, shardCursor: bigint): bigint {
     const at = this.#shards.findIndex((shard) => shard.index === index);
     if (shardCursor !== 0n) return (shardCursor << MARK_BITS) | BigInt(this.#shards[at]!.mark);
     return BigInt(this.#shards[at + 1]?.mark ?? 0);

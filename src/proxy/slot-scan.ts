@@ -19,7 +19,7 @@ const SLOT_BITS = 14n;
 const START_TIME_BITS = 17n;
 const MASTER_CURSOR_SHIFT = 32n;
 
-export interface SlotStop {
+export interface SlotScanPosition {
   /** Start time of the iteration, as Unix time in seconds. */
   readonly startedAtSeconds: number;
   /** True in phase 1, which lists the moved slots from `slot` on. */
@@ -68,21 +68,29 @@ function nextSlot(
   return undefined;
 }
 
-function stopBehind(history: SlotHistory<unknown>, startedAtSeconds: number, after: number): SlotStop {
+function positionAfter(
+  history: SlotHistory<unknown>,
+  startedAtSeconds: number,
+  after: number,
+): SlotScanPosition {
   const slot = nextSlot(history, startedAtSeconds, after);
   return { startedAtSeconds, isListing: slot === undefined, slot: slot ?? 0, masterCursor: 0n };
 }
 
 /** Decodes a client's cursor into the position at which the iteration continues. */
-export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs: number): SlotStop {
+export function slotPositionAt(
+  cursor: bigint,
+  history: SlotHistory<unknown>,
+  nowMs: number,
+): SlotScanPosition {
   const now = secondsOf(nowMs);
-  if (cursor === 0n) return stopBehind(history, now, -1);
+  if (cursor === 0n) return positionAfter(history, now, -1);
   const slot = Number(BigInt.asUintN(Number(SLOT_BITS), cursor));
   const isListing = ((cursor >> SLOT_BITS) & 1n) === 1n;
   const encodedStart = BigInt.asUintN(Number(START_TIME_BITS), cursor >> (SLOT_BITS + 1n));
   const startedAtSeconds = now - Number(BigInt.asUintN(Number(START_TIME_BITS), BigInt(now) - encodedStart));
   if (!isListing && hasMoved(history, slot, startedAtSeconds))
-    return stopBehind(history, startedAtSeconds, slot);
+    return positionAfter(history, startedAtSeconds, slot);
   return { startedAtSeconds, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
 }
 
@@ -90,13 +98,19 @@ export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs:
  * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
  * @param masterCursor the cursor that the master returned
  */
-export function cursorAfter(stop: SlotStop, masterCursor: bigint, history: SlotHistory<unknown>): bigint {
+export function cursorAfter(
+  position: SlotScanPosition,
+  masterCursor: bigint,
+  history: SlotHistory<unknown>,
+): bigint {
   return cursorOf(
-    masterCursor === 0n ? stopBehind(history, stop.startedAtSeconds, stop.slot) : { ...stop, masterCursor },
+    masterCursor === 0n
+      ? positionAfter(history, position.startedAtSeconds, position.slot)
+      : { ...position, masterCursor },
   );
 }
 
-export function cursorOf({ startedAtSeconds, isListing, slot, masterCursor }: SlotStop): bigint {
+export function cursorOf({ startedAtSeconds, isListing, slot, masterCursor }: SlotScanPosition): bigint {
   const time = BigInt.asUintN(Number(START_TIME_BITS), BigInt(startedAtSeconds));
   return (
     (masterCursor << MASTER_CURSOR_SHIFT) |

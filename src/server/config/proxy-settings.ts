@@ -2,7 +2,12 @@
 // its line.
 import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument, type Scalar } from "yaml";
 import { runtimeName } from "../../io/runtime.ts";
-import { DISTRIBUTIONS, MOST_WEIGHT, type Placed, type Spread } from "../../proxy/distribution.ts";
+import {
+  DISTRIBUTIONS,
+  MAX_TOTAL_WEIGHT,
+  type WeightedShard,
+  type DistributionOptions,
+} from "../../proxy/distribution.ts";
 import { HASH_NAMES } from "../../proxy/hashes.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { parseMemory } from "./kinds.ts";
@@ -25,7 +30,7 @@ export interface ListenSettings extends Address {
   readonly isShared: boolean;
 }
 
-export interface ShardSettings extends Placed {
+export interface ShardSettings extends WeightedShard {
   /** Undefined = sentinels tell. */
   readonly address: Address | undefined;
 }
@@ -33,7 +38,7 @@ export interface ShardSettings extends Placed {
 export interface PoolSettings {
   readonly name: string;
   readonly listen: ListenSettings;
-  readonly spread: Spread;
+  readonly spread: DistributionOptions;
   readonly shards: readonly ShardSettings[];
   /** Those that watch the shards' masters; none = the addresses stay. */
   readonly sentinels: readonly Address[];
@@ -345,8 +350,8 @@ class PoolReader {
     const shards = lines.map(({ text, node }) =>
       areWatched ? this.#watched(text, node) : this.#shard(text, node),
     );
-    if (shards.reduce((sum, { weight }) => sum + weight, 0) > MOST_WEIGHT)
-      this.#refuse("servers", `the sum of the server weights must not exceed ${MOST_WEIGHT}`);
+    if (shards.reduce((sum, { weight }) => sum + weight, 0) > MAX_TOTAL_WEIGHT)
+      this.#refuse("servers", `the sum of the server weights must not exceed ${MAX_TOTAL_WEIGHT}`);
     for (const [i, { name }] of shards.entries()) {
       if (shards.findIndex((shard) => shard.name === name) !== i)
         this.fail(lines[i]!.node, `duplicate server name '${name}'`);

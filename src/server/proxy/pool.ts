@@ -4,7 +4,7 @@ import { Args } from "../../engine/args.ts";
 import { isTetheredChild } from "../../io/children.ts";
 import { after, monotonicMs, nowMs, pause } from "../../io/clock.ts";
 import { type Connection, type Listener, openSockets } from "../../io/sockets.ts";
-import type { Numbers } from "../../proxy/numbers.ts";
+import type { StatsTree } from "../../proxy/numbers.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import { Reply } from "../../resp/reply.ts";
@@ -61,7 +61,7 @@ export class Pool {
   constructor(
     settings: PoolSettings,
     private readonly log: Log,
-    others: (pool: string) => Promise<readonly Numbers[]>,
+    others: (pool: string) => Promise<readonly StatsTree[]>,
   ) {
     this.#stats = new Stats(this, () => others(this.settings.name));
     this.set = this.#shards(settings);
@@ -145,7 +145,7 @@ export class Pool {
   }
 
   /** What this process knows of the pool, as Twemproxy names it. */
-  numbers(): Numbers {
+  numbers(): StatsTree {
     const { nodes, refusedCount } = this.set;
     return {
       total_connections: this.acceptedCount,

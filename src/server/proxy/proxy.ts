@@ -1,7 +1,7 @@
 // The pools of a configuration file. When the file changes, they change with it, and no client is sent away that need not be.
 import { Sequence } from "../../io/clock.ts";
 import type { Listener } from "../../io/sockets.ts";
-import type { Numbers } from "../../proxy/numbers.ts";
+import type { StatsTree } from "../../proxy/numbers.ts";
 import { isSameAddress, type PoolSettings } from "../config/proxy-settings.ts";
 import type { Log } from "../node/log.ts";
 import { listenTo, Pool } from "./pool.ts";
@@ -13,11 +13,11 @@ export class Proxy {
   /** @param others what other processes know of the pool of this name */
   constructor(
     private readonly log: Log,
-    private readonly others: (pool: string) => Promise<readonly Numbers[]> = () => Promise.resolve([]),
+    private readonly others: (pool: string) => Promise<readonly StatsTree[]> = () => Promise.resolve([]),
   ) {}
 
   /** What this process knows, by pool. */
-  numbers(): Readonly<Record<string, Numbers>> {
+  numbers(): Readonly<Record<string, StatsTree>> {
     return Object.fromEntries(this.pools.map((pool) => [pool.settings.name, pool.numbers()]));
   }
 

@@ -11,8 +11,8 @@ import {
   type OwnSlots,
   readOwnSlots,
   type SlotHistory,
-  type SlotStop,
-  slotStopAt,
+  type SlotScanPosition,
+  slotPositionAt,
 } from "../../proxy/slot-scan.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
@@ -46,7 +46,7 @@ export function scan(client: ProxyClient, args: Args): void {
   const cursor = cursorAt(args, 1);
   const { slots, shards } = client.shardSet;
   if (slots !== undefined) {
-    const stop = slotStopAt(cursor, slots, nowMs());
+    const stop = slotPositionAt(cursor, slots, nowMs());
     if (stop.isListing) return listMoved(client, args, slots, stop);
     const link = client.links.writes[stop.slot]!;
     return step(client, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
@@ -57,7 +57,7 @@ export function scan(client: ProxyClient, args: Args): void {
       address: address === undefined ? "" : addressText(address),
     })),
   );
-  const stop = order.stopAt(cursor);
+  const stop = order.positionAt(cursor);
   if (stop === undefined) return client.reply((reply) => writeKeys(reply, 0n, []));
   step(client, args, client.links.all[stop.index]!, stop.shardCursor, (local) =>
     order.cursorAfter(stop, local),
@@ -99,7 +99,7 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 }
 
 /** Lists the keys of slots that have moved since the iteration began. */
-function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotStop): void {
+function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotScanPosition): void {
   const { glob, type, count } = readOptions(args);
   const pendingReply = client.expect();
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
@@ -128,7 +128,7 @@ interface Moved {
 async function movedKeys(
   { shardSet }: ProxyClient,
   slots: SlotHistory<Shard>,
-  stop: SlotStop,
+  stop: SlotScanPosition,
   count: number,
 ): Promise<Moved> {
   const { shards, redirects } = shardSet;

@@ -3,7 +3,7 @@
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { machineName } from "../../io/process.ts";
 import type { Connection, ConnectionHandler, Listener } from "../../io/sockets.ts";
-import { addedUp, type Numbers } from "../../proxy/numbers.ts";
+import { aggregateStats, type StatsTree } from "../../proxy/numbers.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import {
@@ -30,7 +30,7 @@ export class Stats {
   /** @param others what other processes know of the same pool */
   constructor(
     private readonly pool: Pool,
-    private readonly others: () => Promise<readonly Numbers[]>,
+    private readonly others: () => Promise<readonly StatsTree[]>,
   ) {}
 
   /** Rejects with a StartError when it cannot listen. */
@@ -95,7 +95,7 @@ export class Stats {
       version: VERSION,
       uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
       timestamp: Math.floor(nowMs() / 1000),
-      ...addedUp([pool.numbers(), ...(await this.others())]),
+      ...aggregateStats([pool.numbers(), ...(await this.others())]),
     };
     const text = `${JSON.stringify(counters)}\n`;
     sendAndClose(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));

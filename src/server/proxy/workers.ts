@@ -2,7 +2,7 @@
 // gives each connection to one of them. The first process starts the others, and tells the statistics of all.
 import { type Child, onParentMessage, startChild, sendToParent } from "../../io/children.ts";
 import { after, pause } from "../../io/clock.ts";
-import type { Numbers } from "../../proxy/numbers.ts";
+import type { StatsTree } from "../../proxy/numbers.ts";
 import type { Log } from "../node/log.ts";
 
 const RESTART_MS = 1000;
@@ -10,7 +10,7 @@ const RESTART_MS = 1000;
 const REPLY_TIMEOUT_MS = 500;
 
 /** What a worker knows, by pool. */
-type CountersByPool = Readonly<Record<string, Numbers | undefined>>;
+type CountersByPool = Readonly<Record<string, StatsTree | undefined>>;
 
 /** In a worker. @param numbers what it knows by now */
 export function serveCounters(numbers: () => CountersByPool): void {
@@ -43,7 +43,7 @@ export class Workers {
   }
 
   /** What each worker knows of a pool. */
-  async numbers(pool: string): Promise<readonly Numbers[]> {
+  async numbers(pool: string): Promise<readonly StatsTree[]> {
     const all = await Promise.all(
       [...this.#workers].map((worker) => Promise.race([requestCounters(worker), pause(REPLY_TIMEOUT_MS)])),
     );

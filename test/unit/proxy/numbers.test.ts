@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { addedUp } from "../../../src/proxy/numbers.ts";
+import { aggregateStats } from "../../../src/proxy/numbers.ts";
 
 test("what processes tell is added up, and of moments the latest counts", () => {
   const first = { total: 2, pool: { client_eof: 1, one: { requests: 5, server_ejected_at: 70 } } };
@@ -7,7 +7,7 @@ test("what processes tell is added up, and of moments the latest counts", () => 
     total: 3,
     pool: { client_eof: 0, one: { requests: 6, server_ejected_at: 40 }, two: { requests: 1 } },
   };
-  expect(addedUp([first, second])).toEqual({
+  expect(aggregateStats([first, second])).toEqual({
     total: 5,
     pool: { client_eof: 1, one: { requests: 11, server_ejected_at: 70 }, two: { requests: 1 } },
   });

@@ -22,7 +22,7 @@ const shard = (random: Random, name: string): Shard => ({
 /** One step of a whole iteration. @returns the next cursor */
 function step(shards: readonly Shard[], cursor: bigint, seen: Set<string>): bigint {
   const order = new ShardOrder(shards);
-  const stop = order.stopAt(cursor);
+  const stop = order.positionAt(cursor);
   if (stop === undefined) return 0n;
   const { keys } = shards[stop.index]!;
   seen.add(keys[Number(stop.shardCursor)]!);
@@ -65,7 +65,7 @@ test("shards whose marks are the same are walked both", () => {
   const visited = new Set<number>();
   let cursor = 0n;
   do {
-    const stop = order.stopAt(cursor)!;
+    const stop = order.positionAt(cursor)!;
     visited.add(stop.index);
     cursor = order.cursorAfter(stop, 0n);
   } while (cursor !== 0n);

@@ -1,7 +1,13 @@
 // SCAN through a cluster between whose masters slots move meanwhile.
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { cursorAfter, cursorOf, hasMoved, readOwnSlots, slotStopAt } from "../../../src/proxy/slot-scan.ts";
+import {
+  cursorAfter,
+  cursorOf,
+  hasMoved,
+  readOwnSlots,
+  slotPositionAt,
+} from "../../../src/proxy/slot-scan.ts";
 import { type Random, seeded } from "../../support/random.ts";
 
 const STEP_MS = 400;
@@ -60,7 +66,7 @@ test("whatever slots move meanwhile, all keys are shown, and those that stayed n
       const moves = random.below(8);
       do {
         nowMs += STEP_MS;
-        const stop = slotStopAt(cursor, model, nowMs);
+        const stop = slotPositionAt(cursor, model, nowMs);
         if (stop.isListing) {
           const moved = [...model.owners.keys()].filter((slot) =>
             hasMoved(model, slot, stop.startedAtSeconds),

@@ -1,6 +1,6 @@
 // A master that has a share of the keys, and the connections to it.
 import { after } from "../../../io/clock.ts";
-import type { Numbers } from "../../../proxy/numbers.ts";
+import type { StatsTree } from "../../../proxy/numbers.ts";
 import type { Address, PoolSettings, ShardSettings } from "../../config/proxy-settings.ts";
 import type { Counts, Destination, Lane } from "./link.ts";
 import { Link } from "./link.ts";
@@ -127,7 +127,7 @@ export class Shard implements Destination {
   }
 
   /** As Twemproxy names them. */
-  numbers(): Numbers {
+  numbers(): StatsTree {
     const { counts } = this;
     const links = [...this.#all()];
     const sum = (count: (link: Link) => number): number => links.reduce((all, link) => all + count(link), 0);
