@@ -36,7 +36,7 @@ const FIVES: usize = memory.data<u64>([
 export const FIVES_COUNT: i32 = 28;
 const EXACT_INTEGERS: u64 = 9007199254740992;
 /** Number of decimal digits that always fit in 64 bits. */
-const SHORT: u32 = 19;
+const MAX_U64_DIGITS: u32 = 19;
 /** Digits beyond this many affect rounding only by whether any of them is non-zero. */
 const MAX_DIGITS: u32 = 770;
 /** Exponents are clamped to this magnitude. Any larger exponent gives infinity or zero anyway. */
@@ -139,7 +139,7 @@ function readDecimal(from: usize, end: usize): usize {
     if (point != 0) exponent--;
     if (count == 0 && digit == 0) continue;
     if (count == 0) first = at;
-    if (count < SHORT) digits = digits * 10 + digit;
+    if (count < MAX_U64_DIGITS) digits = digits * 10 + digit;
     count++;
   }
   if (at == from + 1 && point != 0) return from; // a decimal point without digits
@@ -152,7 +152,8 @@ function readDecimal(from: usize, end: usize): usize {
     }
   }
   if (count == 0) return at;
-  parsedDouble = count <= SHORT ? fromDigits(digits, exponent) : fromText(first, last, count, exponent);
+  parsedDouble =
+    count <= MAX_U64_DIGITS ? fromDigits(digits, exponent) : fromText(first, last, count, exponent);
   isOutOfRange = parsedDouble == 0 || parsedDouble == Infinity;
   return at;
 }

@@ -17,7 +17,7 @@ export class SlotWriter {
    * True if the last step ended in the middle of a value. The rest of that value must be written before
    * anything else.
    */
-  isInside = false;
+  isInsideValue = false;
   /** Number of keys in the slot when serialization started. */
   readonly keyCount: number;
   readonly #writer: number;
@@ -45,7 +45,7 @@ export class SlotWriter {
    * @returns true if the key may be modified now; false if its value is large and must be written with
    * `beginLargeValue`
    */
-  key(key: Bytes, out: GrowingBytes): boolean {
+  writeKey(key: Bytes, out: GrowingBytes): boolean {
     const { ptr, length } = this.keys.copyIn(key);
     const outcome = this.memory.wasm.rdbSlotKey(this.#writer, ptr, length);
     if (outcome < 0) throw OUT_OF_MEMORY;
@@ -65,7 +65,7 @@ export class SlotWriter {
    * Starts writing a large value out of order; `step` continues it. Must not be called while `isInsideValue`
    * is true.
    */
-  long(key: Uint8Array): Uint8Array {
+  beginLargeValue(key: Uint8Array): Uint8Array {
     const { ptr, length } = this.keys.copyIn(key);
     return this.#note(this.memory.wasm.rdbSlotLong(this.#writer, ptr, length, PIECE));
   }
@@ -78,7 +78,7 @@ export class SlotWriter {
   /** Skips all unwritten keys. A partly written value is still completed. */
   end(): void {
     this.memory.wasm.rdbSlotEnd(this.#writer);
-    if (!this.isInside) this.isComplete = true;
+    if (!this.isInsideValue) this.isComplete = true;
   }
 
   close(): void {
@@ -88,7 +88,7 @@ export class SlotWriter {
   #note(outcome: number): Uint8Array {
     if (outcome < 0) throw OUT_OF_MEMORY;
     this.isComplete = outcome === RDB_SLOT_WHOLE;
-    this.isInside = outcome === RDB_SLOT_INSIDE;
+    this.isInsideValue = outcome === RDB_SLOT_INSIDE;
     return this.#written();
   }
 

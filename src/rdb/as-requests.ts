@@ -23,10 +23,10 @@ import { keyText, RdbError, type RdbKey, type RdbSink, type RdbValue } from "./r
  * Size limit in bytes. Up to this size, a command is joined into one contiguous buffer and a collection
  * becomes a single command.
  */
-const SHORT = 65_536;
+const SMALL_VALUE_BYTES = 65_536;
 
 /** The RDB types in which snapshots store large collections. */
-const IN_PARTS: ReadonlySet<number> = new Set([
+const SPLITTABLE_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE_HASH,
   RDB_TYPE_LIST_QUICKLIST_2,
   RDB_TYPE_SET,
@@ -34,7 +34,7 @@ const IN_PARTS: ReadonlySet<number> = new Set([
 ]);
 
 /** Placeholder for a command that creates no key. */
-const OF_NO_KEY: RdbKey = {
+const NO_KEY: RdbKey = {
   database: 0,
   key: new Uint8Array(0),
   expireAtMs: undefined,
@@ -43,7 +43,7 @@ const OF_NO_KEY: RdbKey = {
 };
 
 /** Receives a command that creates a key. The callback owns the bytes. */
-export type RequestTaker = (about: RdbKey, request: Uint8Array | LongRequest) => void;
+export type RequestCallback = (about: RdbKey, request: Uint8Array | LongRequest) => void;
 
 export class RequestSink implements RdbSink {
   /**
@@ -55,7 +55,7 @@ export class RequestSink implements RdbSink {
   constructor(
     private readonly keyspace: KeyspaceSink,
     private readonly rdb: Rdb,
-    private readonly onRequest: RequestTaker,
+    private readonly onRequest: RequestCallback,
     private readonly add: (about: RdbKey, request: Uint8Array) => void = onRequest,
     private readonly isWanted = (): boolean => true,
   ) {}
@@ -65,7 +65,7 @@ export class RequestSink implements RdbSink {
   }
 
   library(code: Uint8Array): void {
-    this.onRequest(OF_NO_KEY, encodeRequest(["FUNCTION", "LOAD", code]));
+    this.onRequest(NO_KEY, encodeRequest(["FUNCTION", "LOAD", code]));
   }
 
   string(about: RdbKey, value: Uint8Array): void {
@@ -76,7 +76,7 @@ export class RequestSink implements RdbSink {
   text(about: RdbKey, length: number): RdbValue {
     const owned = { ...about, key: about.key.slice() };
     const around = encodeAround(["SET", owned.key], length, expiryOf(owned));
-    return new Gathered(
+    return new CollectedValue(
       this.keyspace.text(owned, length),
       (blocks) => this.onRequest(owned, { ...around, blocks }),
       this.isWanted,
@@ -85,15 +85,15 @@ export class RequestSink implements RdbSink {
 
   collection(about: RdbKey, type: number): RdbValue {
     const owned = { ...about, key: about.key.slice() };
-    return new Gathered(
+    return new CollectedValue(
       this.keyspace.collection(owned, type),
       (value) => this.#restore(owned, [Uint8Array.of(type), ...value]),
       this.isWanted,
-      IN_PARTS.has(type) ? () => this.#inParts(owned, type) : undefined,
+      SPLITTABLE_TYPES.has(type) ? () => this.#splitIntoCommands(owned, type) : undefined,
     );
   }
 
-  #inParts(about: RdbKey, type: number): RdbValue {
+  #splitIntoCommands(about: RdbKey, type: number): RdbValue {
     const { key, expireAtMs } = about;
     const refuse = (): never => {
       throw new RdbError(`the value of key ${keyText(key)} is corrupt`);
@@ -129,7 +129,7 @@ export class RequestSink implements RdbSink {
     const blocks = [...value, footer];
     this.onRequest(
       about,
-      length > SHORT ? { ...around, blocks } : joinBytes([around.head, ...blocks, around.tail]),
+      length > SMALL_VALUE_BYTES ? { ...around, blocks } : joinBytes([around.head, ...blocks, around.tail]),
     );
   }
 }
@@ -141,10 +141,10 @@ const expiryOf = ({ expireAtMs }: RdbKey): readonly Part[] =>
  * Wraps a value and collects a copy of its bytes. The copy is emitted when the value is complete, or passed
  * to a replacement value if it grows too large.
  */
-class Gathered implements RdbValue {
+class CollectedValue implements RdbValue {
   #pieces: Uint8Array[] = [];
   #length = 0;
-  #isLong = false;
+  #isLarge = false;
 
   /**
    * @param createLarge creates the replacement for a value that turns out to be large; undefined if there is
@@ -154,7 +154,7 @@ class Gathered implements RdbValue {
     private value: RdbValue,
     private readonly onComplete: (pieces: readonly Uint8Array[]) => void,
     private readonly isWanted: () => boolean,
-    private readonly long?: () => RdbValue,
+    private readonly createLarge?: () => RdbValue,
   ) {}
 
   get needed(): number {
@@ -163,13 +163,14 @@ class Gathered implements RdbValue {
 
   feed(bytes: Uint8Array): number {
     const taken = this.value.feed(bytes);
-    if (this.#isLong) return taken;
+    if (this.#isLarge) return taken;
     // Avoid copying a possibly huge element if the result is not used.
     if (this.needed === 0 && !this.isWanted()) return taken;
     if (taken > 0) this.#pieces.push(bytes.slice(0, taken));
     this.#length += taken;
     if (this.needed === 0) this.onComplete(this.#pieces);
-    else if (this.long !== undefined && this.#length > SHORT) this.#lengthen(this.long());
+    else if (this.createLarge !== undefined && this.#length > SMALL_VALUE_BYTES)
+      this.#switchToLarge(this.createLarge());
     return taken;
   }
 
@@ -177,10 +178,10 @@ class Gathered implements RdbValue {
    * Switches to the replacement. The collected bytes end at an element boundary, so the replacement consumes
    * all of them.
    */
-  #lengthen(replacement: RdbValue): void {
+  #switchToLarge(replacement: RdbValue): void {
     this.value.abandon();
     this.value = replacement;
-    this.#isLong = true;
+    this.#isLarge = true;
     for (const piece of this.#pieces.splice(0)) replacement.feed(piece);
   }
 

@@ -25,7 +25,7 @@ export interface KeyspaceParts {
   readonly clusterEnabled?: boolean;
 }
 
-const FOR_EVER = {};
+const NO_EXPIRY = {};
 
 /**
  * Returns the engine functions that an RdbReader needs. The string limit is independent of
@@ -106,31 +106,37 @@ export class KeyspaceSink implements RdbSink {
 
   string(about: RdbKey, value: Uint8Array): void {
     if (!this.#shouldKeep(about)) return;
-    storeString(this.parts, this.#placed(about), value);
+    storeString(this.parts, this.#withTargetDatabase(about), value);
     this.keys++;
   }
 
   text(about: RdbKey, length: number): RdbValue {
-    return new TextSink(this.parts, this.#placed(about), length, this.#shouldKeep(about), () => this.keys++);
+    return new LargeStringSink(
+      this.parts,
+      this.#withTargetDatabase(about),
+      length,
+      this.#shouldKeep(about),
+      () => this.keys++,
+    );
   }
 
   collection(about: RdbKey, type: number): RdbValue {
     return new CollectionSink(
       this.parts,
-      this.#placed(about),
+      this.#withTargetDatabase(about),
       type,
       this.#shouldKeep(about),
       () => this.keys++,
     );
   }
 
-  #placed(about: RdbKey): RdbKey {
+  #withTargetDatabase(about: RdbKey): RdbKey {
     const { database } = this.options;
     return database === undefined ? about : { ...about, database };
   }
 
   #shouldKeep(about: RdbKey): boolean {
-    if (!canStoreKeys(this.parts, about.database)) throw beyond(this.parts, about.database);
+    if (!canStoreKeys(this.parts, about.database)) throw databaseRangeError(this.parts, about.database);
     return this.options.shouldKeep?.(about) ?? true;
   }
 }
@@ -140,7 +146,10 @@ function canStoreKeys(parts: KeyspaceParts, database: number): boolean {
 }
 
 /** Returns the error for a database index that this server does not have. */
-export function beyond({ loadedDatabases, clusterEnabled }: KeyspaceParts, database: number): RdbError {
+export function databaseRangeError(
+  { loadedDatabases, clusterEnabled }: KeyspaceParts,
+  database: number,
+): RdbError {
   const cause =
     clusterEnabled === true ? "other databases need 'cluster-enabled no'" : "see the 'databases' directive";
   return new RdbError(`database ${database} is out of range: this server has ${loadedDatabases} (${cause})`);
@@ -151,7 +160,7 @@ function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): vo
   const { memory, keys } = parts;
   const { database, key, expireAtMs } = about;
   memory.database = database;
-  const options = expireAtMs === undefined ? FOR_EVER : { expireAtMs };
+  const options = expireAtMs === undefined ? NO_EXPIRY : { expireAtMs };
   const clock = keys.clockFor(about);
   const store = (): void => memory.withoutEvents(() => keys.setString(key, value, options));
   if (clock === undefined) store();
@@ -167,7 +176,7 @@ function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: In
 }
 
 /** Loads a large string incrementally, copying each chunk directly to its final location. */
-class TextSink implements RdbValue {
+class LargeStringSink implements RdbValue {
   readonly #incoming: IncomingValue | undefined;
   #left: number;
 
@@ -176,7 +185,7 @@ class TextSink implements RdbValue {
     private readonly about: RdbKey,
     private readonly length: number,
     isKept: boolean,
-    private readonly stored: () => void,
+    private readonly onStored: () => void,
   ) {
     this.#left = length;
     if (!isKept) return;
@@ -195,7 +204,7 @@ class TextSink implements RdbValue {
     this.#incoming?.feedBytes(piece, this.length);
     if (this.#left === 0 && this.#incoming !== undefined) {
       storeValue(this.parts, this.about, this.#incoming);
-      this.stored();
+      this.onStored();
     }
     return piece.length;
   }
@@ -215,7 +224,7 @@ class CollectionSink implements RdbValue {
     private readonly about: RdbKey,
     type: number,
     private readonly isKept: boolean,
-    private readonly stored: () => void,
+    private readonly onStored: () => void,
   ) {
     const key = about.key.slice(); // the reader reuses its buffer
     this.#incoming = parts.rdb.incoming(about.key, type, about.expireAtMs ?? 0, isKept, () => {
@@ -240,6 +249,6 @@ class CollectionSink implements RdbValue {
   #end(): void {
     if (!this.isKept || this.#incoming.isEmpty) return this.abandon();
     storeValue(this.parts, this.about, this.#incoming);
-    this.stored();
+    this.onStored();
   }
 }

@@ -150,10 +150,10 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
 ]); // prettier-ignore
 
 const MISSING = Symbol("incomplete record");
-const CUT_SHORT = "unexpected end of file";
+const UNEXPECTED_EOF = "unexpected end of file";
 const HEAD_LENGTH = 9;
 /** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
-const LONG_TEXT = 262_144;
+const MAX_BUFFERED_STRING_BYTES = 262_144;
 /**
  * Extra buffer capacity, in bytes, for the chunk that completes a large record. Also the largest buffer that
  * is kept for reuse.
@@ -188,7 +188,7 @@ export class RdbReader {
   /** Total size of the input in bytes; Infinity if unknown. */
   #inputBytes = Infinity;
   /** Number of input bytes that precede `#bytes`. */
-  #behind = 0;
+  #consumedBytes = 0;
   #crc = 0n;
   #database = 0;
   #expireAtMs: number | undefined;
@@ -220,7 +220,7 @@ export class RdbReader {
   /** Parses the next chunk and passes complete records to the sink. Throws RdbError. */
   feed(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    if (this.done) return this.#passOn(bytes);
+    if (this.done) return this.#emitRest(bytes);
     if (this.#keptLength + bytes.length < this.#needed) return this.#keep(bytes);
     this.#join(bytes);
     const piece = this.sink.piece?.(this.#bytes);
@@ -237,12 +237,12 @@ export class RdbReader {
       if (error !== MISSING) throw error;
       this.#checkEnd(this.#needed);
     }
-    if (!this.done) this.#sum(recordAt);
+    if (!this.done) this.#updateChecksum(recordAt);
     this.#keepFrom(recordAt);
   }
 
   /** True if the input so far ends inside a collection or a large string. */
-  get isInside(): boolean {
+  get isInsideValue(): boolean {
     return this.#value !== undefined;
   }
 
@@ -254,7 +254,7 @@ export class RdbReader {
 
   /** Signals the end of the input. Throws RdbError if the RDB is incomplete. */
   finish(): void {
-    if (!this.done) throw new RdbError(CUT_SHORT);
+    if (!this.done) throw new RdbError(UNEXPECTED_EOF);
   }
 
   /** Aborts the load and discards any incomplete value. */
@@ -297,8 +297,8 @@ export class RdbReader {
   #keepFrom(from: number): void {
     const rest = this.#bytes.subarray(from);
     this.#bytes = NOTHING;
-    this.#behind += from;
-    if (rest.length > 0 && this.done) this.#passOn(rest);
+    this.#consumedBytes += from;
+    if (rest.length > 0 && this.done) this.#emitRest(rest);
     if (rest.length > 0 && !this.done) {
       this.#needed = Math.max(this.#needed - from, rest.length + 1);
       this.#keep(rest);
@@ -307,7 +307,7 @@ export class RdbReader {
     }
   }
 
-  #passOn(bytes: Uint8Array): void {
+  #emitRest(bytes: Uint8Array): void {
     if (this.takeRest === undefined) throw new RdbError("unexpected data after the end of the RDB");
     this.takeRest(bytes);
   }
@@ -389,7 +389,7 @@ export class RdbReader {
     const key = this.#string();
     if (unsupported !== undefined)
       throw new RdbError(`cannot load key ${keyText(key)}: slotmesh does not support ${unsupported}`);
-    const length = type === RDB_TYPE_STRING ? this.#longText() : undefined;
+    const length = type === RDB_TYPE_STRING ? this.#largeStringLength() : undefined;
     const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;
     const about: RdbKey = {
       database: this.#database,
@@ -410,14 +410,14 @@ export class RdbReader {
    * Returns the length of the next string if it should be streamed to the sink. Returns undefined for a short
    * or compressed string.
    */
-  #longText(): number | undefined {
+  #largeStringLength(): number | undefined {
     const from = this.#at;
     const first = this.#byte();
     if (first >> 6 !== RDB_ENCODED && this.sink.text !== undefined) {
       const length = this.#lengthFrom(first);
       this.#checkLength(length);
       this.#checkEnd(this.#at + length);
-      if (length > LONG_TEXT) return length;
+      if (length > MAX_BUFFERED_STRING_BYTES) return length;
     }
     this.#at = from;
     return undefined;
@@ -441,7 +441,7 @@ export class RdbReader {
     const end = this.#at;
     if (this.version >= 5) {
       const found = this.#view.getBigUint64(this.#take(8), true);
-      this.#sum(end);
+      this.#updateChecksum(end);
       // A checksum of 0 means that the file was written with checksums disabled.
       if (this.verifies && found !== 0n && found !== this.#crc) throw new RdbError("Wrong RDB checksum");
     }
@@ -449,7 +449,7 @@ export class RdbReader {
   }
 
   /** Adds the current chunk, up to `end`, to the checksum. */
-  #sum(end: number): void {
+  #updateChecksum(end: number): void {
     if (this.verifies) this.#crc = this.codec.crc64(this.#crc, this.#bytes.subarray(0, end));
   }
 
@@ -522,7 +522,7 @@ export class RdbReader {
    * @param end end of the record, relative to the start of `#bytes`
    */
   #checkEnd(end: number): void {
-    if (this.#behind + end > this.#inputBytes) throw new RdbError(CUT_SHORT);
+    if (this.#consumedBytes + end > this.#inputBytes) throw new RdbError(UNEXPECTED_EOF);
   }
 
   #raw(length: number): Uint8Array {

@@ -32,7 +32,7 @@ export interface SlotSource {
   /** True once all keys have been written. */
   readonly isComplete: boolean;
   /** True if the last step ended in the middle of a value. */
-  readonly isInside: boolean;
+  readonly isInsideValue: boolean;
   /** Number of keys in the slot when serialization started. */
   readonly keyCount: number;
   more(): Uint8Array;
@@ -40,11 +40,11 @@ export interface SlotSource {
    * Appends the entry of a key that is about to change to `out`, unless it is already written. Returns false
    * if the value is too large for one step.
    */
-  key(key: Bytes, out: GrowingBytes): boolean;
+  writeKey(key: Bytes, out: GrowingBytes): boolean;
   /** Returns a copy of the key name. */
   copy(key: Bytes): Uint8Array;
   /** Starts writing a large value out of order and returns its first chunk. */
-  long(key: Uint8Array): Uint8Array;
+  beginLargeValue(key: Uint8Array): Uint8Array;
   /** Updates the database number after the slot's keys have moved, for example by SWAPDB. */
   setDatabase(database: number): void;
   /** Skips all unwritten keys. A partly written value is still completed. */
@@ -62,7 +62,7 @@ export interface SnapshotSource {
   begin(database: number, slot: number): SlotSource | undefined;
 }
 
-interface Remaining {
+interface DatabaseProgress {
   /** Database number at the start of the snapshot, which is also its number in the file. */
   readonly database: number;
   /** Current database number, which SWAPDB may have changed. */
@@ -84,7 +84,7 @@ interface Remaining {
 
 /** A large value that a command is waiting to modify. */
 interface Awaited {
-  readonly remaining: Remaining;
+  readonly remaining: DatabaseProgress;
   readonly slot: number;
   readonly key: Uint8Array;
 }
@@ -94,9 +94,9 @@ export class Snapshot {
   written: () => void = () => {};
   /** Number of keys in the completed slots. */
   keysDone = 0;
-  readonly #remaining: Remaining[];
+  readonly #remaining: DatabaseProgress[];
   /** The slot whose last step ended in the middle of a value. */
-  #inside: readonly [Remaining, number, SlotSource] | undefined;
+  #partialValue: readonly [DatabaseProgress, number, SlotSource] | undefined;
   /** Large values to write next, by database and key. */
   readonly #awaited = new Map<string, Awaited>();
   #isWaitedFor = false;
@@ -152,7 +152,7 @@ export class Snapshot {
    * @param database current database number; undefined for all databases
    * @returns false if `shouldContinue` stopped the work before it was complete
    */
-  hasWritten(database: number | undefined, shouldContinue: () => boolean): boolean {
+  writeDatabase(database: number | undefined, shouldContinue: () => boolean): boolean {
     const isLeft = (): boolean =>
       database === undefined ? !this.#isDone : this.#remaining.some(({ current }) => current === database);
     this.#remaining.sort((a, b) => Number(b.current === database) - Number(a.current === database));
@@ -187,7 +187,7 @@ export class Snapshot {
    * the slot: an import can refill it without calling `prepare`, and those keys belong only in the mutation
    * log.
    */
-  emptied(slot: number): void {
+  onSlotEmptied(slot: number): void {
     for (const remaining of this.#remaining) this.#end(remaining, slot);
   }
 
@@ -214,7 +214,7 @@ export class Snapshot {
   }
 
   /** Like `prepare`, but writes large values synchronously, for callers that cannot wait. */
-  prepareAtOnce(slot: number, key: Bytes): void {
+  prepareSync(slot: number, key: Bytes): void {
     while (!this.prepare(slot, key)) this.step(() => this.#isWaitedFor);
   }
 
@@ -233,8 +233,8 @@ export class Snapshot {
    * the time.
    */
   #writePiece(): boolean {
-    if (this.#inside !== undefined) {
-      const [remaining, slot, source] = this.#inside;
+    if (this.#partialValue !== undefined) {
+      const [remaining, slot, source] = this.#partialValue;
       this.#put(remaining, slot, source, source.more());
       return true;
     }
@@ -256,13 +256,13 @@ export class Snapshot {
 
   #writeAwaited({ remaining, slot, key }: Awaited): boolean {
     const source = remaining.open.get(slot);
-    if (source !== undefined) this.#put(remaining, slot, source, source.long(key));
+    if (source !== undefined) this.#put(remaining, slot, source, source.beginLargeValue(key));
     this.#notifyWaiters();
     return true;
   }
 
   /** Continues with the next slot in order. */
-  #writeNext(current: Remaining): boolean {
+  #writeNext(current: DatabaseProgress): boolean {
     const slot = current.next;
     if (slot === SLOT_COUNT) {
       this.#writeEarly(current);
@@ -279,7 +279,7 @@ export class Snapshot {
   }
 
   /** Starts writing a slot. Returns undefined if the slot is empty. */
-  #begin(remaining: Remaining, slot: number): SlotSource | undefined {
+  #begin(remaining: DatabaseProgress, slot: number): SlotSource | undefined {
     remaining.begun[slot] = 1;
     const source = this.source.begin(remaining.currentDatabases[slot]!, slot);
     if (source !== undefined) remaining.open.set(slot, source);
@@ -287,32 +287,32 @@ export class Snapshot {
   }
 
   /** Skips the rest of a slot, except for a partly written value. */
-  #end(remaining: Remaining, slot: number): void {
+  #end(remaining: DatabaseProgress, slot: number): void {
     remaining.begun[slot] = 1;
     const source = remaining.open.get(slot);
     source?.end();
     if (source?.isComplete === true) this.#completeSlot(remaining, slot, source);
   }
 
-  #completeSlot(remaining: Remaining, slot: number, source: SlotSource): void {
+  #completeSlot(remaining: DatabaseProgress, slot: number, source: SlotSource): void {
     this.keysDone += source.keyCount;
     remaining.open.delete(slot);
     source.close();
   }
 
   /** Writes a key early, or queues it if its value is large. Returns true if the key may be modified now. */
-  #writeKey(remaining: Remaining, slot: number, source: SlotSource, key: Bytes): boolean {
+  #writeKey(remaining: DatabaseProgress, slot: number, source: SlotSource, key: Bytes): boolean {
     const { database, early } = remaining;
-    if (!source.key(key, early)) {
+    if (!source.writeKey(key, early)) {
       const kept = source.copy(key);
       this.#awaited.set(`${database} ${byteText(kept)}`, { remaining, slot, key: kept });
       return false;
     }
-    if (early.end >= EARLY_BYTES && this.#inside === undefined) this.#writeEarly(remaining);
+    if (early.end >= EARLY_BYTES && this.#partialValue === undefined) this.#writeEarly(remaining);
     return true;
   }
 
-  #writeEarly(remaining: Remaining): void {
+  #writeEarly(remaining: DatabaseProgress): void {
     const { early } = remaining;
     const { end } = early;
     early.end = 0;
@@ -320,25 +320,25 @@ export class Snapshot {
   }
 
   /** Writes a chunk of a slot and updates the slot's progress. */
-  #put(remaining: Remaining, slot: number, source: SlotSource, bytes: Uint8Array): void {
+  #put(remaining: DatabaseProgress, slot: number, source: SlotSource, bytes: Uint8Array): void {
     this.#write(remaining, bytes);
-    if (source.isInside) {
-      this.#inside = [remaining, slot, source];
+    if (source.isInsideValue) {
+      this.#partialValue = [remaining, slot, source];
       return;
     }
     if (source.isComplete) this.#completeSlot(remaining, slot, source);
-    if (this.#inside === undefined) return;
-    this.#inside = undefined;
+    if (this.#partialValue === undefined) return;
+    this.#partialValue = undefined;
     this.#notifyWaiters();
   }
 
-  #write({ database, sizes }: Remaining, bytes: Uint8Array): void {
+  #write({ database, sizes }: DatabaseProgress, bytes: Uint8Array): void {
     this.writer.entries(database, sizes, bytes);
   }
 
   /** Notifies waiting commands that a large value may have been written, so that they retry. */
   #notifyWaiters(): void {
-    if (!this.#isWaitedFor || this.#inside !== undefined) return;
+    if (!this.#isWaitedFor || this.#partialValue !== undefined) return;
     this.#isWaitedFor = this.#awaited.size > 0;
     this.written();
   }

@@ -237,7 +237,9 @@ class SnapshotLoader implements ImportSnapshotLoader {
   }
 
   get mustWait(): boolean {
-    return this.#reader.isInside && this.#added !== undefined && !this.parts.snapshots.prepare(this.#added);
+    return (
+      this.#reader.isInsideValue && this.#added !== undefined && !this.parts.snapshots.prepare(this.#added)
+    );
   }
 
   feed(bytes: Uint8Array): void {

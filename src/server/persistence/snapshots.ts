@@ -103,7 +103,7 @@ export class Snapshots {
   flushing(database?: number): void {
     const endUs = monotonicUs() + this.patienceUs;
     this.#each((snapshot) => {
-      if (snapshot.hasWritten(database, () => monotonicUs() < endUs)) return;
+      if (snapshot.writeDatabase(database, () => monotonicUs() < endUs)) return;
       this.patienceUs *= 2;
       throw OVERTAKEN;
     });
@@ -116,7 +116,7 @@ export class Snapshots {
 
   /** Nothing is left of slots that are to be filled anew: see Snapshot. */
   emptied(slots: readonly number[]): void {
-    for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.emptied(slot);
+    for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.onSlotEmptied(slot);
   }
 
   /** The keys of slots are about to pass from one database into another, which has none of them. */
@@ -141,7 +141,7 @@ export class Snapshots {
     for (const [snapshot, owner] of this.#active) {
       if (snapshot.isComplete(slot)) continue;
       try {
-        if (atOnce) snapshot.prepareAtOnce(slot, key);
+        if (atOnce) snapshot.prepareSync(slot, key);
         else if (!snapshot.prepare(slot, key)) {
           mayChange = false;
           owner.isWaitedFor();

@@ -5,7 +5,7 @@
 import { parseControlRecord } from "../../migration/remarks.ts";
 import { Spool } from "../../io/disk.ts";
 import { stagingDatabase } from "../../rdb/hidden-databases.ts";
-import { beyond, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
+import { databaseRangeError, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
 import { STAGING_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/holders.ts";
@@ -129,7 +129,8 @@ export class ReplicaLoader {
     if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);
-    if (!isDatabase(this.host, this.#streamDatabase)) throw beyond(this.host, this.#streamDatabase);
+    if (!isDatabase(this.host, this.#streamDatabase))
+      throw databaseRangeError(this.host, this.#streamDatabase);
   }
 
   #onControlRecord(text: string): void {

@@ -65,7 +65,7 @@ class Bench {
 
   private about(database: number, key: string): void {
     this.memory.database = database;
-    this.snapshot?.prepareAtOnce(this.keys.slotOf(bytes(key)), bytes(key));
+    this.snapshot?.prepareSync(this.keys.slotOf(bytes(key)), bytes(key));
   }
 }
 
@@ -163,7 +163,7 @@ describe("a snapshot", () => {
         snapshot.step(() => --slots > 0);
         change(30);
         if (random(40) === 0) {
-          expect(snapshot.hasWritten(1, () => true)).toBe(true);
+          expect(snapshot.writeDatabase(1, () => true)).toBe(true);
           bench.keys.flush(1);
           for (const key of model.keys()) if (key.startsWith("1/")) model.delete(key);
         }

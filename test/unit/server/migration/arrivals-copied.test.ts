@@ -232,7 +232,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   client.ask("SET", "key", "ours");
   arrive(node, "other"); // so that the copy has a part for what arrives
   const copying = new Copying(node);
-  copying.snapshot.hasWritten(0, () => true);
+  copying.snapshot.writeDatabase(0, () => true);
   node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
   const slot = arrive(node, "key");
   copying.check();
