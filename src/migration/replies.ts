@@ -58,14 +58,14 @@ export class RestoreReplies {
   /** Parses received bytes. Returns false on a protocol error. */
   feed(chunk: Uint8Array): boolean {
     const bytes = this.#rest.length === 0 ? chunk : joinBytes([this.#rest, chunk]);
-    const end = this.#restores === undefined ? 0 : this.#lines(bytes);
+    const end = this.#restores === undefined ? 0 : this.#readLines(bytes);
     if (end === undefined) return false;
     this.#rest = end === bytes.length ? NOTHING : bytes.slice(end);
     return this.isComplete || this.#rest.length <= LONGEST_LINE;
   }
 
   /** Parses complete reply lines. Returns the offset after the last one, or undefined on a protocol error. */
-  #lines(bytes: Uint8Array): number | undefined {
+  #readLines(bytes: Uint8Array): number | undefined {
     let at = 0;
     while (!this.isComplete) {
       if (this.#setupRepliesLeft === 0 && this.#setupError === undefined && isOk(bytes, at)) {

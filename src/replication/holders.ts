@@ -33,15 +33,17 @@ export interface InSyncReplicas {
 }
 
 /** Identifies one process of a replica. The session changes with each restart. */
-export interface Member {
+export interface ReplicaIdentity {
   readonly id: string;
   readonly session: string;
 }
 
-export const isAmong = (inSyncReplicas: InSyncReplicas | undefined, member: Member | undefined): boolean =>
-  member !== undefined && inSyncReplicas?.sessions.get(member.id) === member.session;
+export const isInSync = (
+  inSyncReplicas: InSyncReplicas | undefined,
+  member: ReplicaIdentity | undefined,
+): boolean => member !== undefined && inSyncReplicas?.sessions.get(member.id) === member.session;
 
-const NAME = `${CONTROL_RECORD_PREFIX}holders `;
+const RECORD_PREFIX = `${CONTROL_RECORD_PREFIX}holders `;
 const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
 
 /**
@@ -52,26 +54,30 @@ export const MEMBER_CAPABILITY = "slotmesh:";
 export const MASTER_CAPABILITY = "slotmesh-master:";
 
 /** Formats the `id/session` text that a replica sends to its master in the handshake. */
-export const memberName = (id: string, session: string): string => `${id}/${session}`;
+export const formatReplicaIdentity = (id: string, session: string): string => `${id}/${session}`;
 
 /** Parses `id/session`. Returns undefined if the text is malformed. */
-export function parseMember(text: string): Member | undefined {
+export function parseReplicaIdentity(text: string): ReplicaIdentity | undefined {
   const [, id, session] = MEMBER.exec(text) ?? [];
   return id === undefined || session === undefined ? undefined : { id, session };
 }
 
 export function formatInSyncReplicas({ requiredAcks, epoch, sessions }: InSyncReplicas): string {
   return (
-    NAME +
-    [requiredAcks, epoch, ...Array.from(sessions, ([id, session]) => memberName(id, session))].join(" ")
+    RECORD_PREFIX +
+    [
+      requiredAcks,
+      epoch,
+      ...Array.from(sessions, ([id, session]) => formatReplicaIdentity(id, session)),
+    ].join(" ")
   );
 }
 
 /** Parses a `slotmesh:holders` control record. Returns undefined for any other text. */
 export function parseInSyncReplicas(text: string): InSyncReplicas | undefined {
-  if (!text.startsWith(NAME)) return undefined;
-  const [requiredAcks = "", epoch = "", ...names] = text.slice(NAME.length).split(" ");
-  const members = names.map(parseMember);
+  if (!text.startsWith(RECORD_PREFIX)) return undefined;
+  const [requiredAcks = "", epoch = "", ...names] = text.slice(RECORD_PREFIX.length).split(" ");
+  const members = names.map(parseReplicaIdentity);
   if (!/^\d{1,9} \d{1,16}$/.test(`${requiredAcks} ${epoch}`)) return undefined;
   const sessions = new Map<string, string>();
   for (const member of members) {
@@ -86,13 +92,13 @@ export function parseInSyncReplicas(text: string): InSyncReplicas | undefined {
  * connection.
  */
 export interface ConnectedReplica {
-  readonly member: Member | undefined;
+  readonly member: ReplicaIdentity | undefined;
   /** Replication offset that the replica has acknowledged. */
   readonly ackOffset: number;
 }
 
 /** An in-sync replica set that a later control record has replaced. */
-interface Former {
+interface PreviousSet {
   readonly inSyncReplicas: InSyncReplicas;
   /** Offset of the end of the control record that replaced this set. */
   readonly until: number;
@@ -107,9 +113,9 @@ export class CommitTracker {
   /** The most recent offset range that contains no writes. */
   #idle = { from: 0, to: 0 };
   #inSyncReplicas = EMPTY_SET;
-  #former: Former[] = [];
+  #former: PreviousSet[] = [];
   /** Replicas that a control record has listed since they connected. */
-  readonly #named = new WeakSet<ConnectedReplica>();
+  readonly #announced = new WeakSet<ConnectedReplica>();
 
   /**
    * @param ownId returns this node's ID; a promoted replica is itself a member of the set that its old master
@@ -139,8 +145,8 @@ export class CommitTracker {
     return this.#inSyncReplicas.requiredAcks > 0 ? this.#inSyncReplicas : undefined;
   }
 
-  isNamed(replica: ConnectedReplica): boolean {
-    return this.#named.has(replica);
+  isAnnounced(replica: ConnectedReplica): boolean {
+    return this.#announced.has(replica);
   }
 
   /**
@@ -158,7 +164,7 @@ export class CommitTracker {
     const isSame =
       requiredAcks === old.requiredAcks &&
       sessions.size === old.sessions.size &&
-      present.every((replica) => this.#named.has(replica));
+      present.every((replica) => this.#announced.has(replica));
     if (isSame || (requiredAcks === 0 && old.requiredAcks === 0)) return undefined;
     return { requiredAcks, epoch: this.epoch(), sessions };
   }
@@ -171,7 +177,7 @@ export class CommitTracker {
     if (this.#inSyncReplicas.requiredAcks > 0)
       this.#former.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
     this.#inSyncReplicas = inSyncReplicas;
-    for (const replica of replicas) this.#named.add(replica);
+    for (const replica of replicas) this.#announced.add(replica);
   }
 
   /**
@@ -181,10 +187,10 @@ export class CommitTracker {
   skipNonWrites(from: number, to: number): void {
     if (from >= this.#idle.from && from <= this.#idle.to) this.#idle.to = Math.max(this.#idle.to, to);
     else this.#idle = { from, to };
-    this.#passIdle();
+    this.#skipIdleRange();
   }
 
-  #passIdle(): void {
+  #skipIdleRange(): void {
     if (this.committedOffset >= this.#idle.from)
       this.committedOffset = Math.max(this.committedOffset, this.#idle.to);
   }
@@ -195,13 +201,13 @@ export class CommitTracker {
     if (this.#former.length > 0) return false;
     const { requiredAcks } = this.#inSyncReplicas;
     const offsets = replicas
-      .filter(({ member }) => isAmong(this.#inSyncReplicas, member))
+      .filter(({ member }) => isInSync(this.#inSyncReplicas, member))
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
     const committed = requiredAcks === 0 ? 0 : (offsets[requiredAcks - 1] ?? 0);
     if (committed <= this.committedOffset) return false;
     this.committedOffset = committed;
-    this.#passIdle();
+    this.#skipIdleRange();
     return true;
   }
 
@@ -209,8 +215,8 @@ export class CommitTracker {
    * Returns true if the given replicas are enough to commit more writes, once they have acknowledged the
    * pending control records.
    */
-  suffice(requiredAcks: number, replicas: readonly ConnectedReplica[]): boolean {
-    const named = replicas.filter((replica) => this.#named.has(replica));
+  hasEnoughReplicas(requiredAcks: number, replicas: readonly ConnectedReplica[]): boolean {
+    const named = replicas.filter((replica) => this.#announced.has(replica));
     return (
       named.length >= requiredAcks &&
       this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, named))
@@ -221,7 +227,7 @@ export class CommitTracker {
    * Returns true if a previous set is obsolete: a replica that lacks the record that replaced it can no
    * longer win an election.
    */
-  #isOver({ inSyncReplicas, until }: Former, replicas: readonly ConnectedReplica[]): boolean {
+  #isOver({ inSyncReplicas, until }: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
     const own = this.ownId();
     const ids = [...inSyncReplicas.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
     const having = ids.filter(

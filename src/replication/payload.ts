@@ -37,7 +37,7 @@ export class PayloadReader {
 
   take(bytes: Uint8Array): PayloadPart {
     if (this.#form === undefined) return this.#readHeader(bytes);
-    return "mark" in this.#form ? this.#untilMark(this.#form, bytes) : this.#counted(this.#form, bytes);
+    return "mark" in this.#form ? this.#readUntilMark(this.#form, bytes) : this.#counted(this.#form, bytes);
   }
 
   #readHeader(bytes: Uint8Array): PayloadPart {
@@ -85,7 +85,7 @@ export class PayloadReader {
   }
 
   /** Reads a diskless payload. The last 40 bytes stay buffered because they may be the end mark. */
-  #untilMark(form: { mark: Uint8Array; tail: Uint8Array }, bytes: Uint8Array): PayloadPart {
+  #readUntilMark(form: { mark: Uint8Array; tail: Uint8Array }, bytes: Uint8Array): PayloadPart {
     const { tail } = form;
     const keepFromTail = Math.max(0, Math.min(tail.length, MARK_LENGTH - bytes.length));
     const sent = tail.subarray(0, tail.length - keepFromTail);

@@ -60,7 +60,7 @@ export type PsyncReply =
   /** `replId` is the master's current replication ID; undefined if it is unchanged. */
   | { readonly type: "partial"; readonly replId: string | undefined }
   /** A temporary error: a later attempt may succeed. */
-  | { readonly type: "notNow" }
+  | { readonly type: "retryLater" }
   /** The master does not support PSYNC. */
   | { readonly type: "unknown" }
   | { readonly type: "wrong" };
@@ -80,6 +80,6 @@ export function parsePsyncReply(line: string, hasData: boolean): PsyncReply {
     const isRight = hasData && (replId === undefined || isReplId(replId));
     return isRight ? { type: "partial", replId } : { type: "wrong" };
   }
-  if (/^-(NOMASTERLINK|LOADING|NOAUTH|NOPERM|MASTERDOWN)/.test(line)) return { type: "notNow" };
+  if (/^-(NOMASTERLINK|LOADING|NOAUTH|NOPERM|MASTERDOWN)/.test(line)) return { type: "retryLater" };
   return { type: line.startsWith("-") ? "unknown" : "wrong" };
 }

@@ -3,7 +3,7 @@
 import type { Part } from "../resp/encode.ts";
 
 /** Server state that the state machine reads. Values are read again at each step. */
-export interface ReplicaSurroundings {
+export interface ReplicaContext {
   /** Replication ID of the current data; undefined if there is none, which forces a full sync. */
   readonly replId: string | undefined;
   /** Replication offset applied so far. */
@@ -77,7 +77,7 @@ export type ReplicaEffect =
   | { readonly type: "rdbData"; readonly bytes: Uint8Array }
   | { readonly type: "rdbEnd" }
   /** The master accepted a partial resync. `replId` is its current ID, if it sent one. */
-  | { readonly type: "continues"; readonly replId: string | undefined }
+  | { readonly type: "partialResync"; readonly replId: string | undefined }
   /**
    * Result of `PSYNC … FAILOVER`. `refusal` is the target's reply if it refused, or undefined if it is now
    * the master.

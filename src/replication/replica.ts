@@ -9,18 +9,18 @@ import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./holders.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
-import type { ReplicaEffect, ReplicaEvent, ReplicaSurroundings } from "./replica-events.ts";
+import type { ReplicaEffect, ReplicaEvent, ReplicaContext } from "./replica-events.ts";
 
 type Phase =
   | { readonly name: "idle" }
   | { readonly name: "waiting"; readonly retryAtMs: number }
-  | { readonly name: "connecting" | "greeting" | "psync" }
+  | { readonly name: "connecting" | "ping" | "psync" }
   /**
    * `switchesMaster`: after the load, connect to the new master instead of going online with the sender of
    * the RDB.
    */
-  | { readonly name: "loading"; readonly isLastOfLink?: true }
-  | { readonly name: "introducing"; readonly awaited: string[] }
+  | { readonly name: "loading"; readonly switchesMaster?: true }
+  | { readonly name: "replconf"; readonly awaited: string[] }
   | {
       readonly name: "transfer";
       readonly replId: string | undefined;
@@ -33,7 +33,7 @@ type Phase =
 export type LinkState = "none" | "connect" | "connecting" | "handshake" | "sync" | "connected";
 
 const RETRY_FIRST_MS = 100;
-const RETRY_LONGEST_MS = 1000;
+const RETRY_MAX_MS = 1000;
 const ACK_EVERY_MS = 1000;
 const LINE_LIMIT = 65536;
 /**
@@ -59,7 +59,7 @@ export class ReplicaMachine {
   #effects: ReplicaEffect[] = [];
 
   constructor(
-    private readonly context: ReplicaSurroundings,
+    private readonly context: ReplicaContext,
     private readonly bufferLimitBytes = BUFFER_LIMIT_BYTES,
   ) {}
 
@@ -111,8 +111,8 @@ export class ReplicaMachine {
       case "replicate":
         this.#master = { host: event.host, port: event.port };
         if (this.#phase.name === "loading" && event.sharesHistory === true)
-          this.#phase = { name: "loading", isLastOfLink: true };
-        else this.#startOver();
+          this.#phase = { name: "loading", switchesMaster: true };
+        else this.#reconnect();
         break;
       case "stop":
         this.#closeLink();
@@ -122,7 +122,7 @@ export class ReplicaMachine {
       case "connected":
         if (this.#phase.name !== "connecting") break;
         this.#receivedAtMs = nowMs;
-        this.#phase = { name: "greeting" };
+        this.#phase = { name: "ping" };
         this.#send("PING");
         break;
       case "closed":
@@ -210,7 +210,7 @@ export class ReplicaMachine {
           this.#effects.push({ type: "stream", bytes: rest });
           return;
         default:
-          rest = this.#lines(rest);
+          rest = this.#readLine(rest);
       }
     }
   }
@@ -226,7 +226,7 @@ export class ReplicaMachine {
     else this.#lost = "the replication stream exceeded the buffer limit while the RDB was loading";
   }
 
-  #lines(bytes: Uint8Array): Uint8Array {
+  #readLine(bytes: Uint8Array): Uint8Array {
     const end = bytes.indexOf(LF);
     const part = end < 0 ? bytes : bytes.subarray(0, end);
     const line = new Uint8Array(this.#line.length + part.length);
@@ -247,12 +247,12 @@ export class ReplicaMachine {
     // An empty line is a keepalive that the master sends while it prepares its reply.
     if (line === "") return;
     const phase = this.#phase;
-    if (phase.name === "greeting") this.#greeted(line);
-    else if (phase.name === "introducing") this.#introduced(phase.awaited, line);
+    if (phase.name === "ping") this.#onPingReply(line);
+    else if (phase.name === "replconf") this.#onHandshakeReply(phase.awaited, line);
     else if (phase.name === "psync") this.#onPsyncReply(line);
   }
 
-  #greeted(line: string): void {
+  #onPingReply(line: string): void {
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
     const { user, password, port, announceIp, member, masterId } = this.context;
@@ -269,10 +269,10 @@ export class ReplicaMachine {
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
     ];
     ask("REPLCONF capa", "REPLCONF", "capa", "eof", "capa", "psync2", ...own);
-    this.#phase = { name: "introducing", awaited };
+    this.#phase = { name: "replconf", awaited };
   }
 
-  #introduced(awaited: string[], line: string): void {
+  #onHandshakeReply(awaited: string[], line: string): void {
     const asked = awaited.shift();
     if (line.startsWith("-")) {
       if (asked === "AUTH")
@@ -300,9 +300,9 @@ export class ReplicaMachine {
         return this.#expectRdb(answer.replId, answer.offset);
       case "partial":
         this.#log("notice", "Successful partial resynchronization with master.");
-        this.#effects.push({ type: "continues", replId: answer.replId });
+        this.#effects.push({ type: "partialResync", replId: answer.replId });
         return this.#goOnline();
-      case "notNow":
+      case "retryLater":
         return this.#fail(`Master is currently unable to PSYNC, retrying: ${line}`, "notice");
       case "wrong":
         return this.#fail(`Unexpected reply to PSYNC from master: ${line}`, "warning");
@@ -342,7 +342,7 @@ export class ReplicaMachine {
   #loaded(): void {
     if (this.#phase.name !== "loading") return;
     this.#log("notice", "MASTER <-> REPLICA sync: Finished with success");
-    if (this.#phase.isLastOfLink) return this.#startOver();
+    if (this.#phase.switchesMaster) return this.#reconnect();
     this.#goOnline();
     for (const bytes of this.#buffered) this.#effects.push({ type: "stream", bytes });
     this.#buffered = [];
@@ -372,10 +372,10 @@ export class ReplicaMachine {
     this.#log(level, `Replication link to MASTER is down: ${reason}`);
     this.#closeLink();
     this.#phase = { name: "waiting", retryAtMs: this.#nowMs + this.#retryMs };
-    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_LONGEST_MS);
+    this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MAX_MS);
   }
 
-  #startOver(): void {
+  #reconnect(): void {
     this.#closeLink();
     this.#retryMs = RETRY_FIRST_MS;
     this.#connect();

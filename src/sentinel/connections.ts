@@ -34,7 +34,7 @@ export function reconnect(step: StepContext, instance: Instance): void {
   if (link.commands === undefined) {
     link.commands = open(step, instance);
     link.commandsSinceMs = nowMs;
-    for (const request of greeting(step, instance, "cmd")) send(step, instance, request);
+    for (const request of handshake(step, instance, "cmd")) send(step, instance, request);
     sendPing(step, instance);
   }
   if (instance.kind !== "sentinel" && link.hellos === undefined) {
@@ -42,7 +42,7 @@ export function reconnect(step: StepContext, instance: Instance): void {
     link.hellosSinceMs = nowMs;
     link.lastHelloAtMs = nowMs;
     const requests = [
-      ...greeting(step, instance, "pubsub"),
+      ...handshake(step, instance, "pubsub"),
       [commandOf(instance, "SUBSCRIBE"), HELLO_CHANNEL],
     ];
     link.helloRepliesDue = requests.length;
@@ -61,7 +61,7 @@ function open(step: StepContext, { address, link }: Instance): number {
  * Returns the handshake: AUTH if credentials are configured, and CLIENT SETNAME to identify this sentinel in
  * CLIENT LIST.
  */
-function greeting(
+function handshake(
   step: StepContext,
   instance: Instance,
   purpose: "cmd" | "pubsub",

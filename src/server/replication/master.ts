@@ -4,7 +4,7 @@ import { after, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
-import { MASTER_CAPABILITY, MEMBER_CAPABILITY, parseMember } from "../../replication/holders.ts";
+import { MASTER_CAPABILITY, MEMBER_CAPABILITY, parseReplicaIdentity } from "../../replication/holders.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import type { Part } from "../../resp/encode.ts";
 import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
@@ -131,7 +131,7 @@ export class ReplicationMaster {
         if (fact.name === "eof") link.supportsEof = true;
         if (fact.name === "psync2") link.supportsPsync2 = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
-          link.member = parseMember(fact.name.slice(MEMBER_CAPABILITY.length));
+          link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
         break;

@@ -7,7 +7,7 @@ import { monotonicUs, nowMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/turn.ts";
 import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
-import { type InSyncReplicas, isAmong } from "../../replication/holders.ts";
+import { type InSyncReplicas, isInSync } from "../../replication/holders.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { isDataError } from "../persistence/rdb-refusal.ts";
 import { type FullSyncOrigin, FullSync } from "./replica-copy.ts";
@@ -140,7 +140,7 @@ export class FullSyncScheduler {
   /** Whether a copy can still be had, and the log from its cut on. */
   #isShared(fullSync: FullSync, link: ReplicaLink): boolean {
     const { replId, offset, inSyncReplicas, source } = fullSync.origin;
-    if (isAmong(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
+    if (isInSync(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
     if (!fullSync.isOpen || source === NO_KEYS || replId !== this.history.replId) return false;
     return link.rdbOnly || offset >= this.host.backlog.start;
   }

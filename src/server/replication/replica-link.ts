@@ -5,7 +5,7 @@
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
-import type { ConnectedReplica, Member } from "../../replication/holders.ts";
+import type { ConnectedReplica, ReplicaIdentity } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { FullSyncReader } from "./replica-copy.ts";
 import type { Totals } from "../node/stats.ts";
@@ -28,7 +28,7 @@ export class ReplicaLink implements ConnectedReplica {
   supportsEof = false;
   supportsPsync2 = false;
   /** Who it is, where it is a node of ours. */
-  member: Member | undefined;
+  member: ReplicaIdentity | undefined;
   /** Whom it takes us for, where it says so. */
   masterId: string | undefined;
   /** Wants a copy and no stream. */

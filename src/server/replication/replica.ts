@@ -8,7 +8,12 @@ import { randomHex } from "../../io/random.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
 import type { History } from "../../replication/history.ts";
-import { type InSyncReplicas, isAmong, memberName, parseInSyncReplicas } from "../../replication/holders.ts";
+import {
+  type InSyncReplicas,
+  isInSync,
+  formatReplicaIdentity,
+  parseInSyncReplicas,
+} from "../../replication/holders.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -106,7 +111,7 @@ export class ReplicationReplica {
         return host.config.number("repl-timeout") * 1000;
       },
       get member() {
-        return host.cluster === undefined ? undefined : memberName(host.cluster.id, session);
+        return host.cluster === undefined ? undefined : formatReplicaIdentity(host.cluster.id, session);
       },
       get masterId() {
         return masterId();
@@ -123,7 +128,7 @@ export class ReplicationReplica {
   /** Whether the data has every write that our master may have counted us for. */
   get isInSync(): boolean {
     const { cluster } = this.host;
-    return cluster !== undefined && isAmong(this.inSyncReplicas, { id: cluster.id, session: this.#session });
+    return cluster !== undefined && isInSync(this.inSyncReplicas, { id: cluster.id, session: this.#session });
   }
 
   /**
@@ -265,7 +270,7 @@ export class ReplicationReplica {
         return this.#loader?.feed(effect.bytes);
       case "rdbEnd":
         return this.#loader?.end();
-      case "continues":
+      case "partialResync":
         return this.#continues(effect.replId);
       case "failoverResult":
         return this.listener.onFailoverReply(effect.refusal);

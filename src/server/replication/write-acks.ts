@@ -156,7 +156,7 @@ export class WriteAcks implements OutputBuffer {
   /** A replica has more. */
   acknowledged(link: ReplicaLink): void {
     if (this.#requiredAcks === 0) return;
-    if (!this.#writes.isNamed(link)) this.refresh();
+    if (!this.#writes.isAnnounced(link)) this.refresh();
     else this.#count();
   }
 
@@ -190,7 +190,7 @@ export class WriteAcks implements OutputBuffer {
     const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const wasShort = this.hasTooFewReplicas;
     const responsive = this.master.eligibleReplicas.filter(isResponsive);
-    if (this.#requiredAcks === 0 || this.#writes.suffice(this.#requiredAcks, responsive))
+    if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
       this.#shortSinceMs = undefined;
     else this.#shortSinceMs ??= nowMs();
     const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;

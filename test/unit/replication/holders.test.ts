@@ -109,13 +109,13 @@ describe("a write", () => {
     const [a, b] = [replica("a", 10), replica("b", 100)];
     master.choose(1, [a]);
     master.heldTo([a]);
-    expect(master.writes.suffice(1, [b])).toBe(false);
+    expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
     expect(master.choose(1, [b])).toBe("b");
     expect(master.heldTo([b])).toBe(10);
-    expect(master.writes.suffice(1, [b])).toBe(false);
-    expect(master.writes.suffice(1, [a, b])).toBe(true); // a will hear of b
+    expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
+    expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // a will hear of b
     master.gone.add(idOf("a"));
-    expect(master.writes.suffice(1, [b])).toBe(true);
+    expect(master.writes.hasEnoughReplicas(1, [b])).toBe(true);
     expect(master.heldTo([b])).toBe(100);
   });
 

@@ -82,7 +82,7 @@ function words(effects: readonly ReplicaEffect[]): string[] {
         case "rdbData":
         case "stream":
           return `${effect.type} ${text(effect.bytes)}`;
-        case "continues":
+        case "partialResync":
           return `continues ${effect.replId}`;
         default:
           return effect.type;
