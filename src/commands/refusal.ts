@@ -14,12 +14,12 @@ import type { Memory } from "../engine/memory.ts";
 import { refusal, refusalWithArguments } from "../engine/refused.ts";
 import {
   ReplyError,
-  beyondMap,
+  invalidCoordinates,
   noCentre,
   noInputKeys,
   noShape,
   wrongArgumentCount,
-  wrongForm,
+  subcommandSyntaxError,
 } from "../resp/errors.ts";
 import { UNKNOWN, type CommandTable } from "./table.ts";
 
@@ -65,13 +65,13 @@ export function engineRefusal(
 ): ReplyError {
   if (code === REFUSED_ARITY) return wrongArity(table, id);
   if (code === REFUSED_SUBCOMMAND_SYNTAX)
-    return wrongForm(table.rows[id]!.container!.fullName.toUpperCase(), args.latin1(1));
+    return subcommandSyntaxError(table.rows[id]!.container!.fullName.toUpperCase(), args.latin1(1));
   if (code === REFUSED_NO_INPUT_KEYS) return noInputKeys(table.rows[id]!.fullName);
   if (code === REFUSED_GEO_CENTRE) return noCentre(quoted(args.bytes(0), QUOTED_LIMIT));
   if (code === REFUSED_GEO_SHAPE) return noShape(quoted(args.bytes(0), QUOTED_LIMIT));
   if (code > REFUSED_GEO_COORDINATES_AT) return refusalWithArguments(code, memory, args) ?? refusal(code);
   const at = REFUSED_GEO_COORDINATES_AT - code;
-  return beyondMap(sixDecimals(args.bytes(at)), sixDecimals(args.bytes(at + 1)));
+  return invalidCoordinates(sixDecimals(args.bytes(at)), sixDecimals(args.bytes(at + 1)));
 }
 
 /** Formats a numeric argument like C's `%f`. */

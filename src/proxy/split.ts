@@ -1,7 +1,7 @@
 // Splits a multi-key request, such as MGET or MSET, into parts: one sub-request per destination shard or
 // slot. Each part contains the command name and that destination's keys with their arguments.
 import { copyBytes } from "../resp/copies.ts";
-import { head, headLength } from "../resp/encode.ts";
+import { head, headerLength } from "../resp/encode.ts";
 import type { GrowingBytes } from "../resp/growing-bytes.ts";
 import { acquireBuffer } from "./rooms.ts";
 
@@ -66,6 +66,6 @@ function putWord(buffer: GrowingBytes, { bytes, u32, argv }: Words, index: numbe
 }
 
 function putHead(buffer: GrowingBytes, type: number, value: number): void {
-  buffer.reserve(headLength(value));
+  buffer.reserve(headerLength(value));
   buffer.end = head(buffer.bytes, buffer.end, type, value);
 }

@@ -40,8 +40,8 @@ const LINE_LIMIT = 65536;
 const ARGV_STEP = 1024;
 const INT_MAX = 2147483647;
 /** Limits for unauthenticated clients: the number of arguments, and the bytes per argument. */
-const ANONYMOUS_ARGS = 10;
-const ANONYMOUS_BULK = 16384;
+const UNAUTHENTICATED_MAX_ARGS = 10;
+const UNAUTHENTICATED_MAX_BULK_BYTES = 16384;
 
 const CR = 13;
 const LF = 10;
@@ -154,7 +154,7 @@ export class Decoder {
   }
 
   /** Inserts the saved arguments at the front of the argv table. Returns false if out of memory. */
-  #gather(memory: RequestMemory): boolean {
+  #mergeSaved(memory: RequestMemory): boolean {
     const saved = this.#saved!;
     if (!memory.reserveArgv(this.argc)) return false;
     const { u32, argv } = memory;
@@ -181,7 +181,7 @@ export class Decoder {
         this.argc = 0;
         if (this.at >= end) return INCOMPLETE;
         this.multibulk = memory.bytes[this.at] === ASTERISK;
-        if (this.multibulk && this.#short(memory, end)) return REQUEST;
+        if (this.multibulk && this.#decodeShort(memory, end)) return REQUEST;
         const found = this.multibulk ? this.#head(memory, end) : this.#inline(memory, end);
         if (found !== REQUEST) return found;
         if (!this.multibulk) {
@@ -199,7 +199,7 @@ export class Decoder {
    * bytes. For any other input it returns false and leaves the decoder unchanged. It may read past `end`, but
    * then always returns false.
    */
-  #short(memory: RequestMemory, end: number): boolean {
+  #decodeShort(memory: RequestMemory, end: number): boolean {
     let at = this.at;
     const count = memory.bytes[at + 1]! - ZERO;
     if (!(count >= 1 && count <= 9) || memory.bytes[at + 2] !== CR) return false;
@@ -238,7 +238,8 @@ export class Decoder {
     this.#lineSeen = 0;
     const count = integerAt(bytes, this.at + 1, eol);
     if (count === NOT_INTEGER || count > INT_MAX) return this.#malformed("invalid multibulk length");
-    if (count > ANONYMOUS_ARGS && !this.trusted) return this.#malformed("unauthenticated multibulk length");
+    if (count > UNAUTHENTICATED_MAX_ARGS && !this.trusted)
+      return this.#malformed("unauthenticated multibulk length");
     this.at = eol + 2;
     this.#remaining = count > 0 ? count : 0;
     this.#bulkLength = -1;
@@ -268,7 +269,7 @@ export class Decoder {
       this.#bulkLength = -1;
       this.#remaining--;
     }
-    if (this.#savedCount > 0 && !this.#gather(memory))
+    if (this.#savedCount > 0 && !this.#mergeSaved(memory))
       return this.#malformed("too many arguments for memory");
     return REQUEST;
   }
@@ -303,7 +304,8 @@ export class Decoder {
     if (length === NOT_INTEGER || length < 0 || length > this.bulkLimit) {
       return this.#malformed("invalid bulk length");
     }
-    if (length > ANONYMOUS_BULK && !this.trusted) return this.#malformed("unauthenticated bulk length");
+    if (length > UNAUTHENTICATED_MAX_BULK_BYTES && !this.trusted)
+      return this.#malformed("unauthenticated bulk length");
     this.#bulkLength = length;
     this.at = eol + 2;
     return REQUEST;

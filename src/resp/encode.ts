@@ -27,7 +27,7 @@ export interface LongRequest {
  */
 export function encodeRequest(parts: readonly Part[]): Uint8Array {
   const bodies = parts.map(bodyOf);
-  const bytes = new Uint8Array(headLength(bodies.length) + sizeOf(bodies));
+  const bytes = new Uint8Array(headerLength(bodies.length) + sizeOf(bodies));
   put(bytes, head(bytes, 0, ARRAY, bodies.length), bodies);
   return bytes;
 }
@@ -43,7 +43,7 @@ export function encodeAround(
 ): { head: Uint8Array; tail: Uint8Array } {
   const [first, last] = [before.map(bodyOf), after.map(bodyOf)];
   const count = first.length + 1 + last.length;
-  const start = new Uint8Array(headLength(count) + sizeOf(first) + headLength(length));
+  const start = new Uint8Array(headerLength(count) + sizeOf(first) + headerLength(length));
   head(start, put(start, head(start, 0, ARRAY, count), first), BULK, length);
   const end = new Uint8Array(2 + sizeOf(last));
   end.set([CR, LF]);
@@ -55,7 +55,7 @@ const bodyOf = (part: Part): Uint8Array => (part instanceof Uint8Array ? part : 
 
 function sizeOf(bodies: readonly Uint8Array[]): number {
   let size = 0;
-  for (const body of bodies) size += headLength(body.length) + body.length + 2;
+  for (const body of bodies) size += headerLength(body.length) + body.length + 2;
   return size;
 }
 
@@ -71,7 +71,7 @@ function put(bytes: Uint8Array, from: number, bodies: readonly Uint8Array[]): nu
   return at;
 }
 
-export function headLength(value: number): number {
+export function headerLength(value: number): number {
   let length = 4;
   for (let rest = value; rest > 9; rest = Math.floor(rest / 10)) length++;
   return length;
@@ -82,7 +82,7 @@ export function headLength(value: number): number {
  * the offset after it.
  */
 export function head(bytes: Uint8Array, start: number, type: number, value: number): number {
-  let at = start + headLength(value) - 2;
+  let at = start + headerLength(value) - 2;
   bytes[start] = type;
   for (let digit = at - 1, rest = value; digit > start; digit--, rest = Math.floor(rest / 10))
     bytes[digit] = ZERO + (rest % 10);

@@ -64,7 +64,7 @@ export const FREQUENCY_NOT_TRACKED = fixed(
 // Bitmaps.
 export const BIT_OFFSET = fixed("ERR bit offset is not an integer or out of range");
 export const BIT_VALUE = fixed("ERR bit is not an integer or out of range");
-export const BIT_SOUGHT = fixed("ERR The bit argument must be 1 or 0.");
+export const BITPOS_BIT = fixed("ERR The bit argument must be 1 or 0.");
 export const BITOP_NOT = fixed("ERR BITOP NOT must be called with a single source key.");
 export const FIELD_TYPE = fixed(
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
@@ -120,7 +120,7 @@ export const aofMisconfForScript = (reason: string): ReplyError =>
     "MISCONF Redis is configured to persist data to AOF, but it's currently unable to persist to disk. " +
       `${NO_WRITING_SCRIPTS} AOF error: ${reason}`,
   );
-export const NO_SCRIPT_RUNS = fixed("NOTBUSY No scripts in execution right now.");
+export const NOT_BUSY = fixed("NOTBUSY No scripts in execution right now.");
 export const busyWith = (kind: string): ReplyError =>
   new ReplyError(`BUSY Redis is busy running a script. You can only call ${kind} KILL or SHUTDOWN NOSAVE.`);
 export const UNKILLABLE = fixed(
@@ -157,7 +157,7 @@ export const ID_ZERO = fixed("ERR The ID specified in XADD must be greater than 
 export const ID_EXHAUSTED = fixed(
   "ERR The stream has exhausted the last possible ID, unable to add more items",
 );
-export const ID_NOT_BEHIND = fixed(
+export const ID_TOO_SMALL = fixed(
   "ERR The ID specified in XADD is equal or smaller than the target stream top item",
 );
 export const ENTRY_TOO_LONG = fixed("ERR Elements are too large to be stored");
@@ -241,16 +241,16 @@ export const GEO_BOX_NEGATIVE = fixed("ERR height or width cannot be negative");
 export const GEO_MEMBER = fixed("ERR could not decode requested zset member");
 export const GEO_COUNT = fixed("ERR COUNT must be > 0");
 export const GEO_ANY = fixed("ERR the ANY argument requires COUNT argument");
-const GEO_SHOWN = "is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
-export const GEO_SEARCH_STORE = fixed(`ERR GEOSEARCHSTORE ${GEO_SHOWN}`);
-export const GEO_RADIUS_STORE = fixed(`ERR STORE option in GEORADIUS ${GEO_SHOWN}`);
+const GEO_WITH_CONFLICT = "is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
+export const GEO_SEARCH_STORE = fixed(`ERR GEOSEARCHSTORE ${GEO_WITH_CONFLICT}`);
+export const GEO_RADIUS_STORE = fixed(`ERR STORE option in GEORADIUS ${GEO_WITH_CONFLICT}`);
 /** @param command the command name as sent, one character per byte */
 export const noCentre = (command: string): ReplyError =>
   fixed(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${command}`);
 /** @param command the command name as sent, one character per byte */
 export const noShape = (command: string): ReplyError =>
   fixed(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${command}`);
-export const beyondMap = (longitude: string, latitude: string): ReplyError =>
+export const invalidCoordinates = (longitude: string, latitude: string): ReplyError =>
   fixed(`ERR invalid longitude,latitude pair ${longitude},${latitude}`);
 
 // Blocking commands.
@@ -273,7 +273,7 @@ export const PAYLOAD_OTHER_TYPE = fixed(
 );
 
 // MIGRATE.
-export const KEY_BESIDE_KEYS = fixed(
+export const MIGRATE_KEY_NOT_EMPTY = fixed(
   "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
 );
 export const CANNOT_CONNECT_TO_TARGET = fixed("IOERR error or timeout connecting to the client");
@@ -282,9 +282,9 @@ export const CANNOT_READ_FROM_TARGET = fixed("IOERR error or timeout reading to 
 
 // Transactions.
 export const NESTED_MULTI = fixed("ERR MULTI calls can not be nested");
-export const WATCH_INSIDE = fixed("ERR WATCH inside MULTI is not allowed");
-export const DISCARD_ALONE = fixed("ERR DISCARD without MULTI");
-export const EXEC_ALONE = fixed("ERR EXEC without MULTI");
+export const WATCH_INSIDE_MULTI = fixed("ERR WATCH inside MULTI is not allowed");
+export const DISCARD_WITHOUT_MULTI = fixed("ERR DISCARD without MULTI");
+export const EXEC_WITHOUT_MULTI = fixed("ERR EXEC without MULTI");
 export const NOT_IN_TRANSACTION = fixed("ERR Command not allowed inside a transaction");
 export const TRANSACTION_ABORTED = fixed("EXECABORT Transaction discarded because of previous errors.");
 
@@ -348,17 +348,17 @@ export const FAILOVER_IN_CLUSTER = fixed(
   "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
 );
 export const NO_FAILOVER = fixed("ERR No failover in progress.");
-export const FAILOVER_RUNS = fixed("ERR FAILOVER already in progress.");
+export const FAILOVER_IN_PROGRESS = fixed("ERR FAILOVER already in progress.");
 export const FAILOVER_TIMEOUT = fixed("ERR FAILOVER timeout must be greater than 0");
 export const FAILOVER_OF_REPLICA = fixed("ERR FAILOVER is not valid when server is a replica.");
 export const FAILOVER_WITHOUT_REPLICAS = fixed("ERR FAILOVER requires connected replicas.");
-export const FAILOVER_FORCED_ANYWHERE = fixed(
+export const FAILOVER_FORCE_NEEDS_TARGET = fixed(
   "ERR FAILOVER with force option requires both a timeout and target HOST and IP.",
 );
 export const FAILOVER_NOT_REPLICA = fixed("ERR FAILOVER target HOST and PORT is not a replica.");
 export const FAILOVER_OFFLINE = fixed("ERR FAILOVER target replica is not online.");
-export const TAKEOVER_OF_MASTER = fixed("ERR PSYNC FAILOVER can't be sent to a master.");
-export const TAKEOVER_OF_OTHERS = fixed("ERR PSYNC FAILOVER replid must match my replid.");
+export const PSYNC_FAILOVER_TO_MASTER = fixed("ERR PSYNC FAILOVER can't be sent to a master.");
+export const PSYNC_FAILOVER_WRONG_REPLID = fixed("ERR PSYNC FAILOVER replid must match my replid.");
 export const CLIENT_IS_REPLICA = fixed("ERR Command is not valid when client is a replica.");
 export const INVALID_MASTER_PORT = fixed("ERR Invalid master port");
 export const WAITAOF_ON_REPLICA = fixed(
@@ -395,12 +395,12 @@ export const LOADING = fixed("LOADING Redis is loading the dataset in memory");
  * Aborts a running snapshot when the dataset is flushed or replaced, and the snapshot cannot save the
  * remaining keys first without stalling the server.
  */
-export const OVERTAKEN = fixed("ERR the dataset was flushed before the snapshot was complete");
+export const SNAPSHOT_ABORTED = fixed("ERR the dataset was flushed before the snapshot was complete");
 
 // Server administration and DEBUG.
 export const NO_SHUTDOWN = fixed("ERR No shutdown in progress.");
-export const DATABASE_BEYOND = fixed("ERR Out of range database");
-export const NO_BYTES = fixed("ERR Not an sds encoded string.");
+export const DEBUG_DATABASE_OUT_OF_RANGE = fixed("ERR Out of range database");
+export const NOT_SDS_STRING = fixed("ERR Not an sds encoded string.");
 export const NO_HASHTABLE = fixed(
   "ERR The value stored at the specified key is not represented using an hash table",
 );
@@ -465,7 +465,7 @@ export const noInputKeys = (command: string): ReplyError =>
  * Returns the error for an unknown subcommand, or for a subcommand with the wrong number of arguments.
  * @param subcommand the subcommand as sent, one character per byte
  */
-export const wrongForm = (container: string, subcommand: string): ReplyError =>
+export const subcommandSyntaxError = (container: string, subcommand: string): ReplyError =>
   fixed(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${container} HELP.`);
 /** @param command the full command name, such as `setex` */
 export const invalidExpireTime = (command: string): ReplyError =>

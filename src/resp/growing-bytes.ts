@@ -5,8 +5,8 @@ export class GrowingBytes implements Arena {
   bytes: Uint8Array;
   end = 0;
 
-  constructor(firstBytes = 1024) {
-    this.bytes = new Uint8Array(firstBytes);
+  constructor(initialBytes = 1024) {
+    this.bytes = new Uint8Array(initialBytes);
   }
 
   reserve(length: number): void {

@@ -105,7 +105,7 @@ export const wrongArgumentCount = (subcommand: string): Refusal => ({
   error: errors.wrongArgumentCount(`cluster|${subcommand}`).message,
 });
 const wrongForm = (subcommand: string): Refusal => ({
-  error: errors.wrongForm("CLUSTER", subcommand).message,
+  error: errors.subcommandSyntaxError("CLUSTER", subcommand).message,
 });
 
 /** Maximum argument counts of the subcommands for which the command table has only a minimum. */

@@ -9,7 +9,7 @@ import {
   SYNTAX,
   UNKNOWN_SLOT_METRIC,
   reversedSlots,
-  wrongForm,
+  subcommandSyntaxError,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Client, Context } from "../context.ts";
@@ -60,7 +60,7 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
     const slots = shardSlots(state, ...rangeOf(args));
     return replyWithStats(ctx, slots, reply);
   }
-  if (!args.is(2, "ORDERBY")) throw wrongForm("CLUSTER", args.latin1(1));
+  if (!args.is(2, "ORDERBY")) throw subcommandSyntaxError("CLUSTER", args.latin1(1));
   const order = orderOf(args, stats);
   const slots = shardSlots(state, 0, SLOT_COUNT - 1);
   const { metric } = order;

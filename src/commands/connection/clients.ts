@@ -6,7 +6,7 @@ import {
   INVALID_UNBLOCK_REASON,
   ReplyError,
   SYNTAX,
-  wrongForm,
+  subcommandSyntaxError,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
@@ -174,7 +174,7 @@ export function noTouch(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function pause(ctx: Context, args: Args, reply: Reply): void {
-  if (args.count > 4) throw wrongForm("CLIENT", args.latin1(1));
+  if (args.count > 4) throw subcommandSyntaxError("CLIENT", args.latin1(1));
   if (args.count === 4 && !args.is(3, "WRITE") && !args.is(3, "ALL")) {
     throw INVALID_PAUSE_MODE;
   }
@@ -189,7 +189,7 @@ export function unpause(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function unblock(ctx: Context, args: Args, reply: Reply): void {
-  if (args.count > 4) throw wrongForm("CLIENT", args.latin1(1));
+  if (args.count > 4) throw subcommandSyntaxError("CLIENT", args.latin1(1));
   if (args.count === 4 && !args.is(3, "TIMEOUT") && !args.is(3, "ERROR")) {
     throw INVALID_UNBLOCK_REASON;
   }

@@ -2,7 +2,7 @@
 // parses the request. The transfer is in server/migration/, and the client waits until it finishes.
 import type { Args } from "../../engine/args.ts";
 import type { MovingKeys } from "../../engine/moving-keys.ts";
-import { KEY_BESIDE_KEYS, SYNTAX, cannotBlockInExec } from "../../resp/errors.ts";
+import { MIGRATE_KEY_NOT_EMPTY, SYNTAX, cannotBlockInExec } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";
@@ -103,7 +103,7 @@ function readOptions(ctx: Context, args: Args): Options {
     } else if (args.is(at, "AUTH2") && more >= 2) {
       auth = [secret(++at), secret(++at)];
     } else if (args.is(at, "KEYS")) {
-      if (args.length(KEY) > 0) throw KEY_BESIDE_KEYS;
+      if (args.length(KEY) > 0) throw MIGRATE_KEY_NOT_EMPTY;
       return { copy, replace, auth, keysFrom: at + 1, keysTo: args.count };
     } else {
       throw SYNTAX;

@@ -2,7 +2,7 @@
 // of a reply, so CLIENT REPLY does not suppress them.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { SSUBSCRIBE_IN_EXEC, wrongForm } from "../../resp/errors.ts";
+import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../glob.ts";
@@ -76,7 +76,7 @@ export const spublish = publishTo("shard");
 const namesOf =
   (kind: "channel" | "shard"): Handler =>
   ({ server: { pubsub } }, args, reply) => {
-    if (args.count > 3) throw wrongForm("PUBSUB", args.latin1(1));
+    if (args.count > 3) throw subcommandSyntaxError("PUBSUB", args.latin1(1));
     const glob = args.count === 3 ? new Glob(args.bytes(2)) : undefined;
     const names = Array.from(pubsub.names(kind), bytesOf).filter((name) => glob?.matches(name) ?? true);
     reply.array(names.length);

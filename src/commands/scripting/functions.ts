@@ -12,7 +12,7 @@ import {
   NO_LIBRARY,
   NO_LIBRARY_NAME,
   ReplyError,
-  wrongForm,
+  subcommandSyntaxError,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Catalogue } from "../../scripting/functions/catalogue.ts";
@@ -98,7 +98,7 @@ export function remove(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function flush(ctx: Context, args: Args, reply: Reply): void {
-  if (args.count > 3) throw wrongForm("FUNCTION", args.latin1(1));
+  if (args.count > 3) throw subcommandSyntaxError("FUNCTION", args.latin1(1));
   if (args.count === 3 && !args.is(2, "SYNC") && !args.is(2, "ASYNC")) throw FUNCTION_FLUSH_MODE;
   ctx.server.functions.clear();
   ctx.changed();
@@ -112,7 +112,7 @@ export function dump(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function restore(ctx: Context, args: Args, reply: Reply): void {
-  if (args.count > 4) throw wrongForm("FUNCTION", args.latin1(1));
+  if (args.count > 4) throw subcommandSyntaxError("FUNCTION", args.latin1(1));
   const policy = args.count === 4 ? POLICIES.find((known) => args.is(3, known.toUpperCase())) : "append";
   if (policy === undefined) throw FUNCTION_POLICY;
   ctx.server.functions.restore(readLibraries(ctx.rdb, args.bytes(2)), policy, ctx.client.kind !== "master");

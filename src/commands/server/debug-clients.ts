@@ -1,6 +1,6 @@
 // The DEBUG subcommands for client memory usage: CLIENT-EVICTION and REPLYBUFFER.
 import type { Args } from "../../engine/args.ts";
-import { EVICTION_OFF, wrongForm } from "../../resp/errors.ts";
+import { EVICTION_OFF, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
@@ -37,7 +37,7 @@ export function clientEviction(ctx: Context, _args: Args, reply: Reply): void {
  * itself is shared by all clients.
  */
 export function replyBuffer(ctx: Context, args: Args, reply: Reply): void {
-  if (!args.is(2, "PEAK-RESET-TIME")) throw wrongForm("DEBUG", args.latin1(1));
+  if (!args.is(2, "PEAK-RESET-TIME")) throw subcommandSyntaxError("DEBUG", args.latin1(1));
   const { debugging } = ctx.server.admin;
   if (args.is(3, "RESET")) debugging.setReplyPeakResetInterval();
   else debugging.setReplyPeakResetInterval(args.is(3, "NEVER") ? Infinity : Number(integerAt(args, 3)));

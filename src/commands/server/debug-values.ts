@@ -5,8 +5,8 @@ import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import type { TableShape } from "../../engine/shapes.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import {
-  DATABASE_BEYOND,
-  NO_BYTES,
+  DEBUG_DATABASE_OUT_OF_RANGE,
+  NOT_SDS_STRING,
   NO_HASHTABLE,
   NO_LISTPACK,
   NO_QUICKLIST,
@@ -43,7 +43,7 @@ export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   const total = ctx.keys.memoryUsage(key, 0);
   if (total === undefined) throw NO_SUCH_KEY;
   const spareBytes = ctx.keys.stringSpareBytes(key);
-  if (spareBytes === undefined) throw NO_BYTES;
+  if (spareBytes === undefined) throw NOT_SDS_STRING;
   reply.simple(
     `key_sds_len:${key.length}, key_sds_avail:0, key_zmalloc: ${key.length}, ` +
       `val_sds_len:${ctx.keys.string(key, LOOKUP_NO_TOUCH)!.length}, val_sds_avail:${spareBytes}, val_zmalloc: ${total - key.length}`,
@@ -100,7 +100,7 @@ export function quicklist(ctx: Context, args: Args, reply: Reply): void {
 
 export function databaseTable(ctx: Context, args: Args, reply: Reply): void {
   const database = intAt(args, 2);
-  if (database < 0 || database >= ctx.server.databaseCount) throw DATABASE_BEYOND;
+  if (database < 0 || database >= ctx.server.databaseCount) throw DEBUG_DATABASE_OUT_OF_RANGE;
   reply.verbatim("txt", describeTable(ctx.keys.tableShape(database)));
 }
 

@@ -12,7 +12,7 @@ import {
   NOT_POSITIVE,
   ReplyError,
   SAVE_FAILED,
-  wrongForm,
+  subcommandSyntaxError,
 } from "../../resp/errors.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -73,7 +73,7 @@ export function debug(ctx: Context, args: Args, reply: Reply): void {
   const name = args.latin1(1).toLowerCase();
   const found = Object.hasOwn(SUBCOMMANDS, name) ? SUBCOMMANDS[name] : undefined;
   if (found === undefined || args.count < found[0] || args.count > found[1])
-    throw wrongForm("DEBUG", args.latin1(1));
+    throw subcommandSyntaxError("DEBUG", args.latin1(1));
   found[2](ctx, args, reply);
 }
 
@@ -101,7 +101,7 @@ function changeReplicationId(ctx: Context, _args: Args, reply: Reply): void {
 /** DEBUG CLUSTERLINK KILL: closes the cluster bus links to another node, to simulate a network failure. */
 function killLinks(ctx: Context, args: Args, reply: Reply): void {
   const { cluster } = ctx.server;
-  if (!args.is(2, "KILL")) throw wrongForm("DEBUG", args.latin1(1));
+  if (!args.is(2, "KILL")) throw subcommandSyntaxError("DEBUG", args.latin1(1));
   if (cluster === undefined)
     throw new ReplyError("ERR Debug option only available for cluster mode enabled setup!");
   const id = args.latin1(4);

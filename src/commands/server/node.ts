@@ -1,7 +1,7 @@
 // Handlers for server-wide commands: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN, LOLWUT and SLOWLOG.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { NO_SHUTDOWN, ReplyError, SLOWLOG_COUNT, SYNTAX, wrongForm } from "../../resp/errors.ts";
+import { NO_SHUTDOWN, ReplyError, SLOWLOG_COUNT, SYNTAX, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import { lowerAscii } from "../ascii.ts";
@@ -86,7 +86,7 @@ export function lolwut(ctx: Context, args: Args, reply: Reply): void {
 
 export function slowlogGet(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 3) {
-    throw wrongForm("SLOWLOG", args.latin1(1));
+    throw subcommandSyntaxError("SLOWLOG", args.latin1(1));
   }
   const asked = args.count === 3 ? args.integer(2) : 10n;
   if (asked === undefined || asked < -1n) throw SLOWLOG_COUNT;

@@ -1,7 +1,12 @@
 // Handlers for MULTI, DISCARD, WATCH and UNWATCH. The server's request dispatcher queues commands and
 // executes EXEC, so the EXEC handler here only rejects an EXEC without MULTI.
 import type { Args } from "../../engine/args.ts";
-import { DISCARD_ALONE, EXEC_ALONE, NESTED_MULTI, WATCH_INSIDE } from "../../resp/errors.ts";
+import {
+  DISCARD_WITHOUT_MULTI,
+  EXEC_WITHOUT_MULTI,
+  NESTED_MULTI,
+  WATCH_INSIDE_MULTI,
+} from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Client, Context } from "../context.ts";
 
@@ -26,17 +31,17 @@ export function multi({ client, server }: Context, _args: Args, reply: Reply): v
 }
 
 export function discard({ client, server }: Context, _args: Args, reply: Reply): void {
-  if (!isInMulti(client)) throw DISCARD_ALONE;
+  if (!isInMulti(client)) throw DISCARD_WITHOUT_MULTI;
   server.transactions.discard(client);
   reply.ok();
 }
 
 export function execWithoutMulti(): void {
-  throw EXEC_ALONE;
+  throw EXEC_WITHOUT_MULTI;
 }
 
 export function watch({ client, server }: Context, args: Args, reply: Reply): void {
-  if (isInMulti(client)) throw WATCH_INSIDE;
+  if (isInMulti(client)) throw WATCH_INSIDE_MULTI;
   for (let i = 1; i < args.count; i++) server.transactions.watch(client, args, i);
   reply.ok();
 }

@@ -6,7 +6,7 @@ import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, checkDirectoryAccess, DiskError, exists, removeLater } from "../../io/disk.ts";
 import { keyText, RdbError, type RdbKey } from "../../rdb/reader.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
-import { LOADING, OVERTAKEN } from "../../resp/errors.ts";
+import { LOADING, SNAPSHOT_ABORTED } from "../../resp/errors.ts";
 import type { Gates } from "../client/gates.ts";
 import type { Log } from "../node/log.ts";
 import type { NodeReplication } from "../replication/replication.ts";
@@ -205,7 +205,7 @@ export class NodePersistence implements Persistence {
       this.#fullSyncSave = file;
       file.write((problem) => {
         this.#fullSyncSave = undefined;
-        if (problem === OVERTAKEN) this.#isFullSyncSaveDue = true;
+        if (problem === SNAPSHOT_ABORTED) this.#isFullSyncSaveDue = true;
         else if (problem !== undefined) fail(problem);
         else this.host.changes.sinceSave -= file.changes;
       });
@@ -378,7 +378,7 @@ export class NodePersistence implements Persistence {
   #ended(running: SnapshotFile, problem: unknown, isLast: boolean): void {
     const { host } = this;
     this.#running = undefined;
-    if (problem === OVERTAKEN) {
+    if (problem === SNAPSHOT_ABORTED) {
       // A database was flushed that it had not written yet.
       host.log.warn("Background saving aborted because its snapshot is outdated: a new save is scheduled");
       return this.scheduleSave();

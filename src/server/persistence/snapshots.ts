@@ -7,7 +7,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { monotonicUs, soon } from "../../io/clock.ts";
 import type { Snapshot, SnapshotSource } from "../../rdb/snapshot.ts";
-import { OVERTAKEN } from "../../resp/errors.ts";
+import { SNAPSHOT_ABORTED } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { NEEDS_SNAPSHOT, type Gates } from "../client/gates.ts";
@@ -105,7 +105,7 @@ export class Snapshots {
     this.#each((snapshot) => {
       if (snapshot.writeDatabase(database, () => monotonicUs() < endUs)) return;
       this.patienceUs *= 2;
-      throw OVERTAKEN;
+      throw SNAPSHOT_ABORTED;
     });
   }
 
@@ -128,7 +128,7 @@ export class Snapshots {
   /** What they have yet to write is worth nothing any more. */
   abandon(): void {
     this.#each(() => {
-      throw OVERTAKEN;
+      throw SNAPSHOT_ABORTED;
     });
   }
 

@@ -5,13 +5,13 @@ import { after } from "../../io/clock.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import {
   abortedBy,
-  DISCARD_ALONE,
-  EXEC_ALONE,
+  DISCARD_WITHOUT_MULTI,
+  EXEC_WITHOUT_MULTI,
   NESTED_MULTI,
   NOT_IN_TRANSACTION,
   ReplyError,
   TRANSACTION_ABORTED,
-  WATCH_INSIDE,
+  WATCH_INSIDE_MULTI,
 } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
@@ -103,7 +103,7 @@ export class Transaction {
   }
 
   execute(): void {
-    if (!this.isOpen) throw EXEC_ALONE;
+    if (!this.isOpen) throw EXEC_WITHOUT_MULTI;
     const requests = this.#requests;
     const partition = this.#partition ?? this.#watch?.partition ?? 0;
     const watch = this.#watch;
@@ -131,14 +131,14 @@ export class Transaction {
   }
 
   discard(): void {
-    if (!this.isOpen) throw DISCARD_ALONE;
+    if (!this.isOpen) throw DISCARD_WITHOUT_MULTI;
     this.#close();
     this.unwatch();
     this.client.reply((reply) => reply.ok());
   }
 
   watch(id: number): void {
-    if (this.isOpen) throw WATCH_INSIDE;
+    if (this.isOpen) throw WATCH_INSIDE_MULTI;
     const { client } = this;
     const partition = client.partitionOfKeys(id);
     if (partition !== (this.#watch?.partition ?? partition))

@@ -4,11 +4,11 @@
 import type { FailoverRequest } from "../../commands/context.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import {
-  FAILOVER_FORCED_ANYWHERE,
+  FAILOVER_FORCE_NEEDS_TARGET,
   FAILOVER_NOT_REPLICA,
   FAILOVER_OF_REPLICA,
   FAILOVER_OFFLINE,
-  FAILOVER_RUNS,
+  FAILOVER_IN_PROGRESS,
   FAILOVER_WITHOUT_REPLICAS,
   NO_FAILOVER,
 } from "../../resp/errors.ts";
@@ -49,10 +49,10 @@ export class CoordinatedFailover {
   begin({ target, isForced, timeoutMs }: FailoverRequest): void {
     const { log, pauses } = this.host;
     const { isReplicating, master } = this.node;
-    if (this.isRunning) throw FAILOVER_RUNS;
+    if (this.isRunning) throw FAILOVER_IN_PROGRESS;
     if (isReplicating) throw FAILOVER_OF_REPLICA;
     if (master.replicas.length === 0) throw FAILOVER_WITHOUT_REPLICAS;
-    if (isForced && (timeoutMs === 0 || target === undefined)) throw FAILOVER_FORCED_ANYWHERE;
+    if (isForced && (timeoutMs === 0 || target === undefined)) throw FAILOVER_FORCE_NEEDS_TARGET;
     this.#target = target;
     if (target !== undefined) {
       const link = this.#candidates()[0];

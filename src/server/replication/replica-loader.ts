@@ -92,7 +92,7 @@ export class ReplicaLoader {
     const spool = this.#spool;
     this.#aofBase?.write(bytes);
     this.#attempt(() => {
-      if (this.#gathered !== undefined) return this.#gather(this.#gathered, bytes);
+      if (this.#gathered !== undefined) return this.#buffer(this.#gathered, bytes);
       if (spool === undefined) return this.#feed(bytes);
       this.#checker.feed(bytes);
       spool.write(bytes);
@@ -145,7 +145,7 @@ export class ReplicaLoader {
     this.listener.replacing();
   }
 
-  #gather(gathered: Uint8Array[], bytes: Uint8Array): void {
+  #buffer(gathered: Uint8Array[], bytes: Uint8Array): void {
     gathered.push(bytes);
     this.#gatheredBytes += bytes.length;
     if (this.#gatheredBytes > SMALL) this.#loadGathered();

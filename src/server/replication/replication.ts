@@ -6,7 +6,7 @@ import { History } from "../../replication/history.ts";
 import type { PsyncRequest } from "../../replication/psync.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
-import { TAKEOVER_OF_MASTER, TAKEOVER_OF_OTHERS } from "../../resp/errors.ts";
+import { PSYNC_FAILOVER_TO_MASTER, PSYNC_FAILOVER_WRONG_REPLID } from "../../resp/errors.ts";
 import type { Field } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AckedWrites } from "../../cluster/state.ts";
@@ -246,9 +246,10 @@ export class NodeReplication implements Replication {
   }
 
   takeOver(replId: string): void {
-    if (!this.isReplicating) throw TAKEOVER_OF_MASTER;
+    if (!this.isReplicating) throw PSYNC_FAILOVER_TO_MASTER;
     // After an interrupted full sync the id is still the master's, but the data is not.
-    if (replId.toLowerCase() !== this.history.replId || !this.replica.hasHistory) throw TAKEOVER_OF_OTHERS;
+    if (replId.toLowerCase() !== this.history.replId || !this.replica.hasHistory)
+      throw PSYNC_FAILOVER_WRONG_REPLID;
     this.host.log.warn("MASTER MODE enabled (failover request from the master)");
     this.promote();
   }

@@ -8,13 +8,7 @@
 // What cannot be suspended, a script within EXEC for one, is ended by an error instead after twice the time, unless it has written.
 import type { RunningFunction } from "../../commands/scripting/functions.ts";
 import { nowMs, soon } from "../../io/clock.ts";
-import {
-  busyWith,
-  NO_SCRIPT_RUNS,
-  type ReplyError,
-  UNKILLABLE,
-  UNKILLABLE_OF_MASTER,
-} from "../../resp/errors.ts";
+import { busyWith, NOT_BUSY, type ReplyError, UNKILLABLE, UNKILLABLE_OF_MASTER } from "../../resp/errors.ts";
 import type { Verdict } from "../../scripting/sandbox/long-runs.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Node } from "../node/node.ts";
@@ -139,7 +133,7 @@ export class LongScripts {
 
   /** Throws a ReplyError when no script runs, or it must not end. */
   kill(kind: ScriptKind): void {
-    if (this.busy === undefined) throw NO_SCRIPT_RUNS;
+    if (this.busy === undefined) throw NOT_BUSY;
     if (this.#client?.isMaster === true) throw UNKILLABLE_OF_MASTER;
     if (this.hasWritten()) throw UNKILLABLE;
     if (kind !== this.#kind) throw this.busy;

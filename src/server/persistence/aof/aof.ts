@@ -23,7 +23,7 @@ import {
 } from "../../../log/aof-manifest.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
-import { LOADING, OVERTAKEN } from "../../../resp/errors.ts";
+import { LOADING, SNAPSHOT_ABORTED } from "../../../resp/errors.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import { StartError } from "../../config/start-error.ts";
 import type { Gates } from "../../client/gates.ts";
@@ -475,7 +475,7 @@ export class NodeAof implements AppendOnly {
       this.state === "off" &&
       rewrite.dumpsStarted !== this.host.persistence.filesStarted;
     if (isStale) remove(this.#files.pathOf(rewrite.base));
-    if (problem === OVERTAKEN || isStale) {
+    if (problem === SNAPSHOT_ABORTED || isStale) {
       // A database was flushed that it had not written yet. Or, while nothing is logged, a dump was begun after it, which would
       // look older than these files.
       log.warn("Background AOF rewrite aborted because its snapshot is outdated: a new rewrite is scheduled");
