@@ -7,28 +7,28 @@ import { failureOf } from "./sandbox/failures.ts";
 import type { ScriptFailure, ScriptStop } from "./sandbox/sandbox.ts";
 import { type Script, Scripts } from "./scripts.ts";
 import { readShebang } from "./shebang.ts";
-import { World, type WorldParts } from "./world.ts";
+import { ScriptRuntime, type RuntimeParts } from "./world.ts";
 
 export class ScriptEngine {
   readonly scripts = new Scripts();
-  #world: World | undefined;
+  #runtime: ScriptRuntime | undefined;
   /** Counts interpreters. Scripts store this number: a reference would keep a discarded interpreter's memory alive. */
   #generation = 0;
   /** Index of the first key argument of the current request, and the number of keys. */
   #keyAt = 0;
   #keyCount = 0;
 
-  constructor(private readonly parts: WorldParts) {}
+  constructor(private readonly parts: RuntimeParts) {}
 
   /** Bytes used by Lua values, or 0 if there is no interpreter. */
   get memoryBytes(): number {
-    return this.#world?.memoryBytes ?? 0;
+    return this.#runtime?.memoryBytes ?? 0;
   }
 
-  #open(): World {
-    if (this.#world !== undefined) return this.#world;
+  #open(): ScriptRuntime {
+    if (this.#runtime !== undefined) return this.#runtime;
     this.#generation++;
-    return (this.#world = new World(this.parts, () => (this.#world = undefined)));
+    return (this.#runtime = new ScriptRuntime(this.parts, () => (this.#runtime = undefined)));
   }
 
   /**
@@ -54,7 +54,7 @@ export class ScriptEngine {
   /** Empties the script cache and discards the interpreter. */
   clear(): void {
     this.scripts.clear();
-    this.#world = undefined;
+    this.#runtime = undefined;
   }
 
   /**
@@ -64,7 +64,7 @@ export class ScriptEngine {
   run(script: Script, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
-    if (this.#world === undefined || script.generation !== this.#generation) {
+    if (this.#runtime === undefined || script.generation !== this.#generation) {
       try {
         script.reference = compile(this.#open(), script.code);
         script.generation = this.#generation;
@@ -73,33 +73,33 @@ export class ScriptEngine {
         throw error;
       }
     }
-    return this.#world!.run(script.reference, this.#prepare);
+    return this.#runtime!.run(script.reference, this.#prepare);
   }
 
   /** Resumes the suspended script. */
   resume(): ScriptStop | undefined {
-    return this.#world!.resume();
+    return this.#runtime!.resume();
   }
 
   /** Writes the script's return value as the reply. */
   reply(): ScriptFailure | undefined {
-    return this.#world!.reply();
+    return this.#runtime!.reply();
   }
 
   /** Sets the globals KEYS and ARGV from the request's arguments. */
   readonly #prepare: HostFunction = (L, lua) => {
-    const world = this.#world!;
+    const runtime = this.#runtime!;
     const argAt = this.#keyAt + this.#keyCount;
-    world.pushArguments(L, this.#keyAt, argAt);
-    world.sandbox.setGlobal(L, lua.name("KEYS"));
-    world.pushArguments(L, argAt, this.parts.args.count);
-    world.sandbox.setGlobal(L, lua.name("ARGV"));
+    runtime.pushArguments(L, this.#keyAt, argAt);
+    runtime.sandbox.setGlobal(L, lua.name("KEYS"));
+    runtime.pushArguments(L, argAt, this.parts.args.count);
+    runtime.sandbox.setGlobal(L, lua.name("ARGV"));
     return 0;
   };
 }
 
 /** Compiles a script and returns its Lua registry reference. Throws a ReplyError on failure. */
-function compile({ sandbox }: World, code: Uint8Array): number {
+function compile({ sandbox }: ScriptRuntime, code: Uint8Array): number {
   const reference = sandbox.compile(code.subarray(readShebang(code).length), "@user_script");
   if (typeof reference === "number") return reference;
   throw new ReplyError(`ERR Error compiling script (new function): ${reference}`);

@@ -78,7 +78,7 @@ export function pushRedisApi(
         try {
           values.push(at, bytes, from);
         } finally {
-          host.forgetReply(); // even if Lua runs out of memory, or the client would receive this reply
+          host.discardReply(); // even if Lua runs out of memory, or the client would receive this reply
         }
         if (!isError) return 1;
       }
@@ -90,7 +90,7 @@ export function pushRedisApi(
     pcall: call(false),
     sha1hex: (at) => {
       if (api.lua_gettop(at) !== 1) raise(at, "ERR wrong number of arguments");
-      lua.spend(api.lua_objlen(at, 1));
+      lua.spendFuel(api.lua_objlen(at, 1));
       lua.pushText(at, host.sha1(lua.readBytes(at, 1) ?? new Uint8Array(0)));
       return 1;
     },
@@ -137,17 +137,17 @@ export function pushRedisApi(
     set_repl: (at) => {
       running(at, "redis.set_repl");
       if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.set_repl() requires two arguments.");
-      const readers = Math.trunc(api.lua_tonumber(at, 1));
-      if ((readers & ~REPLICATE_ALL) !== 0)
+      const targets = Math.trunc(api.lua_tonumber(at, 1));
+      if ((targets & ~REPLICATE_ALL) !== 0)
         raise(at, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
-      lua.inServer(at, () => host.replicateTo(readers));
+      lua.inServer(at, () => host.replicateTo(targets));
       return 0;
     },
     acl_check_cmd: (at) => {
       running(at, "redis.acl_check_cmd");
       const problem = lua.inServer(at, () => callArgs.copyFromStack(at, lua));
       if (problem !== undefined) raise(at, BAD_ARGUMENTS[problem]);
-      if (!lua.inServer(at, () => host.knowsCommand()))
+      if (!lua.inServer(at, () => host.commandExists()))
         raise(at, "ERR Invalid command passed to redis.acl_check_cmd()");
       api.lua_pushboolean(at, 1); // there is only one user, and it has all permissions
       return 1;

@@ -18,15 +18,15 @@ export interface ScriptHost {
   /** Offset of the last command's reply from the start of the reply arena. */
   readonly replyAt: number;
   /** Removes the last command's reply from the reply arena. */
-  forgetReply(): void;
+  discardReply(): void;
   /** True while a script is running. Otherwise `redis.call` and similar functions are rejected. */
   readonly isRunning: boolean;
   /** The RESP version of the replies that the script receives (`redis.setresp`). */
   protocol: 2 | 3;
   /** Returns true if the command in the argv table exists. */
-  knowsCommand(): boolean;
+  commandExists(): boolean;
   /** Sets where subsequent writes are propagated (`redis.set_repl`), as a mask of REPLICATE_* bits. */
-  replicateTo(readers: number): void;
+  replicateTo(targets: number): void;
   /**
    * Writes to the server log.
    * @param level 0 (debug) to 3 (warning)

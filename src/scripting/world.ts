@@ -12,7 +12,7 @@ import { Sandbox, type ScriptFailure, type ScriptStop } from "./sandbox/sandbox.
 import { CallArguments } from "./values/call-arguments.ts";
 import { Results } from "./values/results.ts";
 
-export interface WorldParts extends ApiParts {
+export interface RuntimeParts extends ApiParts {
   readonly args: Args;
   readonly reply: Reply;
   /** Returns the interpreter's compiled WebAssembly modules. */
@@ -23,16 +23,16 @@ export interface WorldParts extends ApiParts {
    * Called when a script returns an error.
    * @param isTopLevel true if the error is the return value itself, and false if it is nested in a table
    */
-  errorReturned(text: string, isCounted: boolean, isTopLevel: boolean): void;
+  onErrorReturned(text: string, isCounted: boolean, isTopLevel: boolean): void;
 }
 
 /** The warning level of `ScriptHost.log`. */
 const WARNING = 3;
 
 /** Argument buffers are in the engine's memory, so all interpreters of a node share them: a discarded one cannot leak any. */
-const callArguments = new WeakMap<WorldParts, CallArguments>();
+const callArguments = new WeakMap<RuntimeParts, CallArguments>();
 
-export class World {
+export class ScriptRuntime {
   readonly sandbox: Sandbox;
   readonly #results: Results;
 
@@ -42,7 +42,7 @@ export class World {
    * @param adapt modifies the `redis` table, which is on top of the stack, before scripts can see it
    */
   constructor(
-    private readonly parts: WorldParts,
+    private readonly parts: RuntimeParts,
     discard: () => void,
     adapt: (L: Pointer, lua: Lua) => void = () => {},
   ) {
@@ -65,7 +65,7 @@ export class World {
     this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
     this.#results = new Results(this.sandbox.lua, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
       parts.reply.error(text);
-      parts.errorReturned(text, isCounted, isTopLevel);
+      parts.onErrorReturned(text, isCounted, isTopLevel);
     });
   }
 

@@ -12,16 +12,16 @@ import { failureOf, OUT_OF_SCRIPT_MEMORY } from "../sandbox/failures.ts";
 import type { Verdict } from "../sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../sandbox/sandbox.ts";
 import { pushError } from "../values/reply-values.ts";
-import { World, type WorldParts } from "../world.ts";
+import { ScriptRuntime, type RuntimeParts } from "../world.ts";
 import { Catalogue } from "./catalogue.ts";
-import { type Library, type LibraryFunction, validateName, readLibraryHead } from "./library.ts";
+import { type Library, type LibraryFunction, validateName, parseLibraryHeader } from "./library.ts";
 import { readRegistration, type Registration, RegistrationError } from "./registration.ts";
 
 /**
  * Fields of the `redis` table that are available while a library is loading, in addition to
  * `register_function`.
  */
-const WHILE_LOADING = [
+const LOAD_TIME_FIELDS = [
   "log",
   "LOG_DEBUG",
   "LOG_VERBOSE",
@@ -31,15 +31,15 @@ const WHILE_LOADING = [
   "REDIS_VERSION_NUM",
 ];
 /** Fields of the `redis` table that are available only to EVAL scripts. */
-const ONLY_EVAL = ["breakpoint", "debug", "replicate_commands"];
+const EVAL_ONLY_FIELDS = ["breakpoint", "debug", "replicate_commands"];
 
 /** `clear` discards an interpreter whose memory is larger than this. */
 const MAX_RETAINED_BYTES = 32 << 20;
 
 const TIMEOUT: Verdict = { error: "ERR FUNCTION LOAD timeout" };
 
-interface FunctionWorld {
-  readonly world: World;
+interface FunctionRuntime {
+  readonly runtime: ScriptRuntime;
   /** Lua registry reference to the globals that a library sees while it is loading. */
   readonly globals: number;
   /** Lua registry reference of each function that is loaded in this interpreter. */
@@ -52,7 +52,7 @@ const NO_DEADLINE: Deadline = () => false;
 
 export class FunctionEngine {
   #catalogue = new Catalogue();
-  #opened: FunctionWorld | undefined;
+  #current: FunctionRuntime | undefined;
   /** Functions registered so far by the library that is loading. Undefined if no library is loading. */
   #registered: Map<string, Registration> | undefined;
   /**
@@ -69,7 +69,7 @@ export class FunctionEngine {
   #keyAt = 0;
   #keyCount = 0;
 
-  constructor(private readonly parts: WorldParts) {}
+  constructor(private readonly parts: RuntimeParts) {}
 
   get catalogue(): Catalogue {
     return this.#catalogue;
@@ -77,15 +77,15 @@ export class FunctionEngine {
 
   /** Bytes used by Lua values, or 0 if there is no interpreter. */
   get memoryBytes(): number {
-    return this.#opened?.world.memoryBytes ?? 0;
+    return this.#current?.runtime.memoryBytes ?? 0;
   }
 
   /**
    * Loads a library from its source code and returns its name. On failure, throws a ReplyError and changes
    * nothing.
    */
-  load(code: Uint8Array, replaces: boolean, isOverdue = NO_DEADLINE): string {
-    const library = this.#compile(code, replaces ? undefined : this.#catalogue, isOverdue);
+  load(code: Uint8Array, replaces: boolean, hasTimedOut = NO_DEADLINE): string {
+    const library = this.#compile(code, replaces ? undefined : this.#catalogue, hasTimedOut);
     this.#join([library], replaces);
     return library.name;
   }
@@ -102,12 +102,12 @@ export class FunctionEngine {
   restore(
     codes: Iterable<Uint8Array>,
     policy: "flush" | "append" | "replace",
-    isOverdue = NO_DEADLINE,
+    hasTimedOut = NO_DEADLINE,
   ): void {
     const added = new Catalogue();
     try {
       for (const code of codes) {
-        const library = this.#compile(code, added, isOverdue);
+        const library = this.#compile(code, added, hasTimedOut);
         try {
           added.add([library], false);
         } catch (error) {
@@ -138,9 +138,9 @@ export class FunctionEngine {
    */
   clear(): void {
     this.#replace(new Catalogue());
-    if (this.#opened === undefined || this.#isSuspended) return;
-    const { sandbox } = this.#opened.world;
-    if (sandbox.lua.bytes.length > MAX_RETAINED_BYTES) this.#opened = undefined;
+    if (this.#current === undefined || this.#isSuspended) return;
+    const { sandbox } = this.#current.runtime;
+    if (sandbox.lua.bytes.length > MAX_RETAINED_BYTES) this.#current = undefined;
     else sandbox.collectGarbage();
   }
 
@@ -157,9 +157,9 @@ export class FunctionEngine {
   run(called: LibraryFunction, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
-    const reference = this.#opened?.references.get(called) ?? this.#reload(called);
+    const reference = this.#current?.references.get(called) ?? this.#reload(called);
     if (typeof reference !== "number") return reference;
-    return this.#trackSuspension(this.#opened!.world.run(reference, this.#prepare, 2));
+    return this.#trackSuspension(this.#current!.runtime.run(reference, this.#prepare, 2));
   }
 
   /**
@@ -175,7 +175,8 @@ export class FunctionEngine {
       throw error;
     }
     return (
-      this.#opened!.references.get(called) ?? failureOf("ERR the library did not register the function again")
+      this.#current!.references.get(called) ??
+      failureOf("ERR the library did not register the function again")
     );
   }
 
@@ -183,13 +184,13 @@ export class FunctionEngine {
     for (const [name, entry] of library.functions) {
       this.#libraryOf.set(entry, library);
       const registration = registered.get(name);
-      if (registration !== undefined) this.#opened!.references.set(entry, registration.reference);
+      if (registration !== undefined) this.#current!.references.set(entry, registration.reference);
     }
   }
 
   /** Resumes the suspended function. */
   resume(): ScriptStop | undefined {
-    return this.#trackSuspension(this.#opened!.world.resume());
+    return this.#trackSuspension(this.#current!.runtime.resume());
   }
 
   #trackSuspension(stop: ScriptStop | undefined): ScriptStop | undefined {
@@ -199,14 +200,14 @@ export class FunctionEngine {
 
   /** Writes the function's return value as the reply. */
   reply(): ScriptFailure | undefined {
-    return this.#opened!.world.reply();
+    return this.#current!.runtime.reply();
   }
 
   readonly #prepare: HostFunction = (L) => {
-    const { world } = this.#opened!;
+    const { runtime } = this.#current!;
     const argAt = this.#keyAt + this.#keyCount;
-    world.pushArguments(L, this.#keyAt, argAt);
-    world.pushArguments(L, argAt, this.parts.args.count);
+    runtime.pushArguments(L, this.#keyAt, argAt);
+    runtime.pushArguments(L, argAt, this.parts.args.count);
     return 2;
   };
 
@@ -221,12 +222,12 @@ export class FunctionEngine {
 
   /** Releases the registry references of a library's functions, so that Lua can collect them. */
   #forget({ functions }: Library): void {
-    if (this.#opened === undefined) return;
-    const { references, world } = this.#opened;
+    if (this.#current === undefined) return;
+    const { references, runtime } = this.#current;
     for (const entry of functions.values()) {
       const reference = references.get(entry);
       references.delete(entry);
-      if (reference !== undefined) world.sandbox.release(reference);
+      if (reference !== undefined) runtime.sandbox.release(reference);
     }
   }
 
@@ -234,23 +235,23 @@ export class FunctionEngine {
    * Builds a library from its source code. Throws a ReplyError on failure.
    * @param others existing libraries, whose names the new library must not use
    */
-  #compile(code: Uint8Array, others: Catalogue | undefined, isOverdue: Deadline): Library {
-    const { name } = readLibraryHead(code);
+  #compile(code: Uint8Array, others: Catalogue | undefined, hasTimedOut: Deadline): Library {
+    const { name } = parseLibraryHeader(code);
     if (others?.library(name) !== undefined) throw new ReplyError(`ERR Library '${name}' already exists`);
-    const functions = this.#execute(code, isOverdue);
+    const functions = this.#execute(code, hasTimedOut);
     const library = { name, code, functions };
     this.#bind(library, functions);
     return library;
   }
 
   /** Runs a library's code and returns the functions that it registered. Throws a ReplyError. */
-  #execute(code: Uint8Array, isOverdue: Deadline): ReadonlyMap<string, Registration> {
-    const { length } = readLibraryHead(code);
+  #execute(code: Uint8Array, hasTimedOut: Deadline): ReadonlyMap<string, Registration> {
+    const { length } = parseLibraryHeader(code);
     // Clients get -BUSY before they reach this point. A full sync from the master can reach it, and is then
     // retried.
     if (this.#isSuspended) throw new ReplyError("BUSY a function is running");
-    const { world, globals } = (this.#opened ??= this.#open());
-    const { sandbox } = world;
+    const { runtime, globals } = (this.#current ??= this.#open());
+    const { sandbox } = runtime;
     const reference = sandbox.compile(code.subarray(length), "@user_function");
     if (typeof reference === "string") throw new ReplyError(`ERR Error compiling function: ${reference}`);
     const functions = (this.#registered = new Map<string, Registration>());
@@ -258,7 +259,7 @@ export class FunctionEngine {
     sandbox.useGlobals(globals);
     const { longRuns } = sandbox;
     const { checkProgress } = longRuns;
-    longRuns.checkProgress = () => (isOverdue() ? TIMEOUT : "goes on");
+    longRuns.checkProgress = () => (hasTimedOut() ? TIMEOUT : "goes on");
     const failure = sandbox.run(reference, () => 0) ?? sandbox.finish(() => 0); // ignore the return value
     longRuns.checkProgress = checkProgress;
     if (failure === SUSPENDED) throw new Error("a function library was unexpectedly suspended while loading");
@@ -271,28 +272,32 @@ export class FunctionEngine {
     throw new ReplyError(`ERR Error registering functions: ${failure?.text ?? OUT_OF_SCRIPT_MEMORY}`);
   }
 
-  #open(): FunctionWorld {
-    let whileLoading = 0;
-    const discard = (): void => (this.#opened = undefined);
-    const world = new World(this.parts, discard, (L, lua) => {
-      for (const name of ONLY_EVAL) {
+  #open(): FunctionRuntime {
+    let loadingApi = 0;
+    const discard = (): void => (this.#current = undefined);
+    const runtime = new ScriptRuntime(this.parts, discard, (L, lua) => {
+      for (const name of EVAL_ONLY_FIELDS) {
         lua.api.lua_pushnil(L);
         lua.api.lua_setfield(L, -2, lua.name(name));
       }
-      whileLoading = this.#loadingApi(L, lua);
+      loadingApi = this.#createLoadingApi(L, lua);
     });
-    return { world, globals: world.sandbox.singleGlobal("redis", whileLoading), references: new Map() };
+    return {
+      runtime,
+      globals: runtime.sandbox.createSingleGlobal("redis", loadingApi),
+      references: new Map(),
+    };
   }
 
   /**
    * Builds the reduced `redis` table for loading libraries and returns its Lua registry reference. The full
    * `redis` table must be on top of the stack.
    */
-  #loadingApi(L: Pointer, lua: Lua): number {
+  #createLoadingApi(L: Pointer, lua: Lua): number {
     const { api } = lua;
-    api.lua_createtable(L, 0, WHILE_LOADING.length + 1);
+    api.lua_createtable(L, 0, LOAD_TIME_FIELDS.length + 1);
     lua.register(L, "register_function", this.#register);
-    for (const name of WHILE_LOADING) {
+    for (const name of LOAD_TIME_FIELDS) {
       api.lua_getfield(L, -2, lua.name(name));
       api.lua_setfield(L, -2, lua.name(name));
     }

@@ -30,7 +30,7 @@ export const validateName = (name: string): string | undefined => (/^\w+$/.test(
  * Parses a library's first line. Returns the library name and the line's length without the newline. Throws a
  * ReplyError if the line is invalid.
  */
-export function readLibraryHead(code: Uint8Array): { readonly name: string; readonly length: number } {
+export function parseLibraryHeader(code: Uint8Array): { readonly name: string; readonly length: number } {
   if (code[0] !== 35 || code[1] !== 33) throw new ReplyError("ERR Missing library metadata"); // #!
   const length = code.indexOf(NEWLINE);
   const hasLine = length >= 0 && length <= MAX_SHEBANG_BYTES;

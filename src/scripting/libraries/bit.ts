@@ -38,7 +38,7 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
       return 1;
     };
 
-  const one =
+  const unary =
     (operation: (a: number) => number): HostFunction =>
     (L) => {
       api.lua_pushnumber(L, operation(bits(L, 1)));
@@ -46,8 +46,8 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
     };
 
   return {
-    tobit: one((a) => a),
-    bnot: one((a) => ~a),
+    tobit: unary((a) => a),
+    bnot: unary((a) => ~a),
     band: fold((a, b) => a & b),
     bor: fold((a, b) => a | b),
     bxor: fold((a, b) => a ^ b),
@@ -56,7 +56,7 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
     arshift: shift((a, by) => a >> by),
     rol: shift((a, by) => (a << by) | (a >>> (32 - by))),
     ror: shift((a, by) => (a >>> by) | (a << (32 - by))),
-    bswap: one((a) => (a << 24) | ((a & 0xff00) << 8) | ((a >>> 8) & 0xff00) | (a >>> 24)),
+    bswap: unary((a) => (a << 24) | ((a & 0xff00) << 8) | ((a >>> 8) & 0xff00) | (a >>> 24)),
     tohex(L) {
       const value = bits(L, 1);
       const width = values.argumentCount(L) < 2 ? 8 : bits(L, 2);

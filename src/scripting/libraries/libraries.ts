@@ -4,7 +4,7 @@ import { LUA_GLOBALSINDEX, type Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import { bitFunctions } from "./bit.ts";
 import { jsonLibrary } from "./json/library.ts";
-import { MSGPACK_ABOUT, msgpackFunctions } from "./msgpack/library.ts";
+import { MSGPACK_METADATA, msgpackFunctions } from "./msgpack/library.ts";
 import { Output } from "./output.ts";
 import { structFunctions } from "./struct/library.ts";
 import { Values } from "./values.ts";
@@ -30,6 +30,6 @@ export function openLibraries(lua: Lua, L: Pointer): void {
   jsonLibrary(lua, values, output)(L);
   api.lua_setfield(L, LUA_GLOBALSINDEX, lua.name("cjson"));
   open("struct", structFunctions(lua, values, output));
-  open("cmsgpack", msgpackFunctions(lua, values, output), MSGPACK_ABOUT);
+  open("cmsgpack", msgpackFunctions(lua, values, output), MSGPACK_METADATA);
   open("bit", bitFunctions(lua, values));
 }

@@ -4,7 +4,7 @@ import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";
 
-const FIRST_SIZE = 4096;
+const INITIAL_SIZE = 4096;
 /** A buffer larger than this is freed after use. */
 const MAX_RETAINED_SIZE = 256 * 1024;
 /**
@@ -85,7 +85,7 @@ export class Output {
   }
 
   #grow(needed: number): void {
-    const size = Math.max(FIRST_SIZE, 2 ** Math.ceil(Math.log2(needed)));
+    const size = Math.max(INITIAL_SIZE, 2 ** Math.ceil(Math.log2(needed)));
     const start = needed > MAX_LENGTH ? 0 : this.lua.api.realloc(this.#start, size) >>> 0;
     if (start === 0) {
       this.#release();

@@ -18,7 +18,7 @@ const ENOSYS = -52;
 /** Number of loop iterations between two polls. This takes a few milliseconds. */
 export const POLL_INTERVAL = 1 << 20;
 
-interface World {
+interface ImportHost {
   /** Returns the interpreter instance. Available only after instantiation. */
   instance(): { readonly api: LuaApi; readonly functions: WebAssembly.Table };
   /** Returns the limit for linear memory. At the limit, Lua raises "not enough memory". */
@@ -32,10 +32,10 @@ interface World {
   panic(): never;
 }
 
-export function importsOf(world: World): Imports {
+export function createImports(host: ImportHost): Imports {
   const missing = (): number => ENOSYS;
   const failGrowth = (): number => {
-    world.onGrowthFailed();
+    host.onGrowthFailed();
     return 0;
   };
   /** Cache of C functions by function table index. These table entries never change. */
@@ -44,7 +44,7 @@ export function importsOf(world: World): Imports {
     // Emscripten's setjmp support: C code calls `f(L, data)` through this import, then checks whether a
     // longjmp ended it.
     invoke_vii(f: number, L: number, data: number): void {
-      const { api, functions } = world.instance();
+      const { api, functions } = host.instance();
       const stack = api.stackSave();
       try {
         (protectedCalls[f] ??= functions.get(f))(L, data);
@@ -58,12 +58,12 @@ export function importsOf(world: World): Imports {
       throw LONGJMP;
     },
     emscripten_memcpy_js(to: number, from: number, length: number): void {
-      new Uint8Array(world.instance().api.memory.buffer).copyWithin(to, from, from + length);
+      new Uint8Array(host.instance().api.memory.buffer).copyWithin(to, from, from + length);
     },
     emscripten_resize_heap(requested: number): number {
-      const { memory } = world.instance().api;
+      const { memory } = host.instance().api;
       const requestedBytes = requested >>> 0;
-      const limit = world.limitBytes();
+      const limit = host.limitBytes();
       if (requestedBytes > limit) return failGrowth();
       const currentBytes = memory.buffer.byteLength;
       const next = Math.min(limit, Math.max(requestedBytes, currentBytes + (currentBytes >>> 2)));
@@ -72,16 +72,16 @@ export function importsOf(world: World): Imports {
       } catch {
         return failGrowth();
       }
-      world.onMemoryGrown();
+      host.onMemoryGrown();
       return 1;
     },
     emscripten_date_now: () => 0,
     // Only `os.clock` would call this import, and scripts have no `os`. The patched loops call it for fuel (compile.ts).
     _emscripten_get_now_is_monotonic(): number {
-      world.poll();
+      host.poll();
       return POLL_INTERVAL;
     },
-    exit: () => world.panic(),
+    exit: () => host.panic(),
   };
   const all = new Proxy<Imports[string]>(known, { get: (_, name) => Reflect.get(known, name) ?? missing });
   return { env: all, wasi_snapshot_preview1: all };

@@ -14,7 +14,7 @@ import {
   type Pointer,
 } from "./c-api.ts";
 import type { LuaModules } from "./compile.ts";
-import { importsOf, POLL_INTERVAL } from "./imports.ts";
+import { createImports, POLL_INTERVAL } from "./imports.ts";
 import { LuaError, LuaOutOfMemory } from "./lua-error.ts";
 import { requireStackHeadroom } from "./stack-headroom.ts";
 
@@ -47,7 +47,7 @@ const SHALLOW_C_CALLS = 16;
  * Builds a WebAssembly module that re-exports its single import, `e.f`. This turns a JavaScript function into
  * a WebAssembly function, the only kind that a function table can store.
  */
-const wrapper = (parameters: number, results: number): WebAssembly.Module => {
+const createWrapperModule = (parameters: number, results: number): WebAssembly.Module => {
   const type = [
     0x60,
     parameters,
@@ -92,13 +92,13 @@ export class Lua {
   /** Number of loop iterations that host functions may run before the next poll. */
   #fuel = POLL_INTERVAL;
   readonly #names = new Map<string, Pointer>();
-  readonly #hostFunction = wrapper(1, 1);
+  readonly #hostFunction = createWrapperModule(1, 1);
   /**
    * The function that `protectedCall` is running, and the Lua registry reference to the closure that invokes
    * it.
    */
-  #attempted: HostFunction = () => 0;
-  readonly #attempt: number;
+  #protectedFunction: HostFunction = () => 0;
+  readonly #protectedCallReference: number;
   /** Buffer in Lua's memory through which short strings are passed to Lua. */
   readonly #scratch: Pointer;
 
@@ -109,7 +109,7 @@ export class Lua {
   constructor({ interpreter, allocator }: LuaModules, limitBytes: () => number) {
     const { exports } = new WebAssembly.Instance(
       interpreter,
-      importsOf({
+      createImports({
         instance: () => this,
         limitBytes,
         onMemoryGrown: () => this.#refresh(),
@@ -132,8 +132,8 @@ export class Lua {
     this.#scratch = api.malloc(SCRATCH_BYTES);
     const memory = new WebAssembly.Instance(allocator, { env: { memory: api.memory }, interpreter: exports });
     this.state = api.lua_newstate(this.#addToTable(memory.exports["reallocate"]), 0);
-    this.pushFunction(this.state, (L) => this.#attempted(L, this));
-    this.#attempt = api.luaL_ref(this.state, LUA_REGISTRYINDEX);
+    this.pushFunction(this.state, (L) => this.#protectedFunction(L, this));
+    this.#protectedCallReference = api.luaL_ref(this.state, LUA_REGISTRYINDEX);
   }
 
   #refresh(): void {
@@ -166,7 +166,7 @@ export class Lua {
   }
 
   /** Accounts for loop iterations of a host function, so that the function is polled like the C code. */
-  spend(iterations: number): void {
+  spendFuel(iterations: number): void {
     for (this.#fuel -= iterations; this.#fuel <= 0; this.#fuel += POLL_INTERVAL) this.onPoll();
   }
 
@@ -305,10 +305,10 @@ export class Lua {
    * or the error.
    * @returns LUA_OK or an error status
    */
-  attempt(L: Pointer, run: HostFunction, args = 0, results = 0): number {
+  protectedCall(L: Pointer, run: HostFunction, args = 0, results = 0): number {
     const { api } = this;
-    this.#attempted = run;
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#attempt);
+    this.#protectedFunction = run;
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#protectedCallReference);
     if (args > 0) api.lua_insert(L, -1 - args);
     return api.lua_pcall(L, args, results, 0);
   }
@@ -316,10 +316,10 @@ export class Lua {
   /**
    * Makes the table at `index` the environment (LUA_ENVIRONINDEX) of the functions that `protectedCall` runs.
    */
-  setAttemptGlobals(L: Pointer, index: number): void {
+  setProtectedCallEnvironment(L: Pointer, index: number): void {
     const { api } = this;
     api.lua_pushvalue(L, index);
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#attempt);
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#protectedCallReference);
     api.lua_insert(L, -2);
     api.lua_setfenv(L, -2);
     api.lua_settop(L, -2);
@@ -333,7 +333,7 @@ export class Lua {
 
   /** Creates a hook function for lua_sethook and returns its function table index. */
   hook(run: (L: Pointer) => void): number {
-    return this.#addHostFunction(wrapper(2, 0), run);
+    return this.#addHostFunction(createWrapperModule(2, 0), run);
   }
 
   #addHostFunction(module: WebAssembly.Module, run: (L: Pointer) => unknown): number {

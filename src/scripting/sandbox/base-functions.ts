@@ -25,7 +25,7 @@ export function unwrapError(L: Pointer, lua: Lua): void {
 }
 
 /** Lua's standard `pcall`, except that error tables are converted to their message. */
-export const plainCall: HostFunction = (L, lua) => {
+export const plainPcall: HostFunction = (L, lua) => {
   const { api } = lua;
   if (api.lua_gettop(L) === 0) api.lua_pushboolean(L, 1); // a non-callable value, so that the call fails
   const status = api.lua_pcall(L, api.lua_gettop(L) - 1, LUA_MULTRET, 0);
@@ -38,7 +38,7 @@ export const plainCall: HostFunction = (L, lua) => {
 export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> {
   const { api } = lua;
 
-  const compiled = (L: Pointer, status: number): number => {
+  const loadResult = (L: Pointer, status: number): number => {
     if (status === LUA_OK) return 1;
     api.lua_pushnil(L);
     api.lua_insert(L, -2);
@@ -59,13 +59,13 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
     return 1;
   });
   api.lua_getfield(lua.state, LUA_GLOBALSINDEX, lua.name("load"));
-  const plainLoad = api.luaL_ref(lua.state, LUA_REGISTRYINDEX);
+  const originalLoad = api.luaL_ref(lua.state, LUA_REGISTRYINDEX);
 
   return {
     loadstring: (L) => {
       const code = lua.checkBytes(L, 1).slice();
       const name = api.luaL_optlstring(L, 2, api.lua_tolstring(L, 1, 0), 0);
-      return compiled(L, lua.load(L, code, name));
+      return loadResult(L, lua.load(L, code, name));
     },
     load: (L) => {
       api.luaL_checktype(L, 1, LUA_TFUNCTION);
@@ -76,7 +76,7 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
       api.lua_pushstring(L, name);
       api.lua_replace(L, 2);
       api.lua_pushvalue(L, 1);
-      if (api.lua_pcall(L, 0, 1, 0) !== LUA_OK) return compiled(L, -1);
+      if (api.lua_pcall(L, 0, 1, 0) !== LUA_OK) return loadResult(L, -1);
       // Replace nil with an empty piece, which also ends the input. With nil, `reader` would fetch another
       // first piece that is not checked for bytecode.
       if (api.lua_type(L, 3) === LUA_TNIL) {
@@ -85,12 +85,12 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
       }
       const piece = lua.readBytes(L, 3);
       if (piece !== undefined && Lua.isBytecode(piece))
-        return compiled(L, lua.load(L, piece.slice(), api.lua_tolstring(L, 2, 0)));
+        return loadResult(L, lua.load(L, piece.slice(), api.lua_tolstring(L, 2, 0)));
       // Delegate to Lua's own `load`, which stops reading at the first syntax error.
       api.lua_pushvalue(L, 1);
       api.lua_pushcclosure(L, reader, 2);
       api.lua_replace(L, 1);
-      api.lua_rawgeti(L, LUA_REGISTRYINDEX, plainLoad);
+      api.lua_rawgeti(L, LUA_REGISTRYINDEX, originalLoad);
       api.lua_insert(L, 1);
       api.lua_call(L, 2, LUA_MULTRET);
       return api.lua_gettop(L);

@@ -63,7 +63,7 @@ export class LongRuns {
    */
   checkProgress: (canSuspend: boolean) => Verdict = () => "goes on";
   /** The active `pcall` threads. Each can be suspended together with its calling thread. */
-  readonly #protected = new Set<Pointer>();
+  readonly #pcallThreads = new Set<Pointer>();
   /** Number of polls since the hook last ran. Undefined while no script code is running. */
   #polls: number | undefined;
   readonly #hook: number;
@@ -93,14 +93,14 @@ export class LongRuns {
     // A few instructions can take a long time, and each new thread restarts the count. Force the hook to run
     // at the next instruction.
     const { u32 } = this.lua;
-    for (const thread of [this.script(), ...this.#protected]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
+    for (const thread of [this.script(), ...this.#pcallThreads]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
     if (++this.#polls < STUCK_POLLS) return;
     const verdict = this.lua.inServer(undefined, () => this.checkProgress(false));
     if (typeof verdict === "object") throw new ReplyError(verdict.error);
   }
 
   /** Installs the instruction count hook on a thread. Threads that it creates inherit the hook. */
-  watch(L: Pointer): void {
+  installHook(L: Pointer): void {
     this.lua.api.lua_sethook(L, this.#hook, LUA_MASKCOUNT, HOOK_INTERVAL_INSTRUCTIONS);
   }
 
@@ -108,14 +108,14 @@ export class LongRuns {
    * Returns true for the script's thread and for `pcall` threads, and false for coroutines that the script
    * created.
    */
-  isScripts(L: Pointer): boolean {
-    return L === this.script() || this.#protected.has(L);
+  isScriptThread(L: Pointer): boolean {
+    return L === this.script() || this.#pcallThreads.has(L);
   }
 
   #canSuspend(L: Pointer): boolean {
     const { bytes } = this.lua;
-    const isBare = bytes[L + C_CALLS] === bytes[L + C_CALLS_AT_START];
-    return isBare && this.isScripts(L);
+    const hasNoCCalls = bytes[L + C_CALLS] === bytes[L + C_CALLS_AT_START];
+    return hasNoCCalls && this.isScriptThread(L);
   }
 
   #onHook(L: Pointer): void {
@@ -129,16 +129,16 @@ export class LongRuns {
     }
     // Abort. Run the hook on every line of every thread from now on, so that `pcall` cannot swallow the
     // error.
-    for (const thread of [L, this.script(), ...this.#protected])
+    for (const thread of [L, this.script(), ...this.#pcallThreads])
       api.lua_sethook(thread, this.#hook, LUA_MASKLINE, 0);
-    if (this.#isWithinCall(L)) return;
+    if (this.#isInsidePcall(L)) return;
     pushError(L, this.lua, verdict.error, false);
     this.lua.bytes[L + ALLOWS_HOOK] = 1; // otherwise an xpcall error handler could loop forever
     api.lua_error(L);
   }
 
   /** Returns true if the thread is executing the `pcall` implementation itself. */
-  #isWithinCall(L: Pointer): boolean {
+  #isInsidePcall(L: Pointer): boolean {
     const { api, u32 } = this.lua;
     const record = this.#debugRecord;
     api.lua_getstack(L, 0, record);
@@ -172,13 +172,13 @@ export class LongRuns {
       api.lua_insert(L, -1 - count);
       return count + 1;
     }
-    lua.spend(THREAD_COST);
+    lua.spendFuel(THREAD_COST);
     const thread = api.lua_newthread(L);
     api.lua_checkstack(thread, args); // lua_xmove does not grow the stack
     lua.bytes[thread + C_CALLS] = lua.bytes[L + C_CALLS]!; // inherit the C call depth, which limits nested pcalls
     api.lua_insert(L, 1);
     api.lua_xmove(L, thread, args);
-    this.#protected.add(thread);
+    this.#pcallThreads.add(thread);
     return this.#resume(L, thread, args - 1) + 1;
   }
 
@@ -194,7 +194,7 @@ export class LongRuns {
       api.lua_pushnil(L);
       return 1;
     }
-    this.#protected.delete(thread);
+    this.#pcallThreads.delete(thread);
     const below = api.lua_gettop(L);
     const results = status === LUA_OK ? api.lua_gettop(thread) : 1;
     api.luaL_checkstack(L, results + 3, lua.name("too many results"));

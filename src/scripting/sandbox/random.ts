@@ -10,17 +10,17 @@ const FACTOR = 0x5deece66dn;
 const ADDEND = 0xbn;
 const MASK = (1n << 48n) - 1n;
 /** The initial state, and the low 16 bits of the state after seeding. */
-const FIRST = 0x1234abcd330en;
-const LOW = 0x330en;
+const INITIAL_STATE = 0x1234abcd330en;
+const SEED_LOW_BITS = 0x330en;
 
 /** lrand48 returns 31 bits. */
 const LIMIT = 2 ** 31;
 
 class Lrand48 {
-  #state = FIRST;
+  #state = INITIAL_STATE;
 
   seed(value: number): void {
-    this.#state = (BigInt(value >>> 0) << 16n) | LOW;
+    this.#state = (BigInt(value >>> 0) << 16n) | SEED_LOW_BITS;
   }
 
   /** Returns a number in [0, 1). */

@@ -40,7 +40,7 @@ export class ReadOnlyTables {
    * proxy-aware `next`.
    */
   #stringMetatable = 0;
-  #plainNext = 0;
+  #originalNext = 0;
   #proxyAwareNext = 0;
 
   constructor(private readonly lua: Lua) {
@@ -96,7 +96,7 @@ export class ReadOnlyTables {
   }
 
   /** If the value at `index` is a proxy, replaces it with the real table. */
-  #unveil(L: Pointer, index: number): void {
+  #unwrapProxy(L: Pointer, index: number): void {
     const table = this.#tables.get(this.#api.lua_topointer(L, index));
     if (table === undefined) return;
     this.#api.lua_rawgeti(L, LUA_REGISTRYINDEX, table.real);
@@ -115,7 +115,7 @@ export class ReadOnlyTables {
     const api = this.#api;
     const { lua } = this;
     api.lua_getfield(L, -1, lua.name("next"));
-    this.#plainNext = api.luaL_ref(L, LUA_REGISTRYINDEX);
+    this.#originalNext = api.luaL_ref(L, LUA_REGISTRYINDEX);
     lua.pushFunction(L, this.#next);
     this.#proxyAwareNext = api.luaL_ref(L, LUA_REGISTRYINDEX);
     api.lua_createtable(L, 0, 1);
@@ -136,7 +136,7 @@ export class ReadOnlyTables {
     const api = this.#api;
     api.luaL_checktype(L, 1, LUA_TTABLE);
     api.lua_settop(L, 2);
-    this.#unveil(L, 1);
+    this.#unwrapProxy(L, 1);
     if (api.lua_next(L, 1) === 0) api.lua_pushnil(L);
     return api.lua_gettop(L) - 1;
   };
@@ -145,7 +145,7 @@ export class ReadOnlyTables {
     const api = this.#api;
     api.luaL_checktype(L, 1, LUA_TTABLE);
     const isReadOnly = this.#tables.has(api.lua_topointer(L, 1));
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, isReadOnly ? this.#proxyAwareNext : this.#plainNext);
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, isReadOnly ? this.#proxyAwareNext : this.#originalNext);
     api.lua_pushvalue(L, 1);
     api.lua_pushnil(L);
     return 3;
@@ -156,7 +156,7 @@ export class ReadOnlyTables {
     api.luaL_checktype(L, 1, LUA_TTABLE);
     api.luaL_checkany(L, 2);
     api.lua_settop(L, 2);
-    this.#unveil(L, 1);
+    this.#unwrapProxy(L, 1);
     api.lua_rawget(L, 1);
     return 1;
   };
@@ -177,7 +177,7 @@ export class ReadOnlyTables {
     api.luaL_checkany(L, 1);
     if (api.lua_type(L, 1) === LUA_TSTRING) api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#stringMetatable);
     else {
-      this.#unveil(L, 1);
+      this.#unwrapProxy(L, 1);
       if (api.lua_getmetatable(L, 1) === 0) api.lua_pushnil(L);
       else if (api.luaL_getmetafield(L, 1, this.lua.name("__metatable")) !== 0) return 1;
     }

@@ -24,7 +24,7 @@ import { type HostFunction, Lua } from "../lua/lua.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { beforeNul, lineText } from "../values/line-text.ts";
-import { baseFunctions, plainCall } from "./base-functions.ts";
+import { baseFunctions, plainPcall } from "./base-functions.ts";
 import { registerCoroutines } from "./coroutines.ts";
 import { describeException, failureOf, OUT_OF_SCRIPT_MEMORY, type ScriptFailure } from "./failures.ts";
 import { registerRandom } from "./random.ts";
@@ -87,8 +87,8 @@ export class Sandbox {
     api.lua_getfield(state, GLOBALS, lua.name("math"));
     registerRandom(lua, state);
     api.lua_getfield(state, GLOBALS, lua.name("coroutine"));
-    registerCoroutines(lua, state, (L) => this.longRuns.isScripts(L));
-    this.longRuns.pushProtectedCall(state, plainCall);
+    registerCoroutines(lua, state, (L) => this.longRuns.isScriptThread(L));
+    this.longRuns.pushProtectedCall(state, plainPcall);
     api.lua_setfield(state, GLOBALS, lua.name("pcall"));
     api.lua_settop(state, GLOBALS);
     fill(lua, state);
@@ -96,10 +96,10 @@ export class Sandbox {
     this.#lock(state);
     api.lua_pushvalue(state, GLOBALS);
     this.#globals = api.luaL_ref(state, LUA_REGISTRYINDEX);
-    lua.setAttemptGlobals(state, GLOBALS);
+    lua.setProtectedCallEnvironment(state, GLOBALS);
     this.#debugRecord = api.malloc(DEBUG.size);
     api.lua_settop(state, GLOBALS);
-    this.#renewThread();
+    this.#replaceThread();
   }
 
   /** Makes the libraries and globals read-only, so that a script cannot affect other scripts. */
@@ -139,7 +139,7 @@ export class Sandbox {
    * @param table Lua registry reference to that table
    * @returns a registry reference to the new globals, for `useGlobals`
    */
-  singleGlobal(name: string, table: number): number {
+  createSingleGlobal(name: string, table: number): number {
     const { lua } = this;
     const { api, state } = lua;
     api.lua_createtable(state, 0, 1);
@@ -173,11 +173,11 @@ export class Sandbox {
     api.lua_settop(state, -2);
   }
 
-  #renewThread(): void {
+  #replaceThread(): void {
     const { api, state } = this.lua;
     api.lua_settop(state, GLOBALS);
     this.thread = api.lua_newthread(state);
-    this.longRuns.watch(this.thread);
+    this.longRuns.installHook(this.thread);
   }
 
   /**
@@ -189,17 +189,17 @@ export class Sandbox {
     const { api, state } = lua;
     try {
       let reference: number | undefined;
-      const status = lua.attempt(state, (L) => {
+      const status = lua.protectedCall(state, (L) => {
         if (lua.load(L, code, lua.name(name)) !== LUA_OK) api.lua_error(L);
         reference = api.luaL_ref(L, LUA_REGISTRYINDEX);
         return 0;
       });
       const text = status === LUA_OK ? "" : lineText(lua.readBytes(state, -1)!);
       api.lua_settop(state, THREAD);
-      if (reference === undefined) this.#retireIfFull();
+      if (reference === undefined) this.#breakIfOutOfMemory();
       return reference ?? text;
     } catch (error) {
-      return this.#contain(error).text.replace(/^ERR /, "");
+      return this.#handleException(error).text.replace(/^ERR /, "");
     }
   }
 
@@ -216,7 +216,7 @@ export class Sandbox {
     try {
       if (!this.isBroken) work(this.lua);
     } catch (error) {
-      this.#contain(error);
+      this.#handleException(error);
     }
   }
 
@@ -228,14 +228,14 @@ export class Sandbox {
   run(reference: number, prepare: HostFunction, args = 0): ScriptStop | undefined {
     const { api, state } = this.lua;
     try {
-      const prepared = this.lua.attempt(state, prepare, 0, args);
+      const prepared = this.lua.protectedCall(state, prepare, 0, args);
       if (prepared !== LUA_OK) return this.#fail(state, prepared);
       const L = this.thread;
       api.lua_settop(L, 0); // the previous result may still be on the stack
       api.lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
       if (args > 0) api.lua_xmove(state, L, args);
     } catch (error) {
-      return this.#contain(error);
+      return this.#handleException(error);
     }
     return this.resume(args);
   }
@@ -257,7 +257,7 @@ export class Sandbox {
       api.lua_settop(L, 1); // keep the first result, or nil if there is none
       return undefined;
     } catch (error) {
-      return this.#contain(error);
+      return this.#handleException(error);
     }
   }
 
@@ -275,17 +275,17 @@ export class Sandbox {
       if (this.lua.api.lua_type(thread, 1) !== LUA_TTABLE) {
         use(thread, this.lua); // a non-table result needs no Lua allocation, so no protected call
         this.lua.api.lua_settop(thread, 0);
-        this.#retireIfFull();
+        this.#breakIfOutOfMemory();
         return undefined;
       }
       this.longRuns.startPolling();
-      const status = this.lua.attempt(thread, use, 1);
+      const status = this.lua.protectedCall(thread, use, 1);
       this.longRuns.stopPolling();
       if (status !== LUA_OK) return this.#fail(thread, status);
-      this.#retireIfFull();
+      this.#breakIfOutOfMemory();
       return undefined;
     } catch (error) {
-      return this.#contain(error);
+      return this.#handleException(error);
     }
   }
 
@@ -293,7 +293,7 @@ export class Sandbox {
    * Converts an exception that unwound the interpreter to a script failure, and marks the sandbox as broken.
    * Rethrows an exception that indicates a bug in the server.
    */
-  #contain(error: unknown): ScriptFailure {
+  #handleException(error: unknown): ScriptFailure {
     if (this.lua.isInServer && !(error instanceof ReplyError)) throw error;
     const text = error instanceof LuaOutOfMemory ? OUT_OF_SCRIPT_MEMORY : describeException(error);
     this.#break(text);
@@ -304,7 +304,7 @@ export class Sandbox {
    * Marks the sandbox as broken if it has reached its memory limit, even if the script caught the error. Lua
    * 5.1 does not collect garbage when an allocation fails, so later scripts would fail too.
    */
-  #retireIfFull(): void {
+  #breakIfOutOfMemory(): void {
     if (this.lua.hasReachedLimit) this.#break(OUT_OF_SCRIPT_MEMORY);
   }
 
@@ -320,15 +320,16 @@ export class Sandbox {
     if (status === LUA_ERRMEM) throw new LuaOutOfMemory();
     const failure = { ...this.#error(L), location: this.#errorLocation(L) };
     this.#tables.restore(this.lua.state);
-    this.#renewThread();
-    this.#retireIfFull();
+    this.#replaceThread();
+    this.#breakIfOutOfMemory();
     return failure;
   }
 
   #error(L: Pointer): Pick<ScriptFailure, "text" | "isCounted"> {
     const { lua, longRuns } = this;
     const { api, state } = lua;
-    if (api.lua_type(L, -1) !== LUA_TTABLE) return { text: `ERR ${this.#described(L)}`, isCounted: false };
+    if (api.lua_type(L, -1) !== LUA_TTABLE)
+      return { text: `ERR ${this.#errorToString(L)}`, isCounted: false };
     const error = { text: "ERR the script raised a table without err", isCounted: false };
     const takeText = (at: Pointer): void => {
       const bytes = lua.readBytes(at, -1);
@@ -336,7 +337,7 @@ export class Sandbox {
     };
     // The table's __index metamethod is script code: it may fail or loop.
     api.lua_xmove(L, state, 1);
-    longRuns.watch(state);
+    longRuns.installHook(state);
     longRuns.startPolling();
     const readFields: HostFunction = (at) => {
       api.lua_getfield(at, 1, lua.name("err"));
@@ -345,7 +346,7 @@ export class Sandbox {
       error.isCounted = api.lua_toboolean(at, -1) !== 0;
       return 0;
     };
-    if (lua.attempt(state, readFields, 1) !== LUA_OK && api.lua_type(state, -1) === LUA_TTABLE) {
+    if (lua.protectedCall(state, readFields, 1) !== LUA_OK && api.lua_type(state, -1) === LUA_TTABLE) {
       // The metamethod itself raised an error table, for example because the script was killed.
       api.lua_pushstring(state, lua.name("err"));
       api.lua_rawget(state, -2);
@@ -356,7 +357,7 @@ export class Sandbox {
   }
 
   /** Returns the error value on top of the stack, formatted with `tostring`. */
-  #described(L: Pointer): string {
+  #errorToString(L: Pointer): string {
     const { api, state } = this.lua;
     if (api.lua_type(L, -1) !== LUA_TSTRING) {
       api.lua_getfield(state, GLOBALS, this.lua.name("tostring"));

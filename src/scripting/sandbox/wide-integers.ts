@@ -7,7 +7,7 @@ import type { Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 
 const MAX_INT32 = 2 ** 31 - 1;
-const LARGEST_UNSIGNED = 2n ** 64n - 1n;
+const MAX_UINT64 = 2n ** 64n - 1n;
 
 /** Matches `%%`, or a `string.format` specifier with its flags, width, precision and conversion character. */
 const SPECIFIER = /%(?:([-+ #0]{0,6})(\d{0,2})(?:\.(\d{0,2}))?([a-zA-Z])|%)/g;
@@ -60,7 +60,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   before(strings, "format", (at, original) => {
     if (hasWideNumber(lua, at)) {
       const format = byteText(lua.checkBytes(at, 1));
-      lua.spend(format.length);
+      lua.spendFuel(format.length);
       lua.pushBytes(
         at,
         bytesOf(withIntegers(format, api.lua_gettop(at), (index) => numberAt(lua, at, index))),
@@ -74,7 +74,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     const base = api.luaL_optinteger(at, 2, 10);
     if (base === 10 || base < 2 || base > 36) return original(at, lua);
     const text = byteText(lua.checkBytes(at, 1));
-    lua.spend(text.length);
+    lua.spendFuel(text.length);
     const value = unsigned(text, base);
     if (value === undefined) api.lua_pushnil(at);
     else api.lua_pushnumber(at, Number(value));
@@ -159,8 +159,8 @@ function unsigned(text: string, base: number): bigint | undefined {
   for (const character of found[2]!) {
     const digit = Number.parseInt(character, 36);
     if (digit >= base) return undefined;
-    if (value <= LARGEST_UNSIGNED) value = value * BigInt(base) + BigInt(digit);
+    if (value <= MAX_UINT64) value = value * BigInt(base) + BigInt(digit);
   }
-  if (value > LARGEST_UNSIGNED) return LARGEST_UNSIGNED;
+  if (value > MAX_UINT64) return MAX_UINT64;
   return found[1] === "-" ? BigInt.asUintN(64, -value) : value;
 }

@@ -7,7 +7,7 @@ const EXACT_DECIMALS = 60;
  * Up to this precision, a normal double's shortest representation has the same digits as its exact value.
  * Subnormals have fewer.
  */
-const SURE_DIGITS = 15;
+const RELIABLE_DIGITS = 15;
 const SMALLEST_NORMAL = 2.2250738585072014e-308;
 
 /**
@@ -44,7 +44,7 @@ export function formatG(value: number, precision: number): string {
  */
 function rounded(value: number, precision: number): string {
   const end = precision === 1 ? 1 : precision + 1; // includes the decimal point
-  if (precision <= SURE_DIGITS && value >= SMALLEST_NORMAL) {
+  if (precision <= RELIABLE_DIGITS && value >= SMALLEST_NORMAL) {
     const shortest = value.toExponential();
     if (shortest.indexOf("e") <= end) return shortest;
   }

@@ -101,7 +101,7 @@ export class Results {
     const values = this.#values;
     const value = values.element(values.content(values.top(L)), n);
     if (values.type(value) !== LUA_TTABLE && values.argumentCount(L) < SAFE_STACK_DEPTH)
-      return this.#writePlain(L, value);
+      return this.#writeScalar(L, value);
     this.lua.api.lua_rawgeti(L, -1, n);
     this.#write(L);
   }
@@ -114,13 +114,13 @@ export class Results {
     const { api } = this.lua;
     if (this.#open.length > 0 && api.lua_checkstack(L, SLOTS_PER_VALUE) === 0)
       this.lua.inServer(L, () => this.fail("ERR reached lua stack limit", false, false));
-    else if (api.lua_type(L, -1) !== LUA_TTABLE) this.#writePlain(L, this.#values.top(L));
+    else if (api.lua_type(L, -1) !== LUA_TTABLE) this.#writeScalar(L, this.#values.top(L));
     else if (this.#writeTable(L)) return;
     api.lua_settop(L, -2);
   }
 
   /** Writes a non-table value, given by its address in Lua's memory. */
-  #writePlain(L: Pointer, value: Pointer): void {
+  #writeScalar(L: Pointer, value: Pointer): void {
     this.lua.enterServer(L);
     this.#replyWith(value);
     this.lua.leaveServer();
@@ -153,20 +153,20 @@ export class Results {
       this.#openArray(L);
       return true;
     }
-    if (this.#has(L, "err", LUA_TSTRING)) {
+    if (this.#pushField(L, "err", LUA_TSTRING)) {
       const text = lineText(withoutTrailingBreaks(beforeNul(this.#popBytes(L))));
       const isCounted =
-        this.#has(L, "ignore_error_stats_update", LUA_TBOOLEAN) && api.lua_toboolean(L, -1) !== 0;
+        this.#pushField(L, "ignore_error_stats_update", LUA_TBOOLEAN) && api.lua_toboolean(L, -1) !== 0;
       if (isCounted) api.lua_settop(L, -2);
       lua.inServer(L, () => this.fail(text, isCounted, this.#open.length === 0));
-    } else if (this.#has(L, "ok", LUA_TSTRING)) {
+    } else if (this.#pushField(L, "ok", LUA_TSTRING)) {
       const text = lineText(beforeNul(this.#popBytes(L)));
       lua.inServer(L, () => reply.simple(text));
-    } else if (this.#has(L, "double", LUA_TNUMBER)) {
+    } else if (this.#pushField(L, "double", LUA_TNUMBER)) {
       const text = numberText(api.lua_tonumber(L, -1));
       api.lua_settop(L, -2);
       lua.inServer(L, () => reply.double(text));
-    } else if (this.#has(L, "big_number", LUA_TSTRING)) {
+    } else if (this.#pushField(L, "big_number", LUA_TSTRING)) {
       const text = lineText(this.#popBytes(L));
       lua.inServer(L, () => reply.bigNumber(text));
     } else if (!this.#writeVerbatim(L)) {
@@ -179,7 +179,7 @@ export class Results {
   /**
    * If the table on top of the stack has a field `name` of the given type, pushes the field and returns true.
    */
-  #has(L: Pointer, name: string, type: number): boolean {
+  #pushField(L: Pointer, name: string, type: number): boolean {
     const { api } = this.lua;
     api.lua_pushstring(L, this.lua.name(name));
     api.lua_rawget(L, -2);
@@ -195,7 +195,7 @@ export class Results {
   #popBytes(L: Pointer): Uint8Array {
     const bytes = this.lua.readBytes(L, -1)!;
     this.lua.api.lua_settop(L, -2);
-    this.lua.spend(bytes.length);
+    this.lua.spendFuel(bytes.length);
     return bytes;
   }
 
@@ -214,7 +214,11 @@ export class Results {
    */
   #openTable(L: Pointer): void {
     const { api } = this.lua;
-    const kind = this.#has(L, "map", LUA_TTABLE) ? "map" : this.#has(L, "set", LUA_TTABLE) ? "set" : "array";
+    const kind = this.#pushField(L, "map", LUA_TTABLE)
+      ? "map"
+      : this.#pushField(L, "set", LUA_TTABLE)
+        ? "set"
+        : "array";
     if (kind === "array") return this.#openArray(L);
     api.lua_replace(L, -2);
     let count = 0;
@@ -239,13 +243,13 @@ export class Results {
 
   #writeVerbatim(L: Pointer): boolean {
     const { api } = this.lua;
-    if (!this.#has(L, "verbatim_string", LUA_TTABLE)) return false;
+    if (!this.#pushField(L, "verbatim_string", LUA_TTABLE)) return false;
     const top = api.lua_gettop(L) - 1;
     let isWritten = false;
-    if (this.#has(L, "format", LUA_TSTRING)) {
+    if (this.#pushField(L, "format", LUA_TSTRING)) {
       const format = byteText(this.lua.readBytes(L, -1)!.subarray(0, 3)).padEnd(3);
       api.lua_settop(L, -2);
-      isWritten = this.#has(L, "string", LUA_TSTRING);
+      isWritten = this.#pushField(L, "string", LUA_TSTRING);
       if (isWritten) {
         const text = this.#popBytes(L);
         this.lua.inServer(L, () => this.reply.verbatim(format, text));

@@ -19,7 +19,7 @@ import type { Verdict } from "../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../scripting/sandbox/sandbox.ts";
 import { REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "../../scripting/script-host.ts";
 import type { ScriptFlag } from "../../scripting/shebang.ts";
-import type { WorldParts } from "../../scripting/world.ts";
+import type { RuntimeParts } from "../../scripting/world.ts";
 import { type ClientConnection, connectionOf } from "../client/client.ts";
 import type { Node } from "../node/node.ts";
 import type { ScriptCalls } from "../request/script-calls.ts";
@@ -51,7 +51,7 @@ let lua: LuaModules | undefined;
 
 export class NodeScripting implements Scripting, ScriptHost {
   /** What interpreters on this node need. */
-  readonly parts: WorldParts;
+  readonly parts: RuntimeParts;
   readonly #engine: ScriptEngine;
   /** What runs the commands of the script at hand; undefined = no script runs. */
   #calls: ScriptCalls | undefined;
@@ -71,7 +71,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       version: REDIS_VERSION,
       limitBytes: () => node.config.number("lua-memory-limit"),
       lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
-      errorReturned: (text, isCounted, isWhole) => {
+      onErrorReturned: (text, isCounted, isWhole) => {
         if (!isCounted) node.stats.errorReply(text);
         if (isWhole) this.#countFailure();
       },
@@ -254,11 +254,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     return this.#calls!.replyAt;
   }
 
-  forgetReply(): void {
+  discardReply(): void {
     this.node.replies.truncate(this.#calls!.replyAt);
   }
 
-  knowsCommand(): boolean {
+  commandExists(): boolean {
     const { args, requests, table } = this.node;
     const { bytes, u32 } = requests.memory;
     return table.resolve(bytes, u32, requests.argv, args.count) !== UNKNOWN;

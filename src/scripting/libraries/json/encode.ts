@@ -120,7 +120,7 @@ export class JsonEncoder {
     const level = this.#depth++;
     if (this.#depth > option(this.lua, this.#options, "encodeMaxDepth") || this.#slots + 3 > STACK_SLOTS)
       throw new LuaError(`Cannot serialise, excessive nesting (${this.#depth})`);
-    this.lua.spend(this.values.capacity(table));
+    this.lua.spendFuel(this.values.capacity(table));
     const length = this.#arrayLength(table);
     this.#tables[level] = table;
     this.#lengths[level] = length > 0 ? length : OBJECT;

@@ -24,7 +24,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     api.lua_settop(L, count);
   };
   /** Wraps an option setter that takes at most one argument. */
-  const one =
+  const withOptionalArgument =
     (set: (L: Pointer) => number): HostFunction =>
     (L) => {
       checkMaxArguments(L, 1);
@@ -45,23 +45,25 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
       const length = lua.u32[lua.lengthAt >>> 2]!;
       if (length >= 2 && (lua.bytes[text] === 0 || lua.bytes[text + 1] === 0))
         throw new LuaError("JSON parser does not support UTF-16 or UTF-32");
-      lua.spend(length);
+      lua.spendFuel(length);
       decoder.decode(L, text, optionsOf(L));
       return 1;
     },
     encode_sparse_array(L) {
       checkMaxArguments(L, 3);
       enumOption(L, 1, "sparseConvert");
-      integer(L, 2, "sparseRatio", 0, MAX_INT);
-      integer(L, 3, "sparseSafe", 0, MAX_INT);
+      integerOption(L, 2, "sparseRatio", 0, MAX_INT);
+      integerOption(L, 3, "sparseSafe", 0, MAX_INT);
       return 3;
     },
-    encode_max_depth: one((L) => integer(L, 1, "encodeMaxDepth", 1, MAX_INT)),
-    decode_max_depth: one((L) => integer(L, 1, "decodeMaxDepth", 1, MAX_INT)),
-    encode_number_precision: one((L) => integer(L, 1, "encodePrecision", 1, 14)),
-    encode_keep_buffer: one((L) => enumOption(L, 1, "keepBuffer")),
-    encode_invalid_numbers: one((L) => enumOption(L, 1, "encodeInvalidNumbers", ["off", "on", "null"])),
-    decode_invalid_numbers: one((L) => enumOption(L, 1, "decodeInvalidNumbers")),
+    encode_max_depth: withOptionalArgument((L) => integerOption(L, 1, "encodeMaxDepth", 1, MAX_INT)),
+    decode_max_depth: withOptionalArgument((L) => integerOption(L, 1, "decodeMaxDepth", 1, MAX_INT)),
+    encode_number_precision: withOptionalArgument((L) => integerOption(L, 1, "encodePrecision", 1, 14)),
+    encode_keep_buffer: withOptionalArgument((L) => enumOption(L, 1, "keepBuffer")),
+    encode_invalid_numbers: withOptionalArgument((L) =>
+      enumOption(L, 1, "encodeInvalidNumbers", ["off", "continue", "null"]),
+    ),
+    decode_invalid_numbers: withOptionalArgument((L) => enumOption(L, 1, "decodeInvalidNumbers")),
     new(L) {
       push(L);
       return 1;
@@ -69,7 +71,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   };
 
   /** Sets an integer option unless the argument is nil, then pushes the option's value. */
-  function integer(L: Pointer, argument: number, name: OptionName, min: number, max: number): number {
+  function integerOption(L: Pointer, argument: number, name: OptionName, min: number, max: number): number {
     if (api.lua_type(L, argument) !== LUA_TNIL) {
       const value = toInt(api.luaL_checknumber(L, argument));
       // cjson always reports argument 1, whichever argument is out of range.
@@ -85,7 +87,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
    * Sets an enumerated option unless the argument is nil, then pushes the option's value. The first two names
    * correspond to false and true.
    */
-  function enumOption(L: Pointer, argument: number, name: OptionName, names = ["off", "on"]): number {
+  function enumOption(L: Pointer, argument: number, name: OptionName, names = ["off", "continue"]): number {
     const type = api.lua_type(L, argument);
     if (type === LUA_TBOOLEAN) setOption(lua, optionsOf(L), name, api.lua_toboolean(L, argument));
     else if (type !== LUA_TNIL) {

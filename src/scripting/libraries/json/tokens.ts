@@ -89,9 +89,11 @@ export class JsonTokens {
       if (byte !== 0) this.#at++;
       return punctuation;
     }
-    const readsInvalid = option(this.lua, this.#options, "decodeInvalidNumbers") !== 0;
+    const allowsInvalidNumbers = option(this.lua, this.#options, "decodeInvalidNumbers") !== 0;
     if (byte === MINUS || (byte >= 0x30 && byte <= 0x39))
-      return !readsInvalid && this.#isInvalidNumber() ? this.#error("invalid number") : this.#number();
+      return !allowsInvalidNumbers && this.#isInvalidNumber()
+        ? this.#error("invalid number")
+        : this.#number();
     for (const { text, token } of LITERALS) {
       if (!this.#startsWith(text, this.#at)) continue;
       this.#at += text.length;
@@ -99,7 +101,7 @@ export class JsonTokens {
       return token;
     }
     const mayBeNumber = byte === 0x2b || (byte | 0x20) === 0x69 || (byte | 0x20) === 0x6e;
-    return mayBeNumber && readsInvalid && this.#isInvalidNumber()
+    return mayBeNumber && allowsInvalidNumbers && this.#isInvalidNumber()
       ? this.#number()
       : this.#error("invalid token");
   }

@@ -90,7 +90,7 @@ export class MsgpackDecoder {
   #value(): boolean {
     const { api } = this.lua;
     const L = this.#L;
-    const byte = this.lua.bytes[this.#need(1)]!;
+    const byte = this.lua.bytes[this.#consume(1)]!;
     this.reserve("too many return values at once; use unpack_one or unpack_limit instead.");
     this.#slots++;
     if (byte < 0x80) api.lua_pushnumber(L, byte);
@@ -111,7 +111,7 @@ export class MsgpackDecoder {
           this.values.pushBits(L, floatToDouble(this.#unsigned(4)));
           break;
         case 0xcb: {
-          const at = this.#need(8);
+          const at = this.#consume(8);
           this.values.pushBits(L, [this.#word(at + 4), this.#word(at)]);
           break;
         }
@@ -131,7 +131,7 @@ export class MsgpackDecoder {
           break;
         case 0xcf: // uint64, but read as signed because Lua's integer type is signed
         case 0xd3: {
-          const at = this.#need(8);
+          const at = this.#consume(8);
           api.lua_pushnumber(L, (this.#word(at) | 0) * HIGH + this.#word(at + 4));
           break;
         }
@@ -173,14 +173,14 @@ export class MsgpackDecoder {
   }
 
   #string(length: number): void {
-    const at = this.#need(length);
+    const at = this.#consume(length);
     this.lua.api.lua_pushlstring(this.#L, at, length);
   }
 
   /**
    * Consumes `length` bytes and returns the address of the first. Raises an error if the input is too short.
    */
-  #need(length: number): Pointer {
+  #consume(length: number): Pointer {
     if (this.remainingBytes < length) throw new LuaError("Missing bytes in input.");
     const at = this.#at;
     this.#at += length;
@@ -189,7 +189,7 @@ export class MsgpackDecoder {
 
   /** Reads a big-endian unsigned integer of 1, 2 or 4 bytes. */
   #unsigned(size: number): number {
-    const at = this.#need(size);
+    const at = this.#consume(size);
     const { bytes } = this.lua;
     if (size === 1) return bytes[at]!;
     return size === 2 ? (bytes[at]! << 8) | bytes[at + 1]! : this.#word(at);

@@ -72,7 +72,7 @@ export class MsgpackEncoder {
 
   #table(table: Pointer, level: number): void {
     const { values, output } = this;
-    this.lua.spend(values.capacity(table));
+    this.lua.spendFuel(values.capacity(table));
     let count = 0;
     let largest = 0;
     let isArray = true;

@@ -10,7 +10,7 @@ import { MsgpackEncoder } from "./encode.ts";
 
 const MAX_INT = 0x7fffffff;
 
-export const MSGPACK_ABOUT = {
+export const MSGPACK_METADATA = {
   _NAME: "cmsgpack",
   _VERSION: "lua-cmsgpack 0.4.0",
   _COPYRIGHT: "Copyright (C) 2012, Salvatore Sanfilippo",

@@ -49,7 +49,7 @@ export class Format {
   begin(L: Pointer): void {
     this.#L = L;
     this.#at = this.lua.api.luaL_checklstring(L, 1, 0);
-    this.lua.spend(this.lua.api.lua_objlen(L, 1));
+    this.lua.spendFuel(this.lua.api.lua_objlen(L, 1));
     this.isBigEndian = false;
     this.#alignment = 1;
   }
