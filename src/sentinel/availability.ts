@@ -1,7 +1,7 @@
 // Sentinel failure detection. An instance is SDOWN (subjectively down) when this sentinel considers it down.
 // A master is ODOWN (objectively down) when a quorum of sentinels considers it down, which triggers a
 // failover.
-import { dropCommands, dropHellos, requestInfo } from "./connections.ts";
+import { closeCommandConnection, closeHelloConnection, requestInfo } from "./connections.ts";
 import { type Instance, type Master, masterOf } from "./instance.ts";
 import type { StepContext } from "./turn.ts";
 
@@ -17,9 +17,9 @@ const INFO_PERIODS = 2;
 const HELLO_PERIODS = 3;
 
 export function checkDown(step: StepContext, instance: Instance): void {
-  renewLink(step, instance);
+  closeStaleConnections(step, instance);
   const { nowMs } = step;
-  const isDown = seemsDown(step, instance);
+  const isDown = isSubjectivelyDown(step, instance);
   if (isDown === instance.isDown) return;
   instance.isDown = isDown;
   step.emitInstanceEvent("warning", isDown ? "+sdown" : "-sdown", instance);
@@ -31,19 +31,19 @@ export function checkDown(step: StepContext, instance: Instance): void {
     for (const replica of instance.replicas.values()) requestInfo(step, replica);
 }
 
-function seemsDown({ nowMs, state }: StepContext, instance: Instance): boolean {
+function isSubjectivelyDown({ nowMs, state }: StepContext, instance: Instance): boolean {
   const { pingPendingSinceMs } = instance.link;
   const { downAfterMs } = masterOf(instance).settings;
   if (pingPendingSinceMs !== 0 && nowMs - pingPendingSinceMs > downAfterMs) return true;
   if (instance.kind !== "master") return false;
   const { reportedRole, reportedRoleAtMs, rebootSinceMs, settings } = instance;
   if (rebootSinceMs !== undefined && nowMs - rebootSinceMs > settings.rebootDownAfterMs) return true;
-  const patienceMs = downAfterMs + state.timings.infoPeriod * INFO_PERIODS;
-  return reportedRole === "replica" && nowMs - reportedRoleAtMs > patienceMs;
+  const timeoutMs = downAfterMs + state.timings.infoPeriod * INFO_PERIODS;
+  return reportedRole === "replica" && nowMs - reportedRoleAtMs > timeoutMs;
 }
 
 /** Closes connections that are open but unresponsive, so that they are re-established. */
-function renewLink(step: StepContext, instance: Instance): void {
+function closeStaleConnections(step: StepContext, instance: Instance): void {
   const { nowMs, state } = step;
   const { link } = instance;
   const { minLinkReconnectPeriod, publishPeriod } = state.timings;
@@ -53,9 +53,9 @@ function renewLink(step: StepContext, instance: Instance): void {
     link.pingPendingSinceMs !== 0 &&
     nowMs - link.pingPendingSinceMs > halfMs &&
     nowMs - link.lastPingReplyAtMs > halfMs;
-  if (isSilent && isOld(link.commandsSinceMs)) dropCommands(step, link);
+  if (isSilent && isOld(link.commandsSinceMs)) closeCommandConnection(step, link);
   if (isOld(link.hellosSinceMs) && nowMs - link.lastHelloAtMs > publishPeriod * HELLO_PERIODS)
-    dropHellos(step, link);
+    closeHelloConnection(step, link);
 }
 
 export function checkObjectivelyDown(step: StepContext, master: Master): void {

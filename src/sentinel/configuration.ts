@@ -1,7 +1,7 @@
 // Parses and generates the `sentinel` directives of the configuration file. The file contains both the
 // operator's settings and the sentinel's persistent state (epochs, discovered replicas and sentinels). It is
 // rewritten after every change that must survive a restart.
-import { epochOf } from "./election.ts";
+import { parseEpoch } from "./election.ts";
 import type { Address, Master } from "./instance.ts";
 import { addMaster, addPeer, addReplica, defaultSettings } from "./masters.ts";
 import {
@@ -12,9 +12,9 @@ import {
   setMasterOption,
   setSentinelOption,
 } from "./options.ts";
-import { numberOf } from "./number.ts";
+import { parseInteger } from "./number.ts";
 import { currentAddress } from "./phase.ts";
-import { addressOf, DEFAULT_SETTINGS, type SentinelState } from "./state.ts";
+import { parseAddress, DEFAULT_SETTINGS, type SentinelState } from "./state.ts";
 
 /** The words of a configuration line after `sentinel`. */
 export type SentinelLine = readonly string[];
@@ -27,28 +27,28 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ["primary-reboot-down-after-period", "master-reboot-down-after-period"],
 ]);
 
-const LINES: Readonly<
+const DIRECTIVE_PARSERS: Readonly<
   Record<string, (state: SentinelState, words: SentinelLine, nowMs: number) => string | undefined>
 > = {
   monitor: readMonitor,
   myid: (state, [id = ""]) => (id === state.id ? undefined : "Malformed Sentinel id in myid option."),
   "current-epoch": (state, [epoch = ""]) => raiseEpoch(state, epoch),
   "config-epoch": (state, [name = "", epoch = ""]) =>
-    ofMaster(state, name, (master) => {
-      master.configEpoch = epochOf(epoch) ?? 0;
+    withMaster(state, name, (master) => {
+      master.configEpoch = parseEpoch(epoch) ?? 0;
       return raiseEpoch(state, epoch);
     }),
   "leader-epoch": (state, [name = "", epoch = ""]) =>
-    ofMaster(state, name, (master) => {
-      master.voteEpoch = epochOf(epoch) ?? 0;
+    withMaster(state, name, (master) => {
+      master.voteEpoch = parseEpoch(epoch) ?? 0;
       return validateEpoch(epoch);
     }),
   "known-replica": readReplica,
   "known-slave": readReplica,
   "known-sentinel": (state, [name = "", host = "", port = "", id], nowMs) =>
-    ofMaster(state, name, (master) => {
+    withMaster(state, name, (master) => {
       if (id === undefined) return undefined; // ignore the legacy form without an ID
-      const address = addressOf(state, host, port);
+      const address = parseAddress(state, host, port);
       if (typeof address === "string") return address;
       return addPeer(state, master, id, address, nowMs) === undefined
         ? "Duplicate runid for sentinel."
@@ -71,7 +71,7 @@ const ARGUMENT_COUNTS: Readonly<Record<string, readonly number[]>> = {
 
 /** Returns the names of all `sentinel` directives. */
 export const lineNames = (): readonly string[] => [
-  ...Object.keys(LINES),
+  ...Object.keys(DIRECTIVE_PARSERS),
   ...ALIASES.keys(),
   ...GLOBAL_OPTIONS.map(({ name }) => name),
   ...MASTER_OPTIONS.filter((option) => !("isUnwritten" in option)).map(({ name }) => name),
@@ -94,14 +94,14 @@ export function readingOrder(line: SentinelLine): number {
 /** Applies one directive to the state. Returns an error message if the directive is invalid. */
 export function readLine(
   state: SentinelState,
-  [typed = "", ...words]: SentinelLine,
+  [givenName = "", ...words]: SentinelLine,
   nowMs: number,
 ): string | undefined {
-  const name = ALIASES.get(typed.toLowerCase()) ?? typed.toLowerCase();
+  const name = ALIASES.get(givenName.toLowerCase()) ?? givenName.toLowerCase();
   const own = GLOBAL_OPTIONS.find((option) => option.name === name);
-  const ofMasters = MASTER_OPTIONS.find((option) => option.name === name && !("isUnwritten" in option));
-  const read = Object.hasOwn(LINES, name) ? LINES[name] : undefined;
-  if (own === undefined && ofMasters === undefined && read === undefined)
+  const masterOption = MASTER_OPTIONS.find((option) => option.name === name && !("isUnwritten" in option));
+  const read = Object.hasOwn(DIRECTIVE_PARSERS, name) ? DIRECTIVE_PARSERS[name] : undefined;
+  if (own === undefined && masterOption === undefined && read === undefined)
     return "Unrecognized sentinel configuration statement.";
   const counts = ARGUMENT_COUNTS[name] ?? [own === undefined ? 2 : 1];
   if (!counts.includes(words.length)) return `wrong number of arguments for 'sentinel ${name}'`;
@@ -113,16 +113,16 @@ export function readLine(
     return isSet ? undefined : `Invalid value '${words[0]}' for 'sentinel ${name}'`;
   }
   const [masterName = "", ...values] = words;
-  return ofMaster(state, masterName, (master) => {
-    if (ofMasters === undefined) return undefined;
-    if (ofMasters.type === "script" && !state.environment.isExecutable(values[0] ?? ""))
+  return withMaster(state, masterName, (master) => {
+    if (masterOption === undefined) return undefined;
+    if (masterOption.type === "script" && !state.environment.isExecutable(values[0] ?? ""))
       return `The script '${values[0]}' does not exist or cannot be executed.`;
-    const wrong = setMasterOption(master, ofMasters, values);
+    const wrong = setMasterOption(master, masterOption, values);
     return wrong === undefined ? undefined : `Invalid value '${values[wrong]}' for 'sentinel ${name}'`;
   });
 }
 
-function ofMaster(
+function withMaster(
   { masters }: SentinelState,
   name: string,
   read: (master: Master) => string | undefined,
@@ -132,10 +132,10 @@ function ofMaster(
 }
 
 const validateEpoch = (word: string): string | undefined =>
-  epochOf(word) === undefined ? `Invalid epoch '${word}'` : undefined;
+  parseEpoch(word) === undefined ? `Invalid epoch '${word}'` : undefined;
 
 function raiseEpoch(state: SentinelState, word: string): string | undefined {
-  state.currentEpoch = Math.max(state.currentEpoch, epochOf(word) ?? 0);
+  state.currentEpoch = Math.max(state.currentEpoch, parseEpoch(word) ?? 0);
   return validateEpoch(word);
 }
 
@@ -144,9 +144,9 @@ function readMonitor(
   [name = "", host = "", port = "", count = ""]: SentinelLine,
   nowMs: number,
 ): string | undefined {
-  const quorum = numberOf(count);
+  const quorum = parseInteger(count);
   if (quorum === undefined || quorum < 1) return "Quorum must be 1 or greater.";
-  const address = addressOf(state, host, port);
+  const address = parseAddress(state, host, port);
   if (typeof address === "string") return address;
   return addMaster(state, name, address, quorum, nowMs) === undefined ? "Duplicate master name." : undefined;
 }
@@ -156,8 +156,8 @@ function readReplica(
   [name = "", host = "", port = ""]: SentinelLine,
   nowMs: number,
 ): string | undefined {
-  return ofMaster(state, name, (master) => {
-    const address = addressOf(state, host, port);
+  return withMaster(state, name, (master) => {
+    const address = parseAddress(state, host, port);
     if (typeof address === "string") return address;
     return addReplica(state, master, address, nowMs) === undefined
       ? "Duplicate hostname and port for replica."

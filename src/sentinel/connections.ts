@@ -12,10 +12,10 @@ import type { StepContext } from "./turn.ts";
 export const HELLO_CHANNEL = "__sentinel__:hello";
 
 /** Periodic requests stop while an instance has this many pending replies. */
-const MOST_AWAITED = 100;
+const MAX_PENDING_REPLIES = 100;
 /** INFO period for the replicas while a failover promotes or reconfigures them. */
-const CLOSE_WATCH_MS = 100;
-const WATCH_MS = 1000;
+const FAILOVER_INFO_PERIOD_MS = 100;
+const FAST_INFO_PERIOD_MS = 1000;
 
 /**
  * Opens an instance's missing connections and sends their handshakes. Makes at most one attempt per
@@ -25,11 +25,11 @@ export function reconnect(step: StepContext, instance: Instance): void {
   const { state, nowMs } = step;
   const { link, address } = instance;
   if (isConnected(instance) || address.port === 0) return;
-  if (nowMs - link.triedAtMs < state.timings.pingPeriod) return;
-  link.triedAtMs = nowMs;
+  if (nowMs - link.lastConnectAttemptAtMs < state.timings.pingPeriod) return;
+  link.lastConnectAttemptAtMs = nowMs;
   // Resolve the hostname again: a changed IP address may be the reason for the disconnection.
   if (state.settings.resolvesHostnames && !isIpAddress(address.host))
-    step.do({ type: "resolve", host: address.host });
+    step.addEffect({ type: "resolve", host: address.host });
   if (state.ipOf(address) === "") return;
   if (link.commands === undefined) {
     link.commands = open(step, instance);
@@ -43,17 +43,17 @@ export function reconnect(step: StepContext, instance: Instance): void {
     link.lastHelloAtMs = nowMs;
     const requests = [
       ...handshake(step, instance, "pubsub"),
-      [commandOf(instance, "SUBSCRIBE"), HELLO_CHANNEL],
+      [renamedCommand(instance, "SUBSCRIBE"), HELLO_CHANNEL],
     ];
     link.helloRepliesDue = requests.length;
-    for (const request of requests) step.do({ type: "send", channel: link.hellos, request });
+    for (const request of requests) step.addEffect({ type: "send", channel: link.hellos, request });
   }
 }
 
 function open(step: StepContext, { address, link }: Instance): number {
   const channel = step.nextChannel();
   step.state.channels.set(channel, link);
-  step.do({ type: "connect", channel, ip: step.state.ipOf(address), port: address.port });
+  step.addEffect({ type: "connect", channel, ip: step.state.ipOf(address), port: address.port });
   return channel;
 }
 
@@ -69,8 +69,8 @@ function handshake(
   const { id } = step.state;
   const credentials = credentialsFor(step, instance);
   return [
-    ...(credentials.length === 0 ? [] : [[commandOf(instance, "AUTH"), ...credentials]]),
-    [commandOf(instance, "CLIENT"), "SETNAME", `sentinel-${id.slice(0, 8)}-${purpose}`],
+    ...(credentials.length === 0 ? [] : [[renamedCommand(instance, "AUTH"), ...credentials]]),
+    [renamedCommand(instance, "CLIENT"), "SETNAME", `sentinel-${id.slice(0, 8)}-${purpose}`],
   ];
 }
 
@@ -85,7 +85,7 @@ function credentialsFor({ state }: StepContext, instance: Instance): readonly st
  * Applies the master's `rename-command` mapping to a command name. The mapping is also used for its replicas
  * and sentinels.
  */
-function commandOf(instance: Instance, command: string): string {
+function renamedCommand(instance: Instance, command: string): string {
   return masterOf(instance).settings.renamed.get(command.toLowerCase()) ?? command;
 }
 
@@ -96,7 +96,7 @@ export function sendCommand(
   [command = "", ...words]: readonly string[],
   awaited: Awaited = { type: "ignored" },
 ): void {
-  send(step, instance, [commandOf(instance, command), ...words], awaited);
+  send(step, instance, [renamedCommand(instance, command), ...words], awaited);
 }
 
 function send(
@@ -107,14 +107,14 @@ function send(
 ): void {
   if (link.commands === undefined) return;
   link.awaited.push(awaited);
-  step.do({ type: "send", channel: link.commands, request });
+  step.addEffect({ type: "send", channel: link.commands, request });
 }
 
 /**
  * Closes the command connection and discards its pending replies. `isClosed` is true if the socket is already
  * closed.
  */
-export function dropCommands({ state, effects }: StepContext, link: Link, isClosed = false): void {
+export function closeCommandConnection({ state, effects }: StepContext, link: Link, isClosed = false): void {
   if (link.commands === undefined) return;
   state.channels.delete(link.commands);
   if (!isClosed) effects.push({ type: "disconnect", channel: link.commands });
@@ -124,7 +124,7 @@ export function dropCommands({ state, effects }: StepContext, link: Link, isClos
   link.awaited = [];
 }
 
-export function dropHellos({ state, effects }: StepContext, link: Link, isClosed = false): void {
+export function closeHelloConnection({ state, effects }: StepContext, link: Link, isClosed = false): void {
   if (link.hellos === undefined) return;
   state.channels.delete(link.hellos);
   if (!isClosed) effects.push({ type: "disconnect", channel: link.hellos });
@@ -132,8 +132,8 @@ export function dropHellos({ state, effects }: StepContext, link: Link, isClosed
 }
 
 export function disconnect(step: StepContext, link: Link): void {
-  dropCommands(step, link);
-  dropHellos(step, link);
+  closeCommandConnection(step, link);
+  closeHelloConnection(step, link);
 }
 
 /** Detaches a removed instance from its link. Closes the link if no other instance shares it. */
@@ -179,7 +179,7 @@ export function sendHello(step: StepContext, instance: Instance): void {
     state.id,
     state.currentEpoch,
     master.name,
-    state.announced(address),
+    state.announcedHost(address),
     address.port,
     master.configEpoch,
   ];
@@ -200,7 +200,7 @@ export function sendHellos(step: StepContext, master: Master): void {
 export function sendPeriodically(step: StepContext, instance: Instance): void {
   const { nowMs, state } = step;
   const { link } = instance;
-  if (link.commands === undefined || link.awaited.length >= MOST_AWAITED * link.owners.size) return;
+  if (link.commands === undefined || link.awaited.length >= MAX_PENDING_REPLIES * link.owners.size) return;
   const { publishPeriod, pingPeriod } = state.timings;
   if (instance.kind !== "sentinel" && nowMs - instance.infoAtMs > infoPeriod(step, instance))
     requestInfo(step, instance);
@@ -213,9 +213,12 @@ export function sendPeriodically(step: StepContext, instance: Instance): void {
 function infoPeriod({ state }: StepContext, server: Server): number {
   const { infoPeriod: usual } = state.timings;
   // A master without replicas cannot be failed over, so poll it more often to discover a new replica quickly.
-  if (server.kind === "master") return server.replicas.size === 0 ? Math.min(WATCH_MS, usual) : usual;
+  if (server.kind === "master")
+    return server.replicas.size === 0 ? Math.min(FAST_INFO_PERIOD_MS, usual) : usual;
   const { failover, isObjectivelyDown } = server.master;
   if (failover.phase === "promoted" || failover.phase === "promoting")
-    return server.reconfiguration === "done" ? WATCH_MS : CLOSE_WATCH_MS;
-  return isObjectivelyDown || failover.phase !== "none" || !server.isLinkedToMaster ? WATCH_MS : usual;
+    return server.reconfiguration === "done" ? FAST_INFO_PERIOD_MS : FAILOVER_INFO_PERIOD_MS;
+  return isObjectivelyDown || failover.phase !== "none" || !server.isLinkedToMaster
+    ? FAST_INFO_PERIOD_MS
+    : usual;
 }

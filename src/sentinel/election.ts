@@ -4,7 +4,7 @@
 import { sendCommand } from "./connections.ts";
 import type { Master, Peer } from "./instance.ts";
 import { isConnected } from "./link.ts";
-import { numberOf } from "./number.ts";
+import { parseInteger } from "./number.ts";
 import type { StepContext } from "./turn.ts";
 
 /**
@@ -13,7 +13,7 @@ import type { StepContext } from "./turn.ts";
  */
 const DESYNC_MS = 1000;
 /** Shorter period for querying the other sentinels while a master is SDOWN but not yet ODOWN. */
-const CLOSE_ASK_MS = 100;
+const FAST_ASK_PERIOD_MS = 100;
 /** How long the shorter period applies after the master became SDOWN. */
 const FAST_ASK_WINDOW_MS = 2000;
 /** Another sentinel's reply expires after this many ask periods. */
@@ -23,13 +23,13 @@ const REPLY_EXPIRY_PERIODS = 5;
  * Largest accepted epoch. Real failovers never reach it, and a bogus higher epoch would spread to all
  * sentinels.
  */
-const MOST_EPOCH = 1e14;
+const MAX_EPOCH = 1e14;
 
-export const isEpoch = (epoch: number): boolean => epoch >= 0 && epoch <= MOST_EPOCH;
+export const isEpoch = (epoch: number): boolean => epoch >= 0 && epoch <= MAX_EPOCH;
 
 /** Parses an epoch. Returns undefined if it is invalid or out of range. */
-export function epochOf(word: string): number | undefined {
-  const epoch = numberOf(word);
+export function parseEpoch(word: string): number | undefined {
+  const epoch = parseInteger(word);
   return epoch !== undefined && isEpoch(epoch) ? epoch : undefined;
 }
 
@@ -49,9 +49,9 @@ export function vote(step: StepContext, master: Master, epoch: number, candidate
     master.votedFor = candidate;
     master.voteEpoch = epoch;
     step.save();
-    step.announce("warning", "+vote-for-leader", `${candidate} ${epoch}`, master);
+    step.emitEvent("warning", "+vote-for-leader", `${candidate} ${epoch}`, master);
     // Delay our own failover attempt, to give the candidate time to complete its failover.
-    if (candidate !== state.id) master.triedAtMs = nowMs + step.random() * DESYNC_MS;
+    if (candidate !== state.id) master.lastAttemptAtMs = nowMs + step.random() * DESYNC_MS;
   }
   return { leader: master.votedFor, epoch: master.voteEpoch };
 }
@@ -59,7 +59,7 @@ export function vote(step: StepContext, master: Master, epoch: number, candidate
 export function raiseEpoch(step: StepContext, master: Master, epoch: number): void {
   step.state.currentEpoch = epoch;
   step.save();
-  step.announce("warning", "+new-epoch", String(epoch), master);
+  step.emitEvent("warning", "+new-epoch", String(epoch), master);
 }
 
 export type Outcome =
@@ -122,10 +122,11 @@ export function askPeers(step: StepContext, master: Master, isUrgent = false): v
       peer.votedFor = undefined;
     }
     if (!master.isDown || !isConnected(peer)) continue;
-    const period = isUndecided && !peer.reportsMasterDown ? Math.min(CLOSE_ASK_MS, askPeriod) : askPeriod;
+    const period =
+      isUndecided && !peer.reportsMasterDown ? Math.min(FAST_ASK_PERIOD_MS, askPeriod) : askPeriod;
     if (!isUrgent && (peer.hasPendingQuery || replyAgeMs < period)) continue;
     const candidate = master.failover.phase === "none" ? "*" : state.id;
-    const address = [state.announced(master.address), String(master.address.port)];
+    const address = [state.announcedHost(master.address), String(master.address.port)];
     const request = ["SENTINEL", "is-master-down-by-addr", ...address, String(state.currentEpoch), candidate];
     sendCommand(step, peer, request, { type: "state", peer });
     peer.hasPendingQuery = true;

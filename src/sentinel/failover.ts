@@ -13,7 +13,7 @@ import type { StepContext } from "./turn.ts";
 /** Delay per rank (see `rankOf`) before starting a failover. Staggering the candidates avoids split votes. */
 const STAGGER_MS = 100;
 /** Maximum time that replica selection waits for the replicas to report their final offsets. */
-const OFFSETS_MS = 500;
+const OFFSETS_TIMEOUT_MS = 500;
 /** Maximum random delay before a retry after a split vote. */
 const RETRY_MS = 1000;
 
@@ -21,10 +21,10 @@ export function startFailover(step: StepContext, master: Master, isForced: boole
   const { state, nowMs } = step;
   const epoch = ++state.currentEpoch;
   master.failover = { phase: "electing", epoch, isForced, isRequestSent: false, sinceMs: nowMs };
-  master.triedAtMs = nowMs;
+  master.lastAttemptAtMs = nowMs;
   master.awaitsVoters = false;
   step.save();
-  step.announce("warning", "+new-epoch", String(epoch), master);
+  step.emitEvent("warning", "+new-epoch", String(epoch), master);
   step.emitInstanceEvent("warning", "+try-failover", master);
 }
 
@@ -35,15 +35,15 @@ export function startFailover(step: StepContext, master: Master, isForced: boole
 export function startWhenDue(step: StepContext, master: Master): void {
   const { nowMs, state } = step;
   if (!master.isObjectivelyDown || master.failover.phase !== "none" || !state.isSaved) return;
-  const lostLeader = leaderLost(step, master);
+  const lostLeader = findLostLeader(step, master);
   const openSinceMs = Math.max(master.objectivelyDownSinceMs, lostLeader?.downSinceMs ?? 0);
   if (nowMs - openSinceMs < rankOf(step, master) * STAGGER_MS) return;
   const waitMs = master.settings.failoverTimeoutMs * 2;
   const haveVotersReturned = master.awaitsVoters && canElect(master);
-  if (nowMs - master.triedAtMs < waitMs && lostLeader === undefined && !haveVotersReturned) {
-    if (master.delayLoggedForMs === master.triedAtMs) return;
-    master.delayLoggedForMs = master.triedAtMs;
-    const seconds = Math.ceil((master.triedAtMs + waitMs - nowMs) / 1000);
+  if (nowMs - master.lastAttemptAtMs < waitMs && lostLeader === undefined && !haveVotersReturned) {
+    if (master.delayLoggedForMs === master.lastAttemptAtMs) return;
+    master.delayLoggedForMs = master.lastAttemptAtMs;
+    const seconds = Math.ceil((master.lastAttemptAtMs + waitMs - nowMs) / 1000);
     return step.log("warning", `Next failover delay: I will not start a failover for ${seconds} seconds`);
   }
   startFailover(step, master, false);
@@ -55,7 +55,10 @@ function rankOf({ state }: StepContext, master: Master): number {
 }
 
 /** Returns the sentinel that we voted for if it is down, which means that its failover will not complete. */
-function leaderLost({ state }: StepContext, { votedFor = state.id, sentinels }: Master): Peer | undefined {
+function findLostLeader(
+  { state }: StepContext,
+  { votedFor = state.id, sentinels }: Master,
+): Peer | undefined {
   const leader = sentinels.get(votedFor);
   return leader?.isDown === true ? leader : undefined;
 }
@@ -97,13 +100,13 @@ function elect(step: StepContext, master: Master, failover: In<"electing">): voi
     const timeoutMs = Math.min(state.timings.electionTimeout, master.settings.failoverTimeoutMs);
     if (outcome !== "split" && nowMs - sinceMs <= timeoutMs) return;
     if (outcome === "split")
-      master.triedAtMs = nowMs + step.random() * RETRY_MS - master.settings.failoverTimeoutMs * 2;
+      master.lastAttemptAtMs = nowMs + step.random() * RETRY_MS - master.settings.failoverTimeoutMs * 2;
     master.awaitsVoters = !canElect(master);
     return abort(step, master, "-failover-abort-not-elected");
   }
-  if (awaitsOffsets(master) && nowMs - sinceMs < OFFSETS_MS) return;
+  if (awaitsOffsets(master) && nowMs - sinceMs < OFFSETS_TIMEOUT_MS) return;
   step.emitInstanceEvent("warning", "+elected-leader", master);
-  if (state.crashes.has("crash-after-election")) return step.do({ type: "crash" });
+  if (state.crashes.has("crash-after-election")) return step.addEffect({ type: "crash" });
   step.emitInstanceEvent("warning", "+failover-state-select-slave", master);
   const replica = bestReplica(step, master);
   if (replica === undefined) return abort(step, master, "-failover-abort-no-good-slave");
@@ -146,7 +149,7 @@ export function confirmPromotion(step: StepContext, replica: Replica): void {
   master.failover = { phase: "promoted", epoch, isForced, replica, sinceMs: step.nowMs };
   step.save();
   step.emitInstanceEvent("warning", "+promoted-slave", replica);
-  if (step.state.crashes.has("crash-after-promotion")) return step.do({ type: "crash" });
+  if (step.state.crashes.has("crash-after-promotion")) return step.addEffect({ type: "crash" });
   step.emitInstanceEvent("warning", "+failover-state-reconf-slaves", master);
   queueReconfigScript(step, master, "leader", master.address, replica.address);
   sendHellos(step, master);
@@ -163,7 +166,7 @@ export function queueReconfigScript(
   const { reconfigScript } = master.settings;
   if (reconfigScript === "") return;
   const { state } = step;
-  const formatAddress = (address: Address): string[] => [state.announced(address), String(address.port)];
+  const formatAddress = (address: Address): string[] => [state.announcedHost(address), String(address.port)];
   state.scripts.add([
     reconfigScript,
     master.name,
@@ -228,9 +231,9 @@ function reconfigureReplica(step: StepContext, replica: Replica, promoted: Repli
  */
 export function switchMaster(step: StepContext, master: Master, from: Address, to: Address): void {
   const { state } = step;
-  const formatAddress = (address: Address): string => `${state.announced(address)} ${address.port}`;
+  const formatAddress = (address: Address): string => `${state.announcedHost(address)} ${address.port}`;
   const text = `${master.name} ${formatAddress(from)} ${formatAddress(to)}`;
-  step.announce("warning", "+switch-master", text, master);
+  step.emitEvent("warning", "+switch-master", text, master);
   changeAddress(step, master, to);
 }
 
@@ -255,7 +258,7 @@ function abort(step: StepContext, master: Master, event: string): void {
  */
 export function sendReplicaOf(step: StepContext, server: Server, master: Address | undefined): void {
   const { state } = step;
-  const whom = master === undefined ? ["NO", "ONE"] : [state.announced(master), String(master.port)];
+  const whom = master === undefined ? ["NO", "ONE"] : [state.announcedHost(master), String(master.port)];
   for (const request of [
     ["MULTI"],
     ["SLAVEOF", ...whom],

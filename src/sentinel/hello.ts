@@ -2,11 +2,11 @@
 // failovers. When two sentinels disagree about the master's address, the higher configuration epoch wins.
 import type { Address, Master, Peer } from "./instance.ts";
 import { disconnect } from "./connections.ts";
-import { epochOf, raiseEpoch } from "./election.ts";
+import { parseEpoch, raiseEpoch } from "./election.ts";
 import { switchMaster, queueReconfigScript } from "./failover.ts";
 import { addPeer, beginConfigEpoch, removePeer } from "./masters.ts";
 import { currentAddress } from "./phase.ts";
-import { addressOf, type SentinelState } from "./state.ts";
+import { parseAddress, type SentinelState } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
 const FIELDS = 8;
@@ -14,7 +14,7 @@ const ID = /^[0-9a-f]{40}$/i;
 /**
  * Maximum number of known sentinels per master. Any client can publish hellos, so the list must be bounded.
  */
-const MOST_SENTINELS = 128;
+const MAX_SENTINELS = 128;
 
 interface Hello {
   readonly id: string;
@@ -35,10 +35,10 @@ function readHello(state: SentinelState, text: string): Hello | undefined {
   const [masterHost = "", masterPort = "", configEpochText = ""] = rest;
   const master = state.masters.get(name);
   if (fields.length !== FIELDS || master === undefined || id === state.id || !ID.test(id)) return undefined;
-  const address = addressOf(state, host, port);
-  const masterAddress = addressOf(state, masterHost, masterPort);
-  const epoch = epochOf(epochText);
-  const configEpoch = epochOf(configEpochText);
+  const address = parseAddress(state, host, port);
+  const masterAddress = parseAddress(state, masterHost, masterPort);
+  const epoch = parseEpoch(epochText);
+  const configEpoch = parseEpoch(configEpochText);
   if (typeof address === "string" || typeof masterAddress === "string") return undefined;
   if (epoch === undefined || configEpoch === undefined) return undefined;
   return { id, address, epoch, master, masterAddress, configEpoch };
@@ -53,12 +53,12 @@ export function handleHello(step: StepContext, text: string): void {
   const hello = readHello(state, text);
   if (hello === undefined) return;
   const { id, address, epoch, master, masterAddress: current, configEpoch } = hello;
-  if (!master.sentinels.has(id) && master.sentinels.size >= MOST_SENTINELS) return;
+  if (!master.sentinels.has(id) && master.sentinels.size >= MAX_SENTINELS) return;
   const peer = meet(step, master, id, address);
   peer.lastHelloAtMs = nowMs;
   if (epoch > state.currentEpoch) raiseEpoch(step, master, epoch);
   // Resolve the master's hostname before comparing addresses. The next hello will repeat this configuration.
-  if (state.ipOf(current) === "") return step.do({ type: "resolve", host: current.host });
+  if (state.ipOf(current) === "") return step.addEffect({ type: "resolve", host: current.host });
   if (isNewer(step, master, id, current, configEpoch)) {
     if (configEpoch > master.configEpoch) beginConfigEpoch(master, configEpoch);
     step.save();
@@ -119,7 +119,7 @@ function meet(step: StepContext, master: Master, id: string, address: Address): 
 
 function move(step: StepContext, peer: Peer, address: Address): Peer {
   disconnect(step, peer.link);
-  peer.link.triedAtMs = 0;
+  peer.link.lastConnectAttemptAtMs = 0;
   let others = 0;
   for (const owner of peer.link.owners) {
     owner.address = address;

@@ -5,7 +5,7 @@ import { sendReplicaOf, confirmPromotion } from "./failover.ts";
 import type { Master, Replica, Role, Server } from "./instance.ts";
 import { addReplica } from "./masters.ts";
 import { isPromoted } from "./phase.ts";
-import { addressOf } from "./state.ts";
+import { parseAddress } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
 /**
@@ -14,7 +14,7 @@ import type { StepContext } from "./turn.ts";
  */
 const HELLO_PERIODS = 4;
 /** A master's INFO reply counts as recent for this many INFO periods. */
-const SANE_PERIODS = 2;
+const INFO_VALIDITY_PERIODS = 2;
 
 /** Handles the INFO reply `text` from a master or replica. */
 export function handleInfo(step: StepContext, server: Server, text: string): void {
@@ -55,7 +55,7 @@ function discoverReplicas(step: StepContext, master: Master, fields: ReadonlyMap
       Record<string, string>
     >;
     if (ip === undefined || port === undefined) continue;
-    const address = addressOf(step.state, ip, port);
+    const address = parseAddress(step.state, ip, port);
     if (typeof address === "string") continue;
     const replica = addReplica(step.state, master, address, step.nowMs);
     if (replica === undefined) continue;
@@ -119,7 +119,7 @@ function breakReplicationCycle(step: StepContext, master: Master): void {
 function handleMasterRole(step: StepContext, replica: Replica): void {
   if (isPromoted(replica)) return confirmPromotion(step, replica);
   const waitMs = step.state.timings.publishPeriod * HELLO_PERIODS;
-  if (!isSane(step, replica.master) || !hasBeenUp(step, replica, waitMs)) return;
+  if (!isHealthyMaster(step, replica.master) || !hasBeenUp(step, replica, waitMs)) return;
   if (step.nowMs - replica.reportedRoleAtMs <= waitMs) return;
   sendReplicaOf(step, replica, replica.master.address);
   step.emitInstanceEvent("notice", "+convert-to-slave", replica);
@@ -129,11 +129,12 @@ function handleReplicaRole(step: StepContext, replica: Replica): void {
   const { state, nowMs } = step;
   const { master, masterHost: host = "", masterPort: port } = replica;
   const reportedMaster = { host, port };
-  if (state.mayName(host) && state.ipOf(reportedMaster) === "") return step.do({ type: "resolve", host });
+  if (state.isValidHost(host) && state.ipOf(reportedMaster) === "")
+    return step.addEffect({ type: "resolve", host });
   if (!state.isSame(master.address, reportedMaster)) {
     const waitMs = master.settings.failoverTimeoutMs;
     if (
-      isSane(step, master) &&
+      isHealthyMaster(step, master) &&
       hasBeenUp(step, replica, waitMs) &&
       nowMs - replica.masterChangedAtMs > waitMs
     ) {
@@ -154,12 +155,12 @@ function handleReplicaRole(step: StepContext, replica: Replica): void {
 }
 
 /** Returns true if the master is up and has recently reported the master role. */
-function isSane({ nowMs, state }: StepContext, master: Master): boolean {
+function isHealthyMaster({ nowMs, state }: StepContext, master: Master): boolean {
   return (
     master.reportedRole === "master" &&
     !master.isDown &&
     !master.isObjectivelyDown &&
-    nowMs - master.infoAtMs < state.timings.infoPeriod * SANE_PERIODS
+    nowMs - master.infoAtMs < state.timings.infoPeriod * INFO_VALIDITY_PERIODS
   );
 }
 

@@ -13,7 +13,7 @@ export interface Address {
 
 export type Role = "master" | "replica";
 
-interface Watched {
+interface Monitored {
   /** The configured name of a master, the `ip:port` of a replica, or the ID of a sentinel. */
   readonly name: string;
   address: Address;
@@ -34,7 +34,7 @@ interface Watched {
 }
 
 /** State of a master or replica, mostly taken from its INFO replies. */
-interface WatchedServer extends Watched {
+interface MonitoredServer extends Monitored {
   /** Time of the last INFO reply, or 0 if there has been none. */
   infoAtMs: number;
   info: string | undefined;
@@ -57,7 +57,7 @@ interface WatchedServer extends Watched {
   isScriptKilled: boolean;
 }
 
-export interface Master extends WatchedServer {
+export interface Master extends MonitoredServer {
   readonly kind: "master";
   readonly replicas: Map<string, Replica>;
   /** The other sentinels that monitor this master, by ID. */
@@ -78,7 +78,7 @@ export interface Master extends WatchedServer {
    * Start of the failover backoff: the time of the last attempt, by this sentinel or by the one that it voted
    * for. 0 if none.
    */
-  triedAtMs: number;
+  lastAttemptAtMs: number;
   /**
    * True if the last attempt had too few reachable sentinels to elect a leader. The next attempt starts as
    * soon as enough are back.
@@ -96,7 +96,7 @@ export interface Master extends WatchedServer {
   rebootSinceMs: number | undefined;
 }
 
-export interface Replica extends WatchedServer {
+export interface Replica extends MonitoredServer {
   readonly kind: "replica";
   readonly master: Master;
   /** Progress of switching this replica to the promoted replica during a failover. */
@@ -105,7 +105,7 @@ export interface Replica extends WatchedServer {
 }
 
 /** Another sentinel. There is one Peer for each master that both sentinels monitor. */
-export interface Peer extends Watched {
+export interface Peer extends Monitored {
   readonly kind: "sentinel";
   readonly master: Master;
   /** True if this peer reported that the master is down. */
@@ -150,7 +150,7 @@ export const masterOf = (instance: Instance): Master =>
 export const formatHostPort = (host: string, port: number): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 
-function watched(name: string, address: Address, link: Link): Watched {
+function createMonitored(name: string, address: Address, link: Link): Monitored {
   return {
     name,
     address,
@@ -162,9 +162,15 @@ function watched(name: string, address: Address, link: Link): Watched {
   };
 }
 
-function watchedServer(role: Role, name: string, address: Address, link: Link, nowMs: number): WatchedServer {
+function createMonitoredServer(
+  role: Role,
+  name: string,
+  address: Address,
+  link: Link,
+  nowMs: number,
+): MonitoredServer {
   return {
-    ...watched(name, address, link),
+    ...createMonitored(name, address, link),
     infoAtMs: 0,
     info: undefined,
     reportedRole: role,
@@ -189,7 +195,7 @@ export function createMaster(
   nowMs: number,
 ): Master {
   return {
-    ...watchedServer("master", name, address, link, nowMs),
+    ...createMonitoredServer("master", name, address, link, nowMs),
     kind: "master",
     replicas: new Map(),
     sentinels: new Map(),
@@ -201,7 +207,7 @@ export function createMaster(
     votedFor: undefined,
     voteEpoch: 0,
     failover: { phase: "none" },
-    triedAtMs: 0,
+    lastAttemptAtMs: 0,
     awaitsVoters: false,
     delayLoggedForMs: 0,
     rebootSinceMs: undefined,
@@ -216,7 +222,7 @@ export function createReplica(
   nowMs: number,
 ): Replica {
   return {
-    ...watchedServer("replica", name, address, link, nowMs),
+    ...createMonitoredServer("replica", name, address, link, nowMs),
     kind: "replica",
     master,
     reconfiguration: "not asked",
@@ -226,7 +232,7 @@ export function createReplica(
 
 export function createPeer(master: Master, id: string, address: Address, link: Link, nowMs: number): Peer {
   return {
-    ...watched(id, address, link),
+    ...createMonitored(id, address, link),
     kind: "sentinel",
     master,
     runId: id,

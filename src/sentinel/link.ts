@@ -34,7 +34,7 @@ export interface Link {
   /** The replies still expected on the command connection, oldest first. */
   awaited: Awaited[];
   /** Time of the last connection attempt. */
-  triedAtMs: number;
+  lastConnectAttemptAtMs: number;
   /**
    * Time of the oldest PING without a valid reply, or 0 if there is none. Losing the connection does not
    * reset it.
@@ -61,7 +61,7 @@ export function createLink(nowMs: number): Link {
     lastHelloAtMs: 0,
     localIp: "",
     awaited: [],
-    triedAtMs: 0,
+    lastConnectAttemptAtMs: 0,
     pingPendingSinceMs: nowMs,
     pingSentAtMs: 0,
     lastPingReplyAtMs: nowMs,

@@ -13,7 +13,7 @@
 import type { Random } from "../cluster/options.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { checkDown, checkObjectivelyDown } from "./availability.ts";
-import { dropCommands, dropHellos, reconnect, sendPeriodically } from "./connections.ts";
+import { closeCommandConnection, closeHelloConnection, reconnect, sendPeriodically } from "./connections.ts";
 import { askPeers } from "./election.ts";
 import type { SentinelEffect, SentinelEvent } from "./events.ts";
 import { advanceFailover, startWhenDue, withdraw } from "./failover.ts";
@@ -24,7 +24,7 @@ import type { SentinelState } from "./state.ts";
 import { StepContext } from "./turn.ts";
 
 /** Delay before retrying a failed save of the configuration file. */
-const SAVE_AGAIN_MS = 1000;
+const SAVE_RETRY_MS = 1000;
 
 export class SentinelMachine {
   readonly #turn: StepContext;
@@ -55,10 +55,10 @@ export class SentinelMachine {
 
   /** Runs a client's request as one step. Returns the request's result and the effects to execute. */
   runRequest<Answer>(
-    decide: (step: StepContext) => Answer,
+    action: (step: StepContext) => Answer,
     nowMs: number,
   ): { readonly answer: Answer; readonly effects: readonly SentinelEffect[] } {
-    return this.#run(nowMs, decide);
+    return this.#run(nowMs, action);
   }
 
   #run<Answer>(
@@ -98,7 +98,7 @@ export class SentinelMachine {
       case "resolved":
         state.learnAddress(event.host, event.ip);
         for (const { address, link } of state.instances())
-          if (address.host.toLowerCase() === event.host.toLowerCase()) link.triedAtMs = 0;
+          if (address.host.toLowerCase() === event.host.toLowerCase()) link.lastConnectAttemptAtMs = 0;
         return;
       case "saved":
         state.isSaved = true;
@@ -117,7 +117,7 @@ export class SentinelMachine {
         const { job: id, ending } = event;
         const failed = state.scripts.ended(id, ending, nowMs, state.timings.scriptRetryDelay);
         if (failed !== undefined)
-          step.announce("warning", "-script-error", `${failed.command[0]} ${ending.signal} ${ending.code}`);
+          step.emitEvent("warning", "-script-error", `${failed.command[0]} ${ending.signal} ${ending.code}`);
         return;
       }
       default:
@@ -128,7 +128,7 @@ export class SentinelMachine {
   #tick(step: StepContext): void {
     const { state, nowMs } = step;
     this.#checkClock(step);
-    if (!state.isSaved && nowMs - this.#saveFailedAtMs >= SAVE_AGAIN_MS) step.save();
+    if (!state.isSaved && nowMs - this.#saveFailedAtMs >= SAVE_RETRY_MS) step.save();
     for (const instance of state.instances()) {
       reconnect(step, instance);
       sendPeriodically(step, instance);
@@ -136,7 +136,7 @@ export class SentinelMachine {
     if (state.tiltSinceMs !== undefined) {
       if (nowMs - state.tiltSinceMs < state.timings.tiltPeriod) return;
       state.tiltSinceMs = undefined;
-      step.announce("warning", "-tilt", "#tilt mode exited");
+      step.emitEvent("warning", "-tilt", "#tilt mode exited");
     }
     for (const instance of state.instances()) checkDown(step, instance);
     for (const master of state.masters.values()) this.#decide(step, master);
@@ -152,14 +152,14 @@ export class SentinelMachine {
     this.#lastTickMs = nowMs;
     if (sinceMs >= 0 && sinceMs <= state.timings.tiltTrigger) return;
     state.tiltSinceMs = nowMs;
-    step.announce("warning", "+tilt", "#tilt mode entered");
+    step.emitEvent("warning", "+tilt", "#tilt mode entered");
   }
 
   #onClosed(step: StepContext, channel: ChannelId): void {
     const link = step.state.channels.get(channel);
     if (link === undefined) return;
-    if (link.commands !== channel) return dropHellos(step, link, true);
-    dropCommands(step, link, true);
+    if (link.commands !== channel) return closeHelloConnection(step, link, true);
+    closeCommandConnection(step, link, true);
     // No PING can be sent without a connection, so treat the disconnection as an unanswered PING.
     if (link.pingPendingSinceMs === 0) link.pingPendingSinceMs = step.nowMs;
   }
@@ -181,10 +181,13 @@ export class SentinelMachine {
   #runScripts(step: StepContext): void {
     const { nowMs, state } = step;
     for (const { id, command } of state.scripts.startDueJobs(nowMs))
-      step.do({ type: "runScript", job: id, command });
-    for (const { id, command, running } of state.scripts.overrun(nowMs, state.timings.scriptMaxRuntime)) {
-      step.announce("warning", "-script-timeout", `${command[0]} ${running?.pid ?? 0}`);
-      step.do({ type: "killScript", job: id });
+      step.addEffect({ type: "runScript", job: id, command });
+    for (const { id, command, running } of state.scripts.takeTimedOutJobs(
+      nowMs,
+      state.timings.scriptMaxRuntime,
+    )) {
+      step.emitEvent("warning", "-script-timeout", `${command[0]} ${running?.pid ?? 0}`);
+      step.addEffect({ type: "killScript", job: id });
     }
   }
 }

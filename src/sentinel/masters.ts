@@ -60,7 +60,7 @@ export function addReplica(
   address: Address,
   nowMs: number,
 ): Replica | undefined {
-  const name = formatHostPort(state.announced(address), address.port);
+  const name = formatHostPort(state.announcedHost(address), address.port);
   if (master.replicas.has(name)) return undefined;
   const replica = attachToLink(createReplica(master, name, address, createLink(nowMs), nowMs));
   master.replicas.set(name, replica);
@@ -99,13 +99,13 @@ export function removePeer(step: StepContext, peer: Peer): void {
 }
 
 export function removeMaster(step: StepContext, master: Master): void {
-  forgetReplicas(step, master);
+  removeReplicas(step, master);
   for (const peer of master.sentinels.values()) removePeer(step, peer);
   release(step, master);
   step.state.masters.delete(master.name);
 }
 
-function forgetReplicas(step: StepContext, { replicas }: Master): void {
+function removeReplicas(step: StepContext, { replicas }: Master): void {
   for (const replica of replicas.values()) release(step, replica);
   replicas.clear();
 }
@@ -123,7 +123,7 @@ export function resetMaster(step: StepContext, master: Master): void {
 
 function reinitialize(step: StepContext, master: Master, address: Address): void {
   const { nowMs } = step;
-  forgetReplicas(step, master);
+  removeReplicas(step, master);
   disconnect(step, master.link);
   const { name, settings, replicas, sentinels, configEpoch, formerAddress, voteEpoch } = master;
   const fresh = createMaster(name, address, settings, createLink(nowMs), nowMs);

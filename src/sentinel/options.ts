@@ -1,7 +1,7 @@
 // Tables of the per-master and global sentinel options. The configuration file, SENTINEL SET and SENTINEL
 // CONFIG share these tables, so they parse and print values in the same way.
 import type { Master, MasterSettings } from "./instance.ts";
-import { numberOf } from "./number.ts";
+import { parseInteger } from "./number.ts";
 import type { SentinelSettings, SentinelState } from "./state.ts";
 
 type Fields<Of, Value> = {
@@ -80,7 +80,7 @@ export function setSentinelOption(
       settings[option.field] = value;
       return true;
     case "port": {
-      const port = numberOf(value);
+      const port = parseInteger(value);
       if (port === undefined || port < 0 || port > 65_535) return false;
       settings[option.field] = port;
       return true;
@@ -108,7 +108,7 @@ export function setMasterOption(
   const [value = "", second = ""] = values;
   switch (option.type) {
     case "number": {
-      const number = numberOf(value);
+      const number = parseInteger(value);
       if (number === undefined || number < option.min) return 0;
       settings[option.field] = number;
       return undefined;

@@ -2,7 +2,7 @@
 // hello channel.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { ReplyError } from "../resp/errors.ts";
-import { sendCommand, dropHellos, HELLO_CHANNEL } from "./connections.ts";
+import { sendCommand, closeHelloConnection, HELLO_CHANNEL } from "./connections.ts";
 import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
@@ -83,7 +83,7 @@ export function handleMessage(step: StepContext, link: Link, value: ReplyValue):
   // SUBSCRIBE was rejected, for example with NOAUTH. The instance is flagged `disconnected` until a later
   // attempt succeeds.
   if (link.helloRepliesDue > 0 && --link.helloRepliesDue === 0 && value instanceof ReplyError)
-    return dropHellos(step, link);
+    return closeHelloConnection(step, link);
   if (!Array.isArray(value)) return;
   const [kind, channel, text] = value as readonly ReplyValue[];
   if (kind === "message" && channel === HELLO_CHANNEL && typeof text === "string") handleHello(step, text);

@@ -8,7 +8,7 @@ import type { Master } from "./instance.ts";
 import { addMaster, removeMaster, resetMaster } from "./masters.ts";
 import { type MasterOption, SENTINEL_OPTIONS, setMasterOption, setSentinelOption } from "./options.ts";
 import { bestReplica } from "./promotion.ts";
-import { addressOf, type SentinelState } from "./state.ts";
+import { parseAddress, type SentinelState } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
 export interface MasterView {
@@ -64,8 +64,8 @@ export function failOver(step: StepContext, master: Master): void {
 export function monitor(step: StepContext, name: string, host: string, port: string, quorum: number): void {
   const { state, nowMs } = step;
   if (quorum <= 0) throw new ReplyError("ERR Quorum must be 1 or greater.");
-  if (!state.mayName(host)) throw new ReplyError("ERR Invalid IP address or hostname specified");
-  const address = addressOf(state, host, port);
+  if (!state.isValidHost(host)) throw new ReplyError("ERR Invalid IP address or hostname specified");
+  const address = parseAddress(state, host, port);
   if (typeof address === "string") throw new ReplyError(`ERR ${address}`);
   const master = addMaster(state, name, address, quorum, nowMs);
   if (master === undefined) throw new ReplyError("ERR Duplicate master name.");
@@ -95,7 +95,7 @@ export function changeMaster(
   step: StepContext,
   master: Master,
   option: MasterOption,
-  typed: string,
+  givenName: string,
   values: readonly string[],
 ): number | undefined {
   const wrong = setMasterOption(master, option, values);
@@ -104,7 +104,7 @@ export function changeMaster(
   if (option.type === "credential")
     for (const { link } of [master, ...master.replicas.values()]) disconnect(step, link);
   const shown = option.name === "auth-pass" ? ["******"] : values;
-  step.emitInstanceEvent("warning", "+set", master, ` ${[typed, ...shown].join(" ")}`);
+  step.emitInstanceEvent("warning", "+set", master, ` ${[givenName, ...shown].join(" ")}`);
   return undefined;
 }
 

@@ -1,9 +1,9 @@
 // The queue of a sentinel's notification and client reconfiguration scripts. At most 16 run at a time, oldest
 // first. A script that exits with code 1 or is killed by a signal is retried with exponential backoff. A
 // higher exit code is not retried.
-const MOST_QUEUED = 256;
-const MOST_RUNNING = 16;
-const MOST_TRIES = 10;
+const MAX_QUEUED = 256;
+const MAX_RUNNING = 16;
+const MAX_TRIES = 10;
 
 export interface ScriptJob {
   readonly id: number;
@@ -35,14 +35,14 @@ export class ScriptQueue {
   /** Queues a script. If the queue is full, drops the oldest job that is not running. */
   add(command: readonly string[]): void {
     this.jobs.push({ id: ++this.#lastId, command, tries: 0, running: undefined, dueAtMs: 0 });
-    if (this.jobs.length <= MOST_QUEUED) return;
+    if (this.jobs.length <= MAX_QUEUED) return;
     const oldest = this.jobs.findIndex(({ running }) => running === undefined);
     if (oldest >= 0) this.jobs.splice(oldest, 1);
   }
 
   /** Returns the jobs to start now and marks them as running. */
   startDueJobs(nowMs: number): readonly ScriptJob[] {
-    const freeSlots = MOST_RUNNING - this.runningCount;
+    const freeSlots = MAX_RUNNING - this.runningCount;
     const due = this.jobs
       .filter((job) => job.running === undefined && job.dueAtMs <= nowMs)
       .slice(0, freeSlots);
@@ -62,7 +62,7 @@ export class ScriptQueue {
    * Returns the jobs that have exceeded their maximum run time, and marks them as killed so that each is
    * returned only once.
    */
-  overrun(nowMs: number, longestMs: number): readonly ScriptJob[] {
+  takeTimedOutJobs(nowMs: number, longestMs: number): readonly ScriptJob[] {
     const found = this.jobs.filter(
       ({ running }) => running !== undefined && !running.isKilled && nowMs - running.sinceMs > longestMs,
     );
@@ -82,7 +82,7 @@ export class ScriptQueue {
     const job = this.#job(id);
     if (job === undefined) return undefined;
     job.running = undefined;
-    if ((signal !== 0 || code === 1) && job.tries < MOST_TRIES) {
+    if ((signal !== 0 || code === 1) && job.tries < MAX_TRIES) {
       job.dueAtMs = nowMs + retryDelayMs * 2 ** (job.tries - 1);
       return undefined;
     }

@@ -4,7 +4,7 @@ import { isIpAddress } from "../cluster/ip-address.ts";
 import type { Address, Instance, Master } from "./instance.ts";
 import type { ChannelId, Link } from "./link.ts";
 import type { ScriptQueue } from "./scripts.ts";
-import { numberOf } from "./number.ts";
+import { parseInteger } from "./number.ts";
 import { DEFAULT_TIMINGS, type Timings } from "./timings.ts";
 
 export interface SentinelSettings {
@@ -93,12 +93,12 @@ export class SentinelState {
    * Returns the host to report to clients and other instances: the hostname or its IP address, depending on
    * `announce-hostnames`.
    */
-  announced(address: Address): string {
+  announcedHost(address: Address): string {
     return this.settings.announcesHostnames ? address.host : this.ipOf(address) || address.host;
   }
 
   /** Returns true for an IP address, and for a well-formed hostname if `resolve-hostnames` is enabled. */
-  mayName(host: string): boolean {
+  isValidHost(host: string): boolean {
     return isIpAddress(host) || (this.settings.resolvesHostnames && HOST_NAME.test(host));
   }
 
@@ -128,11 +128,11 @@ export class SentinelState {
 }
 
 /** Parses a host and a port. Returns the address, or an error message. */
-export function addressOf(state: SentinelState, host: string, port: string): Address | string {
-  const number = numberOf(port);
+export function parseAddress(state: SentinelState, host: string, port: string): Address | string {
+  const number = parseInteger(port);
   if (number === undefined || number < 0 || number > 65_535) return "Invalid port number.";
   const address = { host, port: number };
-  return state.mayName(host)
+  return state.isValidHost(host)
     ? address
     : "Can't resolve instance hostname: names need 'sentinel resolve-hostnames yes'.";
 }

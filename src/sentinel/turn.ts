@@ -19,7 +19,7 @@ export class StepContext {
     readonly random: Random,
   ) {}
 
-  do(effect: SentinelEffect): void {
+  addEffect(effect: SentinelEffect): void {
     this.effects.push(effect);
   }
 
@@ -33,7 +33,7 @@ export class StepContext {
   }
 
   log(level: LogLevel, text: string): void {
-    this.do({ type: "log", level, text });
+    this.addEffect({ type: "log", level, text });
   }
 
   nextChannel(): ChannelId {
@@ -45,15 +45,15 @@ export class StepContext {
    * <ip> <port>` for a replica or sentinel, then `suffix`.
    */
   emitInstanceEvent(level: LogLevel, name: string, instance: Instance, more = ""): void {
-    this.announce(level, name, `${this.#identity(instance)}${more}`, instance);
+    this.emitEvent(level, name, `${this.#identity(instance)}${more}`, instance);
   }
 
   /**
    * Emits a Sentinel event with the given text. A warning about an instance also queues its master's
    * notification script.
    */
-  announce(level: LogLevel, name: string, text: string, about?: Instance): void {
-    this.do({ type: "event", level, name, text });
+  emitEvent(level: LogLevel, name: string, text: string, about?: Instance): void {
+    this.addEffect({ type: "event", level, name, text });
     if (level !== "warning" || about === undefined) return;
     const { notificationScript } = masterOf(about).settings;
     if (notificationScript !== "") this.state.scripts.add([notificationScript, name, text]);
@@ -62,7 +62,7 @@ export class StepContext {
   #identity(instance: Instance): string {
     const { state } = this;
     const describe = ({ name, address }: Instance): string =>
-      `${name} ${state.announced(address)} ${address.port}`;
+      `${name} ${state.announcedHost(address)} ${address.port}`;
     if (instance.kind === "master") return `master ${describe(instance)}`;
     const kind = instance.kind === "replica" ? "slave" : "sentinel";
     return `${kind} ${describe(instance)} @ ${describe(instance.master)}`;

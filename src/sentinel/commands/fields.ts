@@ -15,7 +15,7 @@ export function fieldsOf(state: SentinelState, instance: Instance, nowMs: number
   const sinceMs = (atMs: number): number => (atMs === 0 ? 0 : nowMs - atMs);
   return [
     ["name", name],
-    ["ip", state.announced(address)],
+    ["ip", state.announcedHost(address)],
     ["port", address.port],
     ["runid", runId ?? ""],
     ["flags", flagsOf(instance).join()],
@@ -116,7 +116,7 @@ export function sentinelFields(state: SentinelState, nowMs: number): readonly Fi
     ],
     ...Array.from(masters.values(), (master, i) => {
       const { name, address, replicas, sentinels } = master;
-      const hostPort = formatHostPort(state.announced(address), address.port);
+      const hostPort = formatHostPort(state.announcedHost(address), address.port);
       const counts = { slaves: replicas.size, sentinels: sentinels.size + 1 };
       return [`master${i}`, { name, status: statusOf(master), address: hostPort, ...counts }] as const;
     }),

@@ -9,7 +9,7 @@ import { lowerAscii } from "../../commands/ascii.ts";
 import type { Context } from "../../commands/context.ts";
 import { Glob } from "../../commands/glob.ts";
 import { writeHelp } from "../../commands/help.ts";
-import { numberOf } from "../number.ts";
+import { parseInteger } from "../number.ts";
 import { HELLO_CHANNEL } from "../connections.ts";
 import { handleHello } from "../hello.ts";
 import type { Instance, Master } from "../instance.ts";
@@ -29,26 +29,26 @@ const SCRIPTS_DENIED = new ReplyError(
 );
 
 /** The interface through which command handlers access the sentinel. */
-export interface SentinelFace {
+export interface SentinelApi {
   readonly state: SentinelState;
   /**
    * Runs `action` as one step of the state machine and executes its effects before returning. Afterwards,
    * `state.isSaved` is true if the changes are on disk.
    */
-  runRequest<Answer>(decide: (step: StepContext) => Answer): Answer;
+  runRequest<Answer>(action: (step: StepContext) => Answer): Answer;
 }
 
 /** A command handler that also receives the sentinel. */
-export type SentinelHandler = (sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context) => void;
+export type SentinelHandler = (sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context) => void;
 
-function masterAt({ state }: SentinelFace, args: Args): Master {
+function masterAt({ state }: SentinelApi, args: Args): Master {
   const master = state.masters.get(args.latin1(2));
   if (master === undefined) throw NO_SUCH_MASTER;
   return master;
 }
 
 /** Replies OK if the configuration was saved. Otherwise throws an error reply. */
-function confirm({ state }: SentinelFace, reply: Reply): void {
+function replyIfSaved({ state }: SentinelApi, reply: Reply): void {
   if (!state.isSaved) throw NOT_SAVED;
   reply.ok();
 }
@@ -63,40 +63,40 @@ function pairs(reply: Reply, fields: Fields): void {
   }
 }
 
-function instances({ state }: SentinelFace, reply: Reply, all: readonly Instance[], nowMs: number): void {
+function instances({ state }: SentinelApi, reply: Reply, all: readonly Instance[], nowMs: number): void {
   reply.array(all.length);
   for (const instance of all) pairs(reply, fieldsOf(state, instance, nowMs));
 }
 
-export function masters(sentinel: SentinelFace, _args: Args, reply: Reply, ctx: Context): void {
+export function masters(sentinel: SentinelApi, _args: Args, reply: Reply, ctx: Context): void {
   instances(sentinel, reply, [...sentinel.state.masters.values()], ctx.nowMs);
 }
 
-export function describe(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
+export function describe(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   pairs(reply, fieldsOf(sentinel.state, masterAt(sentinel, args), ctx.nowMs));
 }
 
-export function replicas(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
+export function replicas(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const all = [...masterAt(sentinel, args).replicas.values()];
   const announced = all.filter(({ isAnnounced }) => isAnnounced);
   instances(sentinel, reply, announced, ctx.nowMs);
 }
 
-export function sentinels(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
+export function sentinels(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   instances(sentinel, reply, [...masterAt(sentinel, args).sentinels.values()], ctx.nowMs);
 }
 
-export function addressByName(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function addressByName(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const { state } = sentinel;
   const found = state.masters.get(args.latin1(2));
   if (found === undefined) return reply.nullArray();
   const address = currentAddress(found);
   reply.array(2);
-  text(reply, state.announced(address));
+  text(reply, state.announcedHost(address));
   text(reply, address.port);
 }
 
-export function isMasterDown(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function isMasterDown(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const port = Number(integerAt(args, 3));
   const epoch = Number(integerAt(args, 4));
   const word = args.latin1(5);
@@ -111,40 +111,40 @@ export function isMasterDown(sentinel: SentinelFace, args: Args, reply: Reply): 
   reply.integer(voteEpoch);
 }
 
-export function reset(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function reset(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const glob = new Glob(bytesOf(args.latin1(2)));
   const named = [...sentinel.state.masters.values()].filter(({ name }) => glob.matches(bytesOf(name)));
   sentinel.runRequest((step) => requests.reset(step, named));
   reply.integer(named.length);
 }
 
-export function failover(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function failover(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const found = masterAt(sentinel, args);
   sentinel.runRequest((step) => requests.failOver(step, found));
   reply.ok();
 }
 
-export function monitor(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function monitor(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const quorum = intAt(args, 5, new ReplyError("ERR Invalid quorum"));
   intAt(args, 4, new ReplyError("ERR Invalid port"));
   sentinel.runRequest((step) =>
     requests.monitor(step, args.latin1(2), args.latin1(3), args.latin1(4), quorum),
   );
-  confirm(sentinel, reply);
+  replyIfSaved(sentinel, reply);
 }
 
-export function remove(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function remove(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const found = masterAt(sentinel, args);
   sentinel.runRequest((step) => requests.stopMonitoring(step, found));
-  confirm(sentinel, reply);
+  replyIfSaved(sentinel, reply);
 }
 
-export function flushConfig(sentinel: SentinelFace, _args: Args, reply: Reply): void {
+export function flushConfig(sentinel: SentinelApi, _args: Args, reply: Reply): void {
   sentinel.runRequest((step) => step.save());
-  confirm(sentinel, reply);
+  replyIfSaved(sentinel, reply);
 }
 
-export function checkQuorum(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function checkQuorum(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const { sentinels: others, settings } = masterAt(sentinel, args);
   const usable = 1 + [...others.values()].filter(({ isDown }) => !isDown).length;
   const problems = [
@@ -161,39 +161,41 @@ export function checkQuorum(sentinel: SentinelFace, args: Args, reply: Reply): v
 }
 
 /** SENTINEL SET. As in Redis, the options that precede an invalid option stay applied. */
-export function set(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
+export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const found = masterAt(sentinel, args);
   for (let at = 3; at < args.count;) {
-    const typed = args.latin1(at);
-    const option = MASTER_OPTIONS.find(({ name }) => name === lowerAscii(typed));
+    const givenName = args.latin1(at);
+    const option = MASTER_OPTIONS.find(({ name }) => name === lowerAscii(givenName));
     const count = option?.type === "renaming" ? 2 : 1;
     if (option === undefined || at + count >= args.count)
-      throw new ReplyError(`ERR Unknown option or number of arguments for SENTINEL SET '${typed}'`);
+      throw new ReplyError(`ERR Unknown option or number of arguments for SENTINEL SET '${givenName}'`);
     const values = Array.from({ length: count }, (_, i) => args.latin1(at + 1 + i));
     if (option.type === "credential") ctx.redact(at + 1);
     if (option.type === "script") checkScript(sentinel, option.name, values[0]!);
-    const wrong = sentinel.runRequest((step) => requests.changeMaster(step, found, option, typed, values));
+    const wrong = sentinel.runRequest((step) =>
+      requests.changeMaster(step, found, option, givenName, values),
+    );
     if (wrong !== undefined)
-      throw new ReplyError(`ERR Invalid argument '${values[wrong]}' for SENTINEL SET '${typed}'`);
+      throw new ReplyError(`ERR Invalid argument '${values[wrong]}' for SENTINEL SET '${givenName}'`);
     at += 1 + count;
   }
-  confirm(sentinel, reply);
+  replyIfSaved(sentinel, reply);
 }
 
-function checkScript({ state }: SentinelFace, option: string, path: string): void {
+function checkScript({ state }: SentinelApi, option: string, path: string): void {
   if (state.settings.deniesScriptsReconfig) throw SCRIPTS_DENIED;
   if (path === "" || state.environment.isExecutable(path)) return;
   const what = option === "notification-script" ? "Notification" : "Client reconfiguration";
   throw new ReplyError(`ERR ${what} script seems non existing or non executable`);
 }
 
-export function config(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
+export function config(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   if (args.is(2, "GET") && args.count === 4) return configGet(sentinel, args, reply);
   if (args.is(2, "SET") && args.count === 5) return configSet(sentinel, args, reply, ctx);
   throw new ReplyError("ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported.");
 }
 
-function configGet(sentinel: SentinelFace, args: Args, reply: Reply): void {
+function configGet(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const { state } = sentinel;
   const glob = new Glob(bytesOf(args.latin1(3)), { ignoreCase: true });
   const found = SENTINEL_OPTIONS.filter(({ name }) => glob.matches(bytesOf(name)));
@@ -203,17 +205,17 @@ function configGet(sentinel: SentinelFace, args: Args, reply: Reply): void {
   );
 }
 
-function configSet(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
-  const [typed, value] = [args.latin1(3), args.latin1(4)];
-  const name = lowerAscii(typed);
+function configSet(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
+  const [givenName, value] = [args.latin1(3), args.latin1(4)];
+  const name = lowerAscii(givenName);
   if (name === "sentinel-pass") ctx.redact(4);
   const isSet = sentinel.runRequest((step) => requests.setGlobalOption(step, name, value));
-  if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${typed}' to SENTINEL CONFIG SET`);
-  if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${typed}'`);
-  confirm(sentinel, reply);
+  if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${givenName}' to SENTINEL CONFIG SET`);
+  if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${givenName}'`);
+  replyIfSaved(sentinel, reply);
 }
 
-export function infoCache(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
+export function infoCache(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Context): void {
   const { state } = sentinel;
   const names = Array.from({ length: args.count - 2 }, (_, i) => args.latin1(i + 2));
   const all = [...state.masters.values()].filter(({ name }) => names.length === 0 || names.includes(name));
@@ -231,7 +233,7 @@ export function infoCache(sentinel: SentinelFace, args: Args, reply: Reply, ctx:
   }
 }
 
-export function pendingScripts(sentinel: SentinelFace, _args: Args, reply: Reply, ctx: Context): void {
+export function pendingScripts(sentinel: SentinelApi, _args: Args, reply: Reply, ctx: Context): void {
   const { jobs } = sentinel.state.scripts;
   reply.array(jobs.length);
   for (const { command, running, dueAtMs, tries } of jobs) {
@@ -253,7 +255,7 @@ export function pendingScripts(sentinel: SentinelFace, _args: Args, reply: Reply
   }
 }
 
-export function simulateFailure(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function simulateFailure(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const { crashes } = sentinel.state;
   crashes.clear();
   for (let i = 2; i < args.count; i++) {
@@ -271,7 +273,7 @@ export function simulateFailure(sentinel: SentinelFace, args: Args, reply: Reply
 }
 
 /** SENTINEL DEBUG: returns or sets the timing parameters. */
-export function debug(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function debug(sentinel: SentinelApi, args: Args, reply: Reply): void {
   const { timings } = sentinel.state;
   if (args.count === 2)
     return pairs(
@@ -279,23 +281,23 @@ export function debug(sentinel: SentinelFace, args: Args, reply: Reply): void {
       TIMING_NAMES.map(([name, timing]) => [name.toUpperCase(), timings[timing]]),
     );
   for (let at = 2; at < args.count; at += 2) {
-    const typed = args.latin1(at);
-    const timing = TIMING_NAMES.find(([name]) => name === lowerAscii(typed))?.[1];
+    const givenName = args.latin1(at);
+    const timing = TIMING_NAMES.find(([name]) => name === lowerAscii(givenName))?.[1];
     if (timing === undefined || at + 1 >= args.count)
-      throw new ReplyError(`ERR Unknown option or number of arguments for SENTINEL DEBUG '${typed}'`);
-    const ms = numberOf(args.latin1(at + 1));
+      throw new ReplyError(`ERR Unknown option or number of arguments for SENTINEL DEBUG '${givenName}'`);
+    const ms = parseInteger(args.latin1(at + 1));
     if (ms === undefined || ms <= 0)
-      throw new ReplyError(`ERR Invalid argument '${args.latin1(at + 1)}' for SENTINEL DEBUG '${typed}'`);
+      throw new ReplyError(`ERR Invalid argument '${args.latin1(at + 1)}' for SENTINEL DEBUG '${givenName}'`);
     timings[timing] = ms;
   }
   reply.ok();
 }
 
-export function myId(sentinel: SentinelFace, _args: Args, reply: Reply): void {
+export function myId(sentinel: SentinelApi, _args: Args, reply: Reply): void {
   text(reply, sentinel.state.id);
 }
 
-export function help(_sentinel: SentinelFace, _args: Args, reply: Reply): void {
+export function help(_sentinel: SentinelApi, _args: Args, reply: Reply): void {
   writeHelp(
     "SENTINEL",
     [
@@ -324,7 +326,7 @@ export function help(_sentinel: SentinelFace, _args: Args, reply: Reply): void {
   ); // prettier-ignore
 }
 
-export function role(sentinel: SentinelFace, _args: Args, reply: Reply): void {
+export function role(sentinel: SentinelApi, _args: Args, reply: Reply): void {
   const names = [...sentinel.state.masters.keys()];
   reply.array(2);
   text(reply, "sentinel");
@@ -332,7 +334,7 @@ export function role(sentinel: SentinelFace, _args: Args, reply: Reply): void {
   for (const name of names) text(reply, name);
 }
 
-export function publishHello(sentinel: SentinelFace, args: Args, reply: Reply): void {
+export function publishHello(sentinel: SentinelApi, args: Args, reply: Reply): void {
   if (args.latin1(1) !== HELLO_CHANNEL)
     throw new ReplyError("ERR Only HELLO messages are accepted by Sentinel instances.");
   const hello = args.latin1(2);

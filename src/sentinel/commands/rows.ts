@@ -5,12 +5,12 @@ import { family } from "../../commands/family.ts";
 import type { Command, Handler } from "../../commands/row.ts";
 import { CommandTable } from "../../commands/table.ts";
 import * as handlers from "./handlers.ts";
-import type { SentinelFace, SentinelHandler } from "./handlers.ts";
+import type { SentinelApi, SentinelHandler } from "./handlers.ts";
 
 const admin = { flags: ["admin"] } as const satisfies Partial<Command>;
 
 /** Common fields of the subcommands whose only argument is a master name. */
-const ofMaster = { ...admin, arity: 3, syntax: "master-name" } as const satisfies Partial<Command>;
+const masterSubcommand = { ...admin, arity: 3, syntax: "master-name" } as const satisfies Partial<Command>;
 
 /** Adapts a sentinel handler to a regular command handler. */
 type Bind = (handler: SentinelHandler) => Handler;
@@ -24,7 +24,7 @@ const sentinelRow = (on: Bind): Command => ({
   summary: "Groups the subcommands that inspect and configure Sentinel monitoring.",
   subcommands: [
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "ckquorum",
       since: "2.8.4",
       summary: "Checks whether enough sentinels are reachable to fail over a master.",
@@ -51,7 +51,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.debug),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "failover",
       since: "2.8.4",
       summary: "Forces a failover without agreement from the other sentinels.",
@@ -67,7 +67,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.flushConfig),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "get-master-addr-by-name",
       since: "2.8.4",
       complexity: "O(1)",
@@ -105,7 +105,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.isMasterDown),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "master",
       since: "2.8.4",
       complexity: "O(1)",
@@ -149,7 +149,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.pendingScripts),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "remove",
       since: "2.8.4",
       complexity: "O(1)",
@@ -157,7 +157,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.remove),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "replicas",
       since: "5.0.0",
       complexity: "O(N) where N is the number of replicas",
@@ -175,7 +175,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.reset),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "sentinels",
       since: "2.8.4",
       complexity: "O(N) where N is the number of Sentinels",
@@ -202,7 +202,7 @@ const sentinelRow = (on: Bind): Command => ({
       run: on(handlers.simulateFailure),
     },
     {
-      ...ofMaster,
+      ...masterSubcommand,
       name: "slaves",
       since: "2.8.0",
       complexity: "O(N) where N is the number of slaves",
@@ -214,7 +214,7 @@ const sentinelRow = (on: Bind): Command => ({
 });
 
 /** Regular commands that have a different handler in sentinel mode. */
-const OTHERWISE: Readonly<Record<string, SentinelHandler>> = {
+const OVERRIDES: Readonly<Record<string, SentinelHandler>> = {
   publish: handlers.publishHello,
   role: handlers.role,
 };
@@ -222,10 +222,10 @@ const OTHERWISE: Readonly<Record<string, SentinelHandler>> = {
 /**
  * Builds the sentinel's command table: SENTINEL, plus every regular command whose row has `sentinel: true`.
  */
-export function sentinelTable(sentinel: () => SentinelFace): CommandTable {
+export function sentinelTable(sentinel: () => SentinelApi): CommandTable {
   const on: Bind = (handler) => (ctx, args, reply) => handler(sentinel(), args, reply, ctx);
   const rowOf = (row: Command): Command => {
-    const handler = OTHERWISE[row.name];
+    const handler = OVERRIDES[row.name];
     return handler === undefined ? row : { ...row, run: on(handler) };
   };
   const shared = families.map(({ group, rows }) =>

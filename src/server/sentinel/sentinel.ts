@@ -8,7 +8,7 @@ import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { resolveHost } from "../../io/names.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
-import type { SentinelFace } from "../../sentinel/commands/handlers.ts";
+import type { SentinelApi } from "../../sentinel/commands/handlers.ts";
 import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
 import { SentinelMachine } from "../../sentinel/machine.ts";
 import { ScriptQueue } from "../../sentinel/scripts.ts";
@@ -36,7 +36,7 @@ export interface SentinelParts {
   vanish(): void;
 }
 
-export class Sentinel implements SentinelFace {
+export class Sentinel implements SentinelApi {
   readonly state: SentinelState;
   readonly #machine: SentinelMachine;
   readonly #channels = new Channels((event) => this.#feed(event));

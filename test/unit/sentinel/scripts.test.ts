@@ -55,9 +55,9 @@ describe("the queue", () => {
     const queue = new ScriptQueue();
     queue.add(["script"]);
     const [job] = queue.startDueJobs(0);
-    expect(queue.overrun(60_000, 60_000)).toEqual([]);
-    expect(queue.overrun(60_001, 60_000)).toEqual([job!]);
-    expect(queue.overrun(60_002, 60_000)).toEqual([]);
+    expect(queue.takeTimedOutJobs(60_000, 60_000)).toEqual([]);
+    expect(queue.takeTimedOutJobs(60_001, 60_000)).toEqual([job!]);
+    expect(queue.takeTimedOutJobs(60_002, 60_000)).toEqual([]);
     expect(queue.ended(job!.id, { code: 2, signal: 0 }, 0, DELAY_MS)).toBe(job!);
   });
 });
