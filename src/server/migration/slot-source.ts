@@ -46,7 +46,7 @@ export interface SlotSourceParts {
   readonly changes: Changes;
   readonly exportTracker: ExportTracker;
   readonly pauses: Pauses;
-  readonly scripting: { readonly isHalfDone: boolean };
+  readonly scripting: { readonly hasPartialWrites: boolean };
   readonly snapshots: Snapshots;
 }
 
@@ -168,7 +168,7 @@ export class SlotSource {
           this.#send(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
           break;
         case "copy":
-          if (this.parts.scripting.isHalfDone) return this.stop("failed", WRITES_PAUSED);
+          if (this.parts.scripting.hasPartialWrites) return this.stop("failed", WRITES_PAUSED);
           this.#cut();
           break;
         case "announce":

@@ -50,7 +50,7 @@ export class Shutdown {
     const { scripting } = this.node;
     const isUnsaved = request.save === false;
     // While a script holds the end that a signal asked for, SHUTDOWN NOSAVE is the way out.
-    if (this.#wait !== undefined && !(scripting.isHalfDone && isUnsaved))
+    if (this.#wait !== undefined && !(scripting.hasPartialWrites && isUnsaved))
       return void this.#wait.callbacks.push(callback);
     const callbacks = [...(this.#wait?.callbacks ?? []), callback];
     this.stop();
@@ -60,8 +60,8 @@ export class Shutdown {
   /** Returns true if a suspended script has written. The shutdown then starts over when the script has ended. */
   #awaitsScript(request: ShutdownRequest, callbacks: ShutdownCallback[]): boolean {
     const { scripting } = this.node;
-    if (request.save === false || !scripting.isHalfDone) return false;
-    const hasEnded = (): boolean => !scripting.isHalfDone;
+    if (request.save === false || !scripting.hasPartialWrites) return false;
+    const hasEnded = (): boolean => !scripting.hasPartialWrites;
     this.#await({ untilMs: Infinity, callbacks }, hasEnded, () => this.#awaitFailover(request, callbacks));
     return true;
   }
@@ -169,7 +169,7 @@ export class Shutdown {
     node.frame.run(() => node.slotDeletions.finish());
     node.frame.flushLog();
     node.persistence.abandon();
-    const isSaved = node.scripting.isHalfDone ? this.#saveDuringScript(request) : this.#save(request);
+    const isSaved = node.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;
     node.pauses.begin("shutdown", "all", nowMs() + LAST_MS);
     node.log.write("warning", "slotmesh is now ready to exit, bye bye...");

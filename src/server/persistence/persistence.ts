@@ -35,7 +35,7 @@ export interface PersistenceHost extends SnapshotFileHost, DataFileNameHost {
   readonly aof: NodeAof;
   readonly databases: NodeDatabases;
   readonly isLoading: boolean;
-  readonly scripting: { readonly isHalfDone: boolean };
+  readonly scripting: { readonly hasPartialWrites: boolean };
 }
 
 export class NodePersistence implements Persistence {
@@ -246,7 +246,7 @@ export class NodePersistence implements Persistence {
   /** Saves when a save point says so, but no half of what a script changes. To be called now and then. */
   tick(): void {
     const { config, changes, isLoading, scripting } = this.host;
-    if (this.#running !== undefined || isLoading || scripting.isHalfDone) return;
+    if (this.#running !== undefined || isLoading || scripting.hasPartialWrites) return;
     if (this.#isFullSyncSaveDue) this.#saveFullSync();
     const now = monotonicMs();
     if (!this.lastSucceeded && now - this.#triedAtMs <= RETRY_MS) return;

@@ -46,7 +46,7 @@ export interface ReplicationHost {
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
   readonly pauses: Pauses;
-  readonly scripting: { readonly isHalfDone: boolean };
+  readonly scripting: { readonly hasPartialWrites: boolean };
   readonly frame: ExecutionFrame;
   readonly databases: NodeDatabases;
   readonly functions: NodeFunctions;

@@ -108,7 +108,7 @@ export class FullSyncScheduler {
   }
 
   #beginIfDue(): void {
-    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.host.scripting.isHalfDone) return;
+    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.host.scripting.hasPartialWrites) return;
     if (this.#producing().length > 0 && !this.#isPressing) return;
     const { config } = this.host;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;

@@ -191,7 +191,7 @@ export class ReplicationReplica {
   follow(host: string, port: number, sharesHistory: boolean | undefined): void {
     const { backlog, config, changes, memory, scripting } = this.host;
     // The writes of a suspended script are in memory and will never be in the backlog: the offset does not describe the data.
-    const hasDiverged = !this.isReplicating && scripting.isHalfDone;
+    const hasDiverged = !this.isReplicating && scripting.hasPartialWrites;
     changes.apart(); // in a transaction, what it wrote before this ends here
     backlog.isReplicating = true;
     backlog.window = config.number("repl-backlog-size");

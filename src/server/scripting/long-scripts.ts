@@ -109,13 +109,13 @@ export class LongScripts {
   }
 
   /** The script was suspended, and has changed something: that is half of what it is to change. */
-  get isHalfDone(): boolean {
+  get hasPartialWrites(): boolean {
     return this.busy !== undefined && this.hasWritten();
   }
 
   /** The script has written on a master that has become a replica since. */
   get isOverruled(): boolean {
-    return this.#wasMaster && this.isHalfDone && this.node.replication.isReplicating;
+    return this.#wasMaster && this.hasPartialWrites && this.node.replication.isReplicating;
   }
 
   /** Runs `work` now, or when the suspended script has ended. */

@@ -120,8 +120,8 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** See LongScripts. */
-  get isHalfDone(): boolean {
-    return this.#long.isHalfDone;
+  get hasPartialWrites(): boolean {
+    return this.#long.hasPartialWrites;
   }
 
   /** See LongScripts. */

@@ -50,7 +50,7 @@ export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost, 
   readonly persistence: NodePersistence;
   readonly cluster: Cluster | undefined;
   readonly replication: { readonly isReplicating: boolean };
-  readonly scripting: { readonly isHalfDone: boolean };
+  readonly scripting: { readonly hasPartialWrites: boolean };
   /** The data are on their way into memory. */
   readonly isLoading: boolean;
   /** Nothing can be promised any more: the node ends at once. */
@@ -346,7 +346,7 @@ export class NodeAof implements AppendOnly {
     this.#writer.tick();
     if (this.state === "on" && this.#files.isLastFileMissing) this.#recreate();
     if (this.isRewriting || this.host.isLoading || !this.#limit.allows(monotonicMs())) return;
-    if (this.host.scripting.isHalfDone) return; // a base must not contain part of a script's writes
+    if (this.host.scripting.hasPartialWrites) return; // a base must not contain part of a script's writes
     if (this.isScheduled) return void this.rewriteInBackground();
     const growth = this.#growth;
     if (growth === undefined) return;
@@ -377,7 +377,8 @@ export class NodeAof implements AppendOnly {
    */
   #savePassedWrites(): boolean {
     const { host } = this;
-    if (!this.#barrier.wasPassed || host.replication.isReplicating || host.scripting.isHalfDone) return true;
+    if (!this.#barrier.wasPassed || host.replication.isReplicating || host.scripting.hasPartialWrites)
+      return true;
     try {
       this.#writeFirstBase();
       return true;
