@@ -20,7 +20,7 @@ interface Load {
   readonly args: readonly string[];
 }
 
-const usual = (command: "set" | "get", pipeline: number, requests: number): Load => ({
+const standardLoad = (command: "set" | "get", pipeline: number, requests: number): Load => ({
   name: `${command.toUpperCase()} pipeline ${pipeline}`,
   test: command,
   requests,
@@ -28,10 +28,10 @@ const usual = (command: "set" | "get", pipeline: number, requests: number): Load
 });
 
 const LOADS: readonly Load[] = [
-  usual("set", 1, 200_000),
-  usual("get", 1, 200_000),
-  usual("set", 16, 1_000_000),
-  usual("get", 16, 1_000_000),
+  standardLoad("set", 1, 200_000),
+  standardLoad("get", 1, 200_000),
+  standardLoad("set", 16, 1_000_000),
+  standardLoad("get", 16, 1_000_000),
   {
     name: `MGET of ${MANY} keys`,
     test: "mget",

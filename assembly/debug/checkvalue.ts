@@ -180,6 +180,6 @@ function checkMembers(entry: usize, recordBytes: u32, payload: u32): void {
   if (isDue(count)) checkTable(record, payload, Entry.type(entry) == TYPE_HASH);
 }
 
-function assertThat(isSo: bool, message: string): void {
-  assert(isSo, message);
+function assertThat(condition: bool, message: string): void {
+  assert(condition, message);
 }

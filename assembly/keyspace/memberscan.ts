@@ -48,7 +48,7 @@ let cursor: u64 = 0;
 let pattern: usize = 0;
 let patternLength: u32 = 0;
 let count: i64 = 0;
-let met: i64 = 0;
+let visited: i64 = 0;
 let replyCount: u32 = 0;
 let isComplete: bool = true;
 
@@ -88,7 +88,7 @@ export function beginScan(type: u32): i32 {
   start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   replyCount = 0;
-  met = 0;
+  visited = 0;
   return entry == 0 ? endScan(0) : 0;
 }
 
@@ -116,7 +116,7 @@ export function scanTable(record: usize): i32 {
     if (second != 0) appendChain(second, type);
     group = nextScanGroup(record, group);
     groupsLeft--;
-  } while (group != 0 && met < count && groupsLeft > 0 && isComplete);
+  } while (group != 0 && visited < count && groupsLeft > 0 && isComplete);
   return isComplete ? endScan(group) : Scan.fail();
 }
 
@@ -124,7 +124,7 @@ export function scanTable(record: usize): i32 {
 function appendChain(first: usize, type: u32): void {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
-      met++;
+      visited++;
       const item = Bucket.entry(line, ctz(taken));
       if (Scan.matches(Item.key(item), Item.keyLength(item)) && !appendItem(item, type)) isComplete = false;
     }

@@ -19,7 +19,7 @@ let after: usize = 0;
  * Parses a RESP header line that starts with the byte `type` and ends before `end`. Returns its number, or
  * u32.MAX_VALUE if the line is invalid or incomplete, or the number is too large.
  */
-function number(at: usize, end: usize, type: u32): u32 {
+function readNumber(at: usize, end: usize, type: u32): u32 {
   if (at >= end || load<u8>(at) != type) return u32.MAX_VALUE;
   let value: u32 = 0;
   for (at++; at + 1 < end; at++) {
@@ -57,7 +57,7 @@ function callsScript(name: usize): bool {
  * request, or 0 if it has no key.
  */
 function read(index: u32, at: usize, end: usize): usize {
-  const argc = number(at, end, 0x2a);
+  const argc = readNumber(at, end, 0x2a);
   if (argc - 2 > 1024) return 0;
   const key = KEYS + (index << 3);
   const named = MEMBER_ARGS + (index << 4);
@@ -67,7 +67,7 @@ function read(index: u32, at: usize, end: usize): usize {
   let next = after;
   let keyAt: u32 = 1;
   for (let i: u32 = 0; i < argc; i++) {
-    const length = number(next, end, 0x24);
+    const length = readNumber(next, end, 0x24);
     if (length == u32.MAX_VALUE) break;
     if (i == 0 && after + 2 <= end && callsScript(after)) keyAt = 3;
     else if (i == keyAt) saveArgument(key, after, length, end);

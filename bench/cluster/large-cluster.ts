@@ -28,9 +28,9 @@ const SETTLING_MS = 15_000;
  * Returns the cluster size in SLOTMESH_NODES if it is set, otherwise the given sizes. Run time and memory
  * grow with the square of the size.
  */
-export function sizesOr(usual: readonly number[]): readonly number[] {
+export function sizesOr(defaults: readonly number[]): readonly number[] {
   const wanted = process.env["SLOTMESH_NODES"];
-  return wanted === undefined ? usual : [Number(wanted)];
+  return wanted === undefined ? defaults : [Number(wanted)];
 }
 
 const ipOf = (index: number): string => `10.0.${index >> 8}.${index & 255}`;

@@ -43,12 +43,12 @@ export class Conditions {
    * each replica must reach the replication offset that its master had at that moment.
    */
   #createOkCheck(): () => UnmetCondition {
-    let written: ReadonlyMap<NodeId, number> | undefined;
+    let targetOffsets: ReadonlyMap<NodeId, number> | undefined;
     return () => {
       const unmet = this.#checkAgreement();
-      if (unmet === undefined) written ??= this.#offsets();
-      else written = undefined;
-      return unmet ?? this.#checkReplicaOffsets(written!);
+      if (unmet === undefined) targetOffsets ??= this.#offsets();
+      else targetOffsets = undefined;
+      return unmet ?? this.#checkReplicaOffsets(targetOffsets!);
     };
   }
 
@@ -115,11 +115,11 @@ export class Conditions {
     );
   }
 
-  #checkReplicaOffsets(written: ReadonlyMap<NodeId, number>): UnmetCondition {
+  #checkReplicaOffsets(targetOffsets: ReadonlyMap<NodeId, number>): UnmetCondition {
     const offsets = this.#offsets();
     const lagging = this.#running.find(({ cluster: { id, state } }) => {
       const { masterId } = state.myself;
-      return masterId !== null && offsets.get(id)! < (written.get(masterId) ?? 0);
+      return masterId !== null && offsets.get(id)! < (targetOffsets.get(masterId) ?? 0);
     });
     return lagging && `port ${lagging.port} has not caught up with its master`;
   }

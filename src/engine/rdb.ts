@@ -45,8 +45,8 @@ export class Rdb {
     return this.memory.getU32(STATE_SKIP_CHECKSUM) !== 0;
   }
 
-  set skipsChecksums(isSo: boolean) {
-    this.memory.setU32(STATE_SKIP_CHECKSUM, isSo ? 1 : 0);
+  set skipsChecksums(skips: boolean) {
+    this.memory.setU32(STATE_SKIP_CHECKSUM, skips ? 1 : 0);
   }
 
   /** Updates the CRC-64 `start` with `bytes`, which may be in linear memory or in a JavaScript buffer. */

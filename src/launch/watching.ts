@@ -51,11 +51,11 @@ async function checkSentinel(
   const healthy = (await replicasOf(link, name)).filter(
     (replica) => replica.get("flags") === "slave" && replica.get("master-link-status") === "ok",
   ).length;
-  const met = Number(master.get("num-other-sentinels"));
+  const knownSentinels = Number(master.get("num-other-sentinels"));
   const at = `sentinel ${link.target.port}`;
   if (master.get("flags") !== "master") return `${at} sees ${name} as ${master.get("flags")}`;
   if (healthy < replicas) return `${at} sees ${healthy} of ${replicas} replicas of ${name} as healthy`;
-  if (met < others) return `${at} knows ${met} of ${others} other sentinels`;
+  if (knownSentinels < others) return `${at} knows ${knownSentinels} of ${others} other sentinels`;
   return undefined;
 }
 

@@ -50,7 +50,7 @@ export class AofStream extends RecordStream {
   }
 
   /** Records that `length` more bytes were written to the file. */
-  written(length: number): void {
+  markWritten(length: number): void {
     if (this.#file !== undefined) this.advance(this.#file, length);
   }
 

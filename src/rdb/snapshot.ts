@@ -91,7 +91,7 @@ interface Awaited {
 
 export class Snapshot {
   /** Called when a value that a command was waiting for has been written. */
-  written: () => void = () => {};
+  onValueWritten: () => void = () => {};
   /** Number of keys in the completed slots. */
   keysDone = 0;
   readonly #remaining: DatabaseProgress[];
@@ -340,6 +340,6 @@ export class Snapshot {
   #notifyWaiters(): void {
     if (!this.#isWaitedFor || this.#partialValue !== undefined) return;
     this.#isWaitedFor = this.#awaited.size > 0;
-    this.written();
+    this.onValueWritten();
   }
 }

@@ -155,7 +155,7 @@ export class CommitTracker {
    * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
    * `onAnnounced`.
    */
-  choose(requiredAcks: number, replicas: readonly ConnectedReplica[]): InSyncReplicas | undefined {
+  nextSet(requiredAcks: number, replicas: readonly ConnectedReplica[]): InSyncReplicas | undefined {
     const present = replicas.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
     const old = this.#inSyncReplicas;

@@ -37,8 +37,8 @@ export class ScriptEngine {
    */
   load(code: Uint8Array): Script {
     const sha = this.parts.host.sha1(code);
-    const known = this.find(sha);
-    if (known !== undefined) return known;
+    const cached = this.find(sha);
+    if (cached !== undefined) return cached;
     const { flags } = readShebang(code);
     const reference = compile(this.#open(), code);
     const script = { name: sha, code, flags, generation: this.#generation, reference };

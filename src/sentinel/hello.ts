@@ -54,7 +54,7 @@ export function handleHello(step: StepContext, text: string): void {
   if (hello === undefined) return;
   const { id, address, epoch, master, masterAddress: current, configEpoch } = hello;
   if (!master.sentinels.has(id) && master.sentinels.size >= MAX_SENTINELS) return;
-  const peer = meet(step, master, id, address);
+  const peer = addOrUpdatePeer(step, master, id, address);
   peer.lastHelloAtMs = nowMs;
   if (epoch > state.currentEpoch) raiseEpoch(step, master, epoch);
   // Resolve the master's hostname before comparing addresses. The next hello will repeat this configuration.
@@ -93,7 +93,7 @@ function isNewer(
 }
 
 /** Returns the sentinel with this ID, after adding it or updating its address if necessary. */
-function meet(step: StepContext, master: Master, id: string, address: Address): Peer {
+function addOrUpdatePeer(step: StepContext, master: Master, id: string, address: Address): Peer {
   const { state, nowMs } = step;
   const known = master.sentinels.get(id);
   if (known !== undefined && state.isSame(known.address, address)) return known;
@@ -101,7 +101,7 @@ function meet(step: StepContext, master: Master, id: string, address: Address): 
   if (known !== undefined) {
     const text = ` ip ${address.host} port ${address.port} for ${id}`;
     step.emitInstanceEvent("notice", "+sentinel-address-switch", master, text);
-    return move(step, known, address);
+    return updatePeerAddress(step, known, address);
   }
   const other = [...master.sentinels.values()].find((peer) => state.isSame(peer.address, address));
   if (other !== undefined) {
@@ -117,7 +117,7 @@ function meet(step: StepContext, master: Master, id: string, address: Address): 
   return peer;
 }
 
-function move(step: StepContext, peer: Peer, address: Address): Peer {
+function updatePeerAddress(step: StepContext, peer: Peer, address: Address): Peer {
   disconnect(step, peer.link);
   peer.link.lastConnectAttemptAtMs = 0;
   let others = 0;

@@ -343,7 +343,7 @@ export class AckedStreams extends Replication {
     const links = this.#eligibleLinks(node);
     if (node.unsaved || node.writesPaused || links.length === 0 || !isMaster(node.machine.state.myself))
       return;
-    const holders = data.writes.choose(this.copies, links);
+    const holders = data.writes.nextSet(this.copies, links);
     if (holders === undefined) return;
     this.#append(node, holders);
     data.writes.named(holders, links, data.stream.length);

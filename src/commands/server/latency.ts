@@ -17,7 +17,7 @@ const UNITS = [
   ["m", 60],
 ] as const;
 
-const NOTHING = {
+const NO_SPIKES_TEXT = {
   watched:
     "The latency monitor is disabled. Enable it with CONFIG SET latency-monitor-threshold <milliseconds>.\n",
   seen: "No latency spike has reached latency-monitor-threshold.\n",
@@ -117,7 +117,7 @@ export function doctor(ctx: Context, _args: Args, reply: Reply): void {
   const { all, thresholdMs } = ctx.server.admin.latencyMonitor;
   reply.verbatim(
     "txt",
-    all.length > 0 ? report(all, ctx.nowMs / 1000) : NOTHING[thresholdMs > 0 ? "seen" : "watched"],
+    all.length > 0 ? report(all, ctx.nowMs / 1000) : NO_SPIKES_TEXT[thresholdMs > 0 ? "seen" : "watched"],
   );
 }
 

@@ -20,7 +20,7 @@ export interface Command {
   /** True if the subcommand also accepts redis.conf directives as flags. */
   readonly takesDirectives?: true;
   /** The most commonly used directives, which `--help` lists by name. */
-  readonly usual?: readonly Name[];
+  readonly commonDirectives?: readonly Name[];
   readonly exits: Readonly<Record<number, string>>;
 }
 
@@ -83,7 +83,16 @@ export const COMMANDS = {
     summary: "run a single node",
     synopsis: "[redis.conf] [--directive value ...]",
     takesDirectives: true,
-    usual: ["port", "dir", "bind", "requirepass", "maxmemory", "appendonly", "replicaof", "daemonize"],
+    commonDirectives: [
+      "port",
+      "dir",
+      "bind",
+      "requirepass",
+      "maxmemory",
+      "appendonly",
+      "replicaof",
+      "daemonize",
+    ],
     exits: SERVER_EXITS,
   },
   cluster: {

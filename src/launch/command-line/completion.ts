@@ -22,11 +22,11 @@ const inQuotes = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
  * array stays empty where the shell should complete file names. `$line` contains the subcommand, the previous
  * word and the current word, separated by spaces.
  */
-function choose(written: (offer: Offer) => string): string {
+function caseStatement(format: (offer: Offer) => string): string {
   const branch = (pattern: string, offers: readonly Offer[]): string =>
     offers.length === 0
       ? ""
-      : `    ${pattern}) offers=(${offers.map((offer) => inQuotes(written(offer))).join(" ")}) ;;\n`;
+      : `    ${pattern}) offers=(${offers.map((offer) => inQuotes(format(offer))).join(" ")}) ;;\n`;
   const branches = commandEntries.flatMap(([name, command]) => {
     const flags = flagsOf(command);
     const values = flags.flatMap(([flag, { choices }]) =>
@@ -41,7 +41,7 @@ function choose(written: (offer: Offer) => string): string {
   });
   const directiveCommands = commandEntries.filter(([, { takesDirectives }]) => takesDirectives);
   const directivePattern = directiveCommands.map(([name]) => `'${name} '*' -'*`).join("|");
-  const more = directives.map((offer) => inQuotes(written(offer))).join(" ");
+  const more = directives.map((offer) => inQuotes(format(offer))).join(" ");
   return `  case "$line" in
 ${branch("' '*", commands)}${branches.join("")}  esac
   case "$line" in
@@ -56,7 +56,7 @@ _slotmesh() {
   local word=\${COMP_WORDS[COMP_CWORD]} command=\${COMP_WORDS[1]} offers=()
   ((COMP_CWORD == 1)) && command=
   local line="$command \${COMP_WORDS[COMP_CWORD - 1]} $word"
-${choose(([word]) => word)}  COMPREPLY=($(compgen -W "\${offers[*]}" -- "$word"))
+${caseStatement(([word]) => word)}  COMPREPLY=($(compgen -W "\${offers[*]}" -- "$word"))
 }
 complete -o default -F _slotmesh slotmesh
 `;
@@ -70,7 +70,7 @@ _slotmesh() {
   local -a offers
   ((CURRENT == 2)) && command=
   local line="$command $words[CURRENT-1] $words[CURRENT]"
-${choose(([word, about]) => (about === "" ? word : `${word}:${about}`))}  if (($#offers)); then _describe slotmesh offers; else _files; fi
+${caseStatement(([word, about]) => (about === "" ? word : `${word}:${about}`))}  if (($#offers)); then _describe slotmesh offers; else _files; fi
 }
 if [[ $funcstack[1] == _slotmesh ]]; then _slotmesh "$@"; else compdef _slotmesh slotmesh; fi
 `;

@@ -14,11 +14,11 @@ export function overview(): string {
 
 export function helpOf(name: CommandName): string {
   const command: Command = COMMANDS[name];
-  const { summary, synopsis, words = {}, takesDirectives, usual = [], exits } = command;
+  const { summary, synopsis, words = {}, takesDirectives, commonDirectives = [], exits } = command;
   const own = flagsOf(command).map(([flag, { value, about }]) => {
     return [`--${flag}${value === undefined ? "" : ` <${value}>`}`, about] as const;
   });
-  const directives = usual.map((each) => [`--${each} <value>`, ABOUT[each]] as const);
+  const directives = commonDirectives.map((each) => [`--${each} <value>`, ABOUT[each]] as const);
   const others = takesDirectives
     ? [["--<directive> <value>", "any other redis.conf directive"] as const]
     : [];

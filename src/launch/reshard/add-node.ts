@@ -118,7 +118,7 @@ async function meet(
   }
   const isKnown = ({ nodes: seen }: NodeView): boolean =>
     seen.some(({ id }) => id === node.id) && seen.filter(isAlive).every(({ connected }) => connected);
-  await cluster.untilAgreed({ isSo: isKnown });
+  await cluster.untilAgreed({ isSatisfied: isKnown });
   dialogue.printLine(`${node.address} has joined, and every other node knows it.`);
 }
 

@@ -84,7 +84,7 @@ async function removeNode(
 ): Promise<void> {
   const isEmptied = (view: NodeView): boolean =>
     view.nodes.every((each) => each.id !== id || each.slots.length === 0);
-  await cluster.untilAgreed({ isSo: isEmptied, without: id, includeLoading: true });
+  await cluster.untilAgreed({ isSatisfied: isEmptied, without: id, includeLoading: true });
   await Promise.all(
     others.filter(isAlive).map(async (other) => {
       const node = cluster.node(other.id);
@@ -93,7 +93,10 @@ async function removeNode(
       await Promise.all([master && node.ask("CLUSTER", "REPLICATE", master), forget(node, id)]);
     }),
   );
-  await cluster.untilAgreed({ isSo: ({ nodes }) => nodes.every((each) => each.id !== id), without: id });
+  await cluster.untilAgreed({
+    isSatisfied: ({ nodes }) => nodes.every((each) => each.id !== id),
+    without: id,
+  });
 }
 
 /**

@@ -118,7 +118,7 @@ export class LiveNode {
 }
 
 interface AgreementOptions {
-  readonly isSo?: (view: NodeView) => boolean;
+  readonly isSatisfied?: (view: NodeView) => boolean;
   readonly without?: string;
   readonly includeLoading?: boolean;
 }
@@ -188,7 +188,7 @@ export class LiveCluster {
 
   /** Polls every node once. Returns the common view, or the reason why there is none. */
   async #checkAgreement({
-    isSo = () => true,
+    isSatisfied = () => true,
     without,
     includeLoading = false,
   }: AgreementOptions): Promise<NodeView | string> {
@@ -212,7 +212,7 @@ export class LiveCluster {
     const [first, ...others] = views.filter((view) => view !== undefined);
     const isAgreed = others.every((view) => liveSignatureOf(view) === liveSignatureOf(first!));
     if (first === undefined) return "no node responds";
-    if (isAgreed && [first, ...others].every(isSo)) return first;
+    if (isAgreed && [first, ...others].every(isSatisfied)) return first;
     return `the nodes do not agree about the cluster: see redis-cli --cluster check ${this.entry.address}`;
   }
 

@@ -13,7 +13,7 @@ const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "cli
 const TEXT_COLUMNS = 3;
 
 /** The statistics cells of a node that does not respond. */
-const NOTHING: readonly string[] = ["", "", "", "", ""];
+const EMPTY_CELLS: readonly string[] = ["", "", "", "", ""];
 
 const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
   masterId === undefined ? "master" : "replica";
@@ -30,7 +30,7 @@ export function statusTable({ isOk, unreachable, nodes, stats }: ClusterStatus):
     const link = hasStats && own.isReplicating === false ? ", link down" : "";
     const serves = masterId === undefined ? rangesText(slots) : `replica of ${nameOf(masterId)}${link}`;
     const slotCount = masterId === undefined ? grouped(countSlots(slots)) : "";
-    const cells = hasStats ? cellsOf(own, nodes.length - 1) : NOTHING;
+    const cells = hasStats ? cellsOf(own, nodes.length - 1) : EMPTY_CELLS;
     return [nameOf(id), roleOf(line), serves, slotCount, ...cells];
   });
   const [head = "", ...lines] = columns([HEAD, ...rows], TEXT_COLUMNS);

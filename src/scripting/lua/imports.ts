@@ -40,7 +40,7 @@ export function createImports(host: ImportHost): Imports {
   };
   /** Cache of C functions by function table index. These table entries never change. */
   const protectedCalls: ((L: number, data: number) => void)[] = [];
-  const known = {
+  const implemented = {
     // Emscripten's setjmp support: C code calls `f(L, data)` through this import, then checks whether a
     // longjmp ended it.
     invoke_vii(f: number, L: number, data: number): void {
@@ -83,6 +83,8 @@ export function createImports(host: ImportHost): Imports {
     },
     exit: () => host.panic(),
   };
-  const all = new Proxy<Imports[string]>(known, { get: (_, name) => Reflect.get(known, name) ?? missing });
+  const all = new Proxy<Imports[string]>(implemented, {
+    get: (_, name) => Reflect.get(implemented, name) ?? missing,
+  });
   return { env: all, wasi_snapshot_preview1: all };
 }

@@ -175,8 +175,8 @@ export class Lua {
    * constants and never for client input.
    */
   name(text: string): Pointer {
-    const known = this.#names.get(text);
-    if (known !== undefined) return known;
+    const cached = this.#names.get(text);
+    if (cached !== undefined) return cached;
     const encoded = new TextEncoder().encode(text);
     const at = this.api.malloc(encoded.length + 1);
     if (at === 0) throw new LuaOutOfMemory();

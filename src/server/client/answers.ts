@@ -46,7 +46,7 @@ export class ReplyOutput {
   }
 
   /** CLIENT REPLY OFF and SKIP: the reply that begins at `replyAt` is taken back. Within EXEC, that sees to it. */
-  muffle(client: ClientConnection, replyAt: number): void {
-    if (!client.isExecuting && client.mutesReply()) this.replies.truncate(replyAt);
+  suppressReply(client: ClientConnection, replyAt: number): void {
+    if (!client.isExecuting && client.consumeReplySuppression()) this.replies.truncate(replyAt);
   }
 }

@@ -22,7 +22,7 @@ export function buffersOf(client: ClientConnection, { memory }: RequestArena): C
 }
 
 /** Bytes of all arguments of the request in the argv table. */
-export function argumentBytesAt({ memory, argv }: RequestArena): number {
+export function currentArgumentBytes({ memory, argv }: RequestArena): number {
   let total = 0;
   for (let i = memory.getU32(STATE_ARGC); i > 0; i--) total += memory.u32[argv + i * 2 - 1]!;
   return total;

@@ -5,7 +5,7 @@ import type { Stats } from "../node/stats.ts";
 import type { ClientConnection } from "./client.ts";
 
 /** A lower limit counts as this. */
-const LEAST_BYTES = 131_072;
+const MIN_LIMIT_BYTES = 131_072;
 
 export interface ClientEvictionParts {
   readonly config: Config;
@@ -17,13 +17,13 @@ export class ClientEviction {
 
   constructor(private readonly parts: ClientEvictionParts) {
     const { config } = parts;
-    const choose = (): void => {
+    const updateLimit = (): void => {
       const limit = config.number("maxmemory-clients");
       const bytes = limit < 0 ? (config.number("maxmemory") * -limit) / 100 : limit;
-      this.#limitBytes = bytes === 0 ? Infinity : Math.max(bytes, LEAST_BYTES);
+      this.#limitBytes = bytes === 0 ? Infinity : Math.max(bytes, MIN_LIMIT_BYTES);
     };
-    config.watch("maxmemory-clients", choose);
-    config.watch("maxmemory", choose);
+    config.watch("maxmemory-clients", updateLimit);
+    config.watch("maxmemory", updateLimit);
   }
 
   /** To be called now and then. */

@@ -9,7 +9,7 @@ import type { Backlog } from "../../replication/backlog.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { formatClientAddress, formatServerAddress } from "./addresses.ts";
-import { argumentBytesAt, buffersOf } from "./buffers.ts";
+import { currentArgumentBytes, buffersOf } from "./buffers.ts";
 import { NEEDS_AUTH, NEEDS_UNSUBSCRIBED } from "./gates.ts";
 import type { Log } from "../node/log.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
@@ -22,8 +22,8 @@ import type { ClientSubscriptions } from "../subscribe/pubsub.ts";
 import type { Runs } from "../subscribe/pushes.ts";
 import type { Transaction } from "./transaction.ts";
 
-const NOTHING = { size: 0 };
-const NO_SUBSCRIPTIONS = { channel: NOTHING, pattern: NOTHING, shard: NOTHING };
+const EMPTY_SET = { size: 0 };
+const NO_SUBSCRIPTIONS = { channel: EMPTY_SET, pattern: EMPTY_SET, shard: EMPTY_SET };
 
 /** What a connection needs of the node it belongs to. */
 export interface ClientHost {
@@ -51,7 +51,7 @@ export interface Logs {
 /** What a server's process grows by with each connection that says nothing, most of it JavaScript's objects. */
 const CONNECTION_BYTES = 2048;
 /** And with each key that is watched, and each subscription. */
-const INTEREST_BYTES = 512;
+const WATCH_OR_SUBSCRIPTION_BYTES = 512;
 
 export class ClientConnection implements Client, ConnectionHandler {
   name = "";
@@ -77,9 +77,9 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** Row id of the last command, run or not; -1 = none yet, or unknown. */
   lastCommand = -1;
   /** Where the log ended when its last batch had run; in a transaction, when MULTI had. */
-  loggedTo = 0;
+  backlogOffset = 0;
   /** The same in the log of the append-only file. */
-  fileLoggedTo = 0;
+  aofOffset = 0;
   /** Address of the first request of the batch at hand. */
   batchStart = 0;
 
@@ -89,7 +89,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** Told every error this client's requests end in; set for our master, whom no reply tells. */
   onError: ((text: string) => void) | undefined;
   /** Asked about commands that do not exist; true = it was dealt with. */
-  onUnknown: ((name: string) => boolean) | undefined;
+  onUnknownCommand: ((name: string) => boolean) | undefined;
   /** Told what it says by ECHO. */
   onControlRecord: ((text: string) => void) | undefined;
 
@@ -118,11 +118,11 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** How many keys it WATCHes. */
   watchedCount = 0;
   /** Bytes of replies handed to the socket so far. */
-  written = 0;
+  writtenBytes = 0;
   /** The most of them at once since the cron last began to count. */
   replyPeakBytes = 0;
   /** Bytes that waited for the socket when the cron last looked. */
-  #outputBefore = 0;
+  #previousOutputBytes = 0;
   #isMonitor = false;
   /** What came while the client was held, the request it was held at first. */
   readonly #bufferedInput = new BufferedChunks();
@@ -200,9 +200,9 @@ export class ClientConnection implements Client, ConnectionHandler {
     return (this.closedGates & NEEDS_AUTH) === 0;
   }
 
-  set authenticated(isSo: boolean) {
-    this.closedGates = isSo ? this.closedGates & ~NEEDS_AUTH : this.closedGates | NEEDS_AUTH;
-    this.decoder.trusted = isSo;
+  set authenticated(value: boolean) {
+    this.closedGates = value ? this.closedGates & ~NEEDS_AUTH : this.closedGates | NEEDS_AUTH;
+    this.decoder.trusted = value;
   }
 
   get kind(): ClientKind {
@@ -235,9 +235,9 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.#isMonitor;
   }
 
-  set isMonitor(isSo: boolean) {
-    if (isSo !== this.#isMonitor) this.host.clients.monitorCount += isSo ? 1 : -1;
-    this.#isMonitor = isSo;
+  set isMonitor(value: boolean) {
+    if (value !== this.#isMonitor) this.host.clients.monitorCount += value ? 1 : -1;
+    this.#isMonitor = value;
   }
 
   get isUnixSocket(): boolean {
@@ -260,7 +260,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   get argumentBytes(): number {
-    if (this.isRunning) return argumentBytesAt(this.host.requests);
+    if (this.isRunning) return currentArgumentBytes(this.host.requests);
     return this.#isBlocked ? this.#blockedBytes : this.decoder.argumentBytes;
   }
 
@@ -281,29 +281,34 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   get memoryBytes(): number {
-    return this.input.capacityBytes + this.queuedBytes + this.scriptBytes;
+    return this.input.capacityBytes + this.queuedBytes + this.jsHeapBytes;
   }
 
   /** Of `memoryBytes`, what lies outside of the engine's heap. */
-  get scriptBytes(): number {
+  get jsHeapBytes(): number {
     const { channel, pattern, shard } = this.#subscriptions ?? NO_SUBSCRIPTIONS;
-    const interests = this.watchedCount + channel.size + pattern.size + shard.size;
-    return CONNECTION_BYTES + interests * INTEREST_BYTES + this.#bufferedInput.byteCount + this.outputBytes;
+    const entryCount = this.watchedCount + channel.size + pattern.size + shard.size;
+    return (
+      CONNECTION_BYTES +
+      entryCount * WATCH_OR_SUBSCRIPTION_BYTES +
+      this.#bufferedInput.byteCount +
+      this.outputBytes
+    );
   }
 
   /**
    * False for those that are meant to be silent, whom `timeout` does not concern: they wait for what others do, or speak
    * under rules of their own, as masters and replicas.
    */
-  get mayIdle(): boolean {
+  get isSubjectToTimeout(): boolean {
     return !this.isPostponedOrBlocked && !this.#isMonitor && this.kind === "normal";
   }
 
   /** A client that takes what it is sent, however slowly, is not silent. */
   updateOutputActivity(nowMs: number): void {
     const { outputBytes } = this;
-    if (outputBytes !== this.#outputBefore) this.lastActiveAtMs = nowMs;
-    this.#outputBefore = outputBytes;
+    if (outputBytes !== this.#previousOutputBytes) this.lastActiveAtMs = nowMs;
+    this.#previousOutputBytes = outputBytes;
   }
 
   get queuedCount(): number {
@@ -321,8 +326,8 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** What is in the logs now is what this client has written or seen. */
   recordLogOffsets({ backlog, aof }: Logs): void {
-    this.loggedTo = backlog.end;
-    this.fileLoggedTo = aof.loggedTo;
+    this.backlogOffset = backlog.end;
+    this.aofOffset = aof.loggedTo;
   }
 
   /**
@@ -331,7 +336,7 @@ export class ClientConnection implements Client, ConnectionHandler {
    * @param end where the log ends now
    * @param noted where it ended when that was noted last
    */
-  loggedBefore(end: number, recordedOffset = this.loggedTo): number {
+  offsetBeforeRequest(end: number, recordedOffset = this.backlogOffset): number {
     const ranNothingSince = this.isExecuting || this.decoder.start === this.batchStart;
     return ranNothingSince ? Math.min(recordedOffset, end) : end;
   }
@@ -350,12 +355,12 @@ export class ClientConnection implements Client, ConnectionHandler {
     const { length } = replies;
     if (length > 0) {
       const { outputLimits } = this.host.clients;
-      if (length >= outputLimits.leastBytes) outputLimits.check(this, this.lastActiveAtMs, length);
+      if (length >= outputLimits.checkThresholdBytes) outputLimits.check(this, this.lastActiveAtMs, length);
       this.connection.send(replies.bytes, replies.start, replies.end);
-      this.written += length;
+      this.writtenBytes += length;
       if (length > this.replyPeakBytes) this.replyPeakBytes = length;
       replies.reset();
-      this.host.clients.sent(this, length);
+      this.host.clients.onRepliesSent(this, length);
     }
     if (this.isFinishing) this.connection.finish();
   }
@@ -363,7 +368,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** Sends what is not in the arena. */
   push(bytes: Uint8Array): void {
     this.connection.send(bytes);
-    this.host.clients.sent(this, bytes.length);
+    this.host.clients.onRepliesSent(this, bytes.length);
   }
 
   /** Puts the request at hand and all that came after it aside until `release`. To be called while it runs. */
@@ -388,7 +393,7 @@ export class ClientConnection implements Client, ConnectionHandler {
     const { decoder, input } = this;
     this.isPostponedOrBlocked = true;
     this.#isBlocked = true;
-    this.#blockedBytes = argumentBytesAt(this.host.requests);
+    this.#blockedBytes = currentArgumentBytes(this.host.requests);
     this.#bufferedInput.putBack(this.host.requests.bytes.slice(decoder.at, input.end));
     decoder.reset();
   }
@@ -450,7 +455,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   /** Whether the reply just written is to be dropped, by CLIENT REPLY. */
-  mutesReply(): boolean {
+  consumeReplySuppression(): boolean {
     switch (this.replyMode) {
       case "on":
         return false;

@@ -14,16 +14,16 @@ import { OutputLimits } from "./output-limits.ts";
 import type { Stats } from "../node/stats.ts";
 import { SubscribeOutputBuffer } from "./withheld-output.ts";
 
-const PROTECTED =
+const PROTECTED_MODE_REPLY =
   "-DENIED slotmesh is running in protected mode because protected mode is enabled and no password is set for the " +
   "default user. In this mode connections are only accepted from the loopback interface. To accept connections from " +
   "other hosts, set a password with requirepass, or turn protected-mode off with CONFIG SET protected-mode no from " +
   "this machine, in the configuration file or on the command line.\r\n";
-const TOO_MANY = `-${TOO_MANY_CLIENTS.message}\r\n`;
-const TOO_MANY_WITH_LINKS = "-ERR max number of clients + cluster connections reached\r\n";
+const MAX_CLIENTS_REPLY = `-${TOO_MANY_CLIENTS.message}\r\n`;
+const MAX_CLUSTER_CLIENTS_REPLY = "-ERR max number of clients + cluster connections reached\r\n";
 
 /** So long CLIENT LIST remembers the largest reply. */
-const PEAK_MS = 5_000;
+const PEAK_RESET_MS = 5_000;
 
 const encoder = new TextEncoder();
 
@@ -48,9 +48,9 @@ function setOutputOf({ connection }: ClientConnection, output: OutputBuffer): vo
 export class Clients {
   readonly #all = new Map<number, ClientConnection>();
   #lastId = 0;
-  #measuredAtMs = 0;
+  #peakResetAtMs = 0;
   /** How often `measure` measures; undefined = every few seconds. */
-  peakMs: number | undefined;
+  peakResetMs: number | undefined;
   /** Clients that said MONITOR. */
   monitorCount = 0;
   readonly outputLimits: OutputLimits;
@@ -64,8 +64,8 @@ export class Clients {
     const { config } = host;
     this.outputLimits = new OutputLimits(config);
     this.eviction = new ClientEviction(host);
-    config.onChange("proto-max-bulk-len", () => this.#limitAll());
-    config.onChange("client-query-buffer-limit", () => this.#limitAll());
+    config.onChange("proto-max-bulk-len", () => this.#applyLimitsToAll());
+    config.onChange("client-query-buffer-limit", () => this.#applyLimitsToAll());
   }
 
   get count(): number {
@@ -92,7 +92,7 @@ export class Clients {
     }
     connection.keepAlive(config.number("tcp-keepalive"));
     const client = this.#add(connection);
-    this.#limit(client);
+    this.#applyLimits(client);
     client.authenticated = config.text("requirepass") === "";
     if (this.#ackBuffer !== undefined) client.closedGates |= NEEDS_ACKS;
     return client;
@@ -112,7 +112,7 @@ export class Clients {
   }
 
   /** Replies were handed to a client's socket. */
-  sent(client: ClientConnection, byteCount: number): void {
+  onRepliesSent(client: ClientConnection, byteCount: number): void {
     const { memory, stats } = this.host;
     stats.totals.writes++;
     stats.totals.outputBytes += byteCount;
@@ -121,14 +121,14 @@ export class Clients {
   }
 
   /** To be called now and then: how much room replies need is measured anew every few seconds. */
-  measure(atMs: number): void {
-    if (atMs - this.#measuredAtMs < (this.peakMs ?? PEAK_MS)) return;
-    this.#measuredAtMs = atMs;
+  resetReplyPeaksIfDue(atMs: number): void {
+    if (atMs - this.#peakResetAtMs < (this.peakResetMs ?? PEAK_RESET_MS)) return;
+    this.#peakResetAtMs = atMs;
     for (const client of this.#all.values()) client.replyPeakBytes = 0;
   }
 
   /** Requests that were held try again. */
-  releaseAll(): void {
+  retryPostponed(): void {
     for (const client of this.#all.values()) client.processBufferedInput();
   }
 
@@ -140,7 +140,7 @@ export class Clients {
   }
 
   /** With cluster-write-acks, where replies wait until replicas have what they tell of; undefined = they do not. */
-  awaitReplicas(ackBuffer: OutputBuffer | undefined): void {
+  setAckBuffer(ackBuffer: OutputBuffer | undefined): void {
     if (this.#ackBuffer === ackBuffer) return;
     for (const client of this.#all.values()) {
       if (outputOf(client) === this.#ackBuffer) setOutputOf(client, this.output);
@@ -151,7 +151,7 @@ export class Clients {
   }
 
   /** The client is about to use a key. */
-  awaitReplicasFor(client: ClientConnection): void {
+  requireAcksFor(client: ClientConnection): void {
     client.closedGates &= ~NEEDS_ACKS;
     if (this.#ackBuffer !== undefined) setOutputOf(client, this.#ackBuffer);
   }
@@ -167,21 +167,21 @@ export class Clients {
     return client;
   }
 
-  #limit(client: ClientConnection): void {
+  #applyLimits(client: ClientConnection): void {
     client.decoder.bulkLimit = this.host.config.number("proto-max-bulk-len");
     client.inputLimit = this.host.config.number("client-query-buffer-limit");
   }
 
-  #limitAll(): void {
-    for (const client of this.#all.values()) if (!client.isMaster) this.#limit(client);
+  #applyLimitsToAll(): void {
+    for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);
   }
 
   #rejectionReply(connection: Connection): string | undefined {
     const { config, cluster } = this.host;
     const maxClients = config.number("maxclients") - (cluster?.bus.connectionCount ?? 0);
     if (this.#all.size >= maxClients || openSockets.isAtLimit)
-      return config.flag("cluster-enabled") ? TOO_MANY_WITH_LINKS : TOO_MANY;
+      return config.flag("cluster-enabled") ? MAX_CLUSTER_CLIENTS_REPLY : MAX_CLIENTS_REPLY;
     const isProtected = config.flag("protected-mode") && config.text("requirepass") === "";
-    return isProtected && !isLocal(connection) ? PROTECTED : undefined;
+    return isProtected && !isLocal(connection) ? PROTECTED_MODE_REPLY : undefined;
   }
 }

@@ -47,7 +47,7 @@ export class RequestFaults {
   clear(): void {
     this.#faults = [];
     this.#setGate();
-    for (const client of this.#postponed.keys()) this.#release(client);
+    for (const client of this.#postponed.keys()) this.#retry(client);
   }
 
   stop(): void {
@@ -59,37 +59,37 @@ export class RequestFaults {
   }
 
   /** What becomes of the request at hand; undefined = it runs. */
-  meet(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
+  inject(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
     if (this.#postponed.get(client) !== undefined) return POSTPONE; // others let go of it too early
     if (this.#postponed.delete(client)) {
       this.#setGate();
       return undefined;
     }
-    const met = this.#faults.find(({ ids, fault }) => ids.includes(id) && this.#concerns(fault, id));
-    if (met === undefined) return undefined;
-    if (--met.remaining <= 0) this.#faults = this.#faults.filter((each) => each !== met);
-    const { answer } = met.fault;
+    const match = this.#faults.find(({ ids, fault }) => ids.includes(id) && this.#matchesKey(fault, id));
+    if (match === undefined) return undefined;
+    if (--match.remaining <= 0) this.#faults = this.#faults.filter((each) => each !== match);
+    const { answer } = match.fault;
     if (typeof answer === "number")
       this.#postponed.set(
         client,
-        after(answer, () => this.#release(client)),
+        after(answer, () => this.#retry(client)),
       );
     this.#setGate();
     return typeof answer === "number" ? POSTPONE : answer;
   }
 
-  #concerns({ key }: RequestFault, id: number): boolean {
+  #matchesKey({ key }: RequestFault, id: number): boolean {
     if (key === undefined) return true;
     const { memory, router } = this.parts;
-    let isSo = false;
+    let isMatch = false;
     router.eachKey(id, ({ ptr, length }) => {
       const name = toUnicode(byteText(memory.bytes, ptr, ptr + length));
-      isSo ||= typeof key === "string" ? name === key : name.search(key) >= 0;
+      isMatch ||= typeof key === "string" ? name === key : name.search(key) >= 0;
     });
-    return isSo;
+    return isMatch;
   }
 
-  #release(client: ClientConnection): void {
+  #retry(client: ClientConnection): void {
     this.#postponed.get(client)?.stop();
     this.#postponed.set(client, undefined);
     client.processBufferedInput();

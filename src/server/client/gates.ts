@@ -19,7 +19,7 @@ import type { ClientConnection } from "./client.ts";
 /** Closed for a client that has not authenticated. */
 export const NEEDS_AUTH = 1;
 /** Closed while commands such as DEBUG are not allowed for everybody. */
-export const NEEDS_ASSENT = 2;
+export const NEEDS_PERMISSION = 2;
 /** Closed while memory has a ceiling of its own: refused when there is no room below it. */
 export const NEEDS_MEMORY = 4;
 /** Closed on a replica, and while too few replicas follow. */
@@ -43,7 +43,7 @@ export const NEEDS_TRACKING = 1024;
  */
 export const NEEDS_ACKS = 65536;
 /** Gates that let everything through, but want to be told before it runs. */
-export const NEEDS_NOTICE = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS;
+export const PRE_RUN_GATES = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS;
 
 /** Closed for a client of RESP2 while it is subscribed to anything: its replies could not be told from messages. */
 export const NEEDS_UNSUBSCRIBED = 2048;
@@ -52,10 +52,10 @@ export const NEEDS_UNSUBSCRIBED = 2048;
 const NEEDS_EVICTION = 4096;
 
 /** What a master's stream may hold: changes, and what else reaches replicas. */
-const REPLICATES = flagBit.write | flagBit.may_replicate;
+const REPLICATED_FLAGS = flagBit.write | flagBit.may_replicate;
 
 /** Closed for our master's stream, which holds changes and what belongs to the stream itself. */
-export const NEEDS_CLIENT = 8192;
+export const NEEDS_NORMAL_CLIENT = 8192;
 
 /**
  * Closed while keys are on their way to another server: a request that writes one of them waits until it is known
@@ -64,30 +64,30 @@ export const NEEDS_CLIENT = 8192;
 export const NEEDS_KEYS_NOT_IN_FLIGHT = 16384;
 
 /** Always closed: a request that takes long is prepared in steps first. */
-const NEEDS_STEPS = 32768;
+const NEEDS_PREPARATION = 32768;
 
 /** Closed while a test wants wrong answers of the node. */
 export const NEEDS_NO_FAULT = 262144;
 
 /** Closed while any gate is that a script may need open or not: it declares which. */
-export const NEEDS_DECLARED = 131072;
-const DECLARED = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
+export const NEEDS_SCRIPT_FLAGS = 131072;
+const SCRIPT_FLAG_GATES = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
 
 /** The request waits. */
 export const POSTPONE = Symbol("postpone");
 /** The request runs when it is prepared. */
-export const LATER = Symbol("later");
+export const PREPARING = Symbol("preparing");
 
 /** What the gates look at when one of them is closed. */
-export interface GateFacts {
+export interface GateContext {
   /** The answer a test wants of the request at hand in place of the right one. */
-  meetFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined;
+  injectFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined;
   /** What requests are told while a script runs for long, but for those that may run all the same. */
   readonly busy: ReplyError | undefined;
   /** `yes`, `no` or `local`: who may run DEBUG. */
   readonly debugAllowed: string;
   /** maxmemory in bytes; 0 = none. */
-  readonly memoryCeiling: number;
+  readonly maxMemoryBytes: number;
   /** Makes room below that for a client's request, as far as the policy allows; false = there is none. */
   freeMemory(client: ClientConnection): boolean;
   readonly isReadOnlyReplica: boolean;
@@ -103,29 +103,29 @@ export interface GateFacts {
   /** Whether the request at hand would change a key that is on its way to another server; it is held then. */
   postponeForKeysInFlight(id: number, client: ClientConnection): boolean;
   /** Whether the request at hand is prepared first; its client is blocked then. */
-  prepares(client: ClientConnection): boolean;
+  beginPreparation(client: ClientConnection): boolean;
   /** Forgets keys that clients cache, where they are too many. */
   limitTracking(): void;
   /** Replicas that must have what is here are missing, and for long. */
   readonly areKeysUnavailable: boolean;
   /** The client's replies are to wait for replicas. */
-  awaitReplicas(client: ClientConnection): void;
+  requireAcks(client: ClientConnection): void;
 }
 
 export class Gates {
   /** By row id: the gates it needs open. */
   readonly needs: Uint32Array;
   /** Gates closed for everybody. */
-  closed = NEEDS_ASSENT | NEEDS_STEPS;
+  closed = NEEDS_PERMISSION | NEEDS_PREPARATION;
 
   constructor(
     private readonly table: CommandTable,
-    private readonly context: GateFacts,
+    private readonly context: GateContext,
   ) {
     this.needs = Uint32Array.from(
       table.rows,
       ({ id, command }) =>
-        this.#needsOf(id, table.flags[id]!) | (command.runs === undefined ? 0 : NEEDS_DECLARED),
+        this.#needsOf(id, table.flags[id]!) | (command.runs === undefined ? 0 : NEEDS_SCRIPT_FLAGS),
     );
   }
 
@@ -139,25 +139,26 @@ export class Gates {
     return (
       needsOf(flags) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
-      (command.isIncremental === true ? NEEDS_STEPS : 0) |
+      (command.isIncremental === true ? NEEDS_PREPARATION : 0) |
       (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |
-      (command.allowedInReplicationStream === true || (this.table.flags[id]! & REPLICATES) !== 0
+      (command.allowedInReplicationStream === true || (this.table.flags[id]! & REPLICATED_FLAGS) !== 0
         ? 0
-        : NEEDS_CLIENT)
+        : NEEDS_NORMAL_CLIENT)
     );
   }
 
   set(gate: number, isClosed: boolean): void {
     const closed = isClosed ? this.closed | gate : this.closed & ~gate;
-    this.closed = (closed & DECLARED) === 0 ? closed & ~NEEDS_DECLARED : closed | NEEDS_DECLARED;
+    this.closed =
+      (closed & SCRIPT_FLAG_GATES) === 0 ? closed & ~NEEDS_SCRIPT_FLAGS : closed | NEEDS_SCRIPT_FLAGS;
   }
 
   /** Works out anew which gates are closed. To be called when one of the facts behind them changes. */
   refresh(): void {
     const { context } = this;
-    this.set(NEEDS_ASSENT, context.debugAllowed !== "yes");
-    this.set(NEEDS_MEMORY | NEEDS_EVICTION, context.memoryCeiling > 0);
+    this.set(NEEDS_PERMISSION, context.debugAllowed !== "yes");
+    this.set(NEEDS_MEMORY | NEEDS_EVICTION, context.maxMemoryBytes > 0);
     this.set(NEEDS_WRITABLE, context.isReadOnlyReplica || context.hasTooFewReplicas);
     this.set(NEEDS_FRESH, context.isStale);
     this.set(NEEDS_ACKS, context.areKeysUnavailable);
@@ -166,89 +167,91 @@ export class Gates {
   }
 
   /** Checks that come before routing. */
-  admit(id: number, client: ClientConnection): ReplyError | undefined {
+  checkBeforeRouting(id: number, client: ClientConnection): ReplyError | undefined {
     const needs = this.needs[id]!;
-    if ((needs & NEEDS_CLIENT & client.closedGates) !== 0) return NOT_IN_STREAM;
-    if ((needs & NEEDS_ASSENT) !== 0 && !this.#assents(client)) return this.#notAssented(id);
+    if ((needs & NEEDS_NORMAL_CLIENT & client.closedGates) !== 0) return NOT_IN_STREAM;
+    if ((needs & NEEDS_PERMISSION) !== 0 && !this.#isPermitted(client)) return this.#notPermittedError(id);
     if ((needs & NEEDS_AUTH & client.closedGates) !== 0) return NO_AUTH;
     return undefined;
   }
 
   /** The request at hand is about to run. @param shut gates it needs that are closed, some of NEEDS_NOTICE among them */
-  notice(shut: number, id: number, client: ClientConnection): void {
+  beforeRun(closedGates: number, id: number, client: ClientConnection): void {
     // Any other client has waited for it.
-    if ((shut & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
+    if ((closedGates & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
       this.context.prepareSnapshot(id);
-    if ((shut & NEEDS_TRACKING) !== 0) this.context.limitTracking();
-    if ((shut & NEEDS_ACKS & client.closedGates) !== 0) this.context.awaitReplicas(client);
+    if ((closedGates & NEEDS_TRACKING) !== 0) this.context.limitTracking();
+    if ((closedGates & NEEDS_ACKS & client.closedGates) !== 0) this.context.requireAcks(client);
   }
 
   /** Makes room in memory, and checks what comes after routing. @param shut gates the request needs that are closed */
   checkAfterRouting(
-    shut: number,
+    closedGates: number,
     id: number,
     client: ClientConnection,
-  ): ReplyError | typeof POSTPONE | typeof LATER | undefined {
+  ): ReplyError | typeof POSTPONE | typeof PREPARING | undefined {
     const { context } = this;
     const { busy } = context;
     if (busy !== undefined) return (this.table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
     if (
-      (shut & NEEDS_EVICTION) !== 0 &&
-      context.memoryCeiling > 0 &&
+      (closedGates & NEEDS_EVICTION) !== 0 &&
+      context.maxMemoryBytes > 0 &&
       !context.freeMemory(client) &&
-      (shut & NEEDS_MEMORY) !== 0
+      (closedGates & NEEDS_MEMORY) !== 0
     )
       return OUT_OF_MEMORY;
-    if ((shut & NEEDS_DISK) !== 0) {
+    if ((closedGates & NEEDS_DISK) !== 0) {
       const refusal = context.diskRefusal;
       if (refusal !== undefined) return refusal;
     }
-    if ((shut & NEEDS_WRITABLE) !== 0) {
+    if ((closedGates & NEEDS_WRITABLE) !== 0) {
       if (!context.isReadOnlyReplica && context.hasTooFewReplicas) return NO_REPLICAS;
       if (context.isReadOnlyReplica) return READ_ONLY_REPLICA;
     }
-    if ((shut & NEEDS_ACKS) !== 0 && context.areKeysUnavailable) return NO_REPLICAS;
-    if ((shut & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2) {
-      return onlyWhileSubscribed(this.table.rows[id]!.fullName);
+    if ((closedGates & NEEDS_ACKS) !== 0 && context.areKeysUnavailable) return NO_REPLICAS;
+    if ((closedGates & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2) {
+      return subscribedModeError(this.table.rows[id]!.fullName);
     }
-    if (this.seesStale(shut)) return MASTER_DOWN;
-    if ((shut & NEEDS_LOADED) !== 0 && context.isLoading) return LOADING;
-    if ((shut & (NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED)) !== 0) return POSTPONE;
-    if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && context.postponeForKeysInFlight(id, client))
+    if (this.wouldReadStale(closedGates)) return MASTER_DOWN;
+    if ((closedGates & NEEDS_LOADED) !== 0 && context.isLoading) return LOADING;
+    if ((closedGates & (NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED)) !== 0) return POSTPONE;
+    if ((closedGates & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && context.postponeForKeysInFlight(id, client))
       return POSTPONE;
-    const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : context.meetFault(id, client);
+    const fault = (closedGates & NEEDS_NO_FAULT) === 0 ? undefined : context.injectFault(id, client);
     if (fault !== undefined) return fault;
-    if ((shut & NEEDS_STEPS) !== 0 && context.prepares(client)) return LATER;
-    return (shut & NEEDS_SNAPSHOT) !== 0 && context.postponeForSnapshot(id, client) ? POSTPONE : undefined;
+    if ((closedGates & NEEDS_PREPARATION) !== 0 && context.beginPreparation(client)) return PREPARING;
+    return (closedGates & NEEDS_SNAPSHOT) !== 0 && context.postponeForSnapshot(id, client)
+      ? POSTPONE
+      : undefined;
   }
 
   /** Whether there is no room below maxmemory. */
   lacksMemory(client: ClientConnection): boolean {
     const { context } = this;
-    return (this.closed & NEEDS_MEMORY) !== 0 && context.memoryCeiling > 0 && !context.freeMemory(client);
+    return (this.closed & NEEDS_MEMORY) !== 0 && context.maxMemoryBytes > 0 && !context.freeMemory(client);
   }
 
   /** As `pass`, for a command of a script that has not written yet. The command cannot wait. */
-  passInScript(shut: number): ReplyError | undefined {
+  checkInScript(closedGates: number): ReplyError | undefined {
     const { context } = this;
-    if ((shut & NEEDS_WRITABLE) !== 0 && context.isReadOnlyReplica) return READ_ONLY_REPLICA;
-    if ((shut & NEEDS_DISK) !== 0 && context.diskRefusal !== undefined) return context.diskRefusal;
-    if ((shut & NEEDS_WRITABLE) !== 0 && context.hasTooFewReplicas) return NO_REPLICAS;
-    return (shut & NEEDS_ACKS) !== 0 && context.areKeysUnavailable ? NO_REPLICAS : undefined;
+    if ((closedGates & NEEDS_WRITABLE) !== 0 && context.isReadOnlyReplica) return READ_ONLY_REPLICA;
+    if ((closedGates & NEEDS_DISK) !== 0 && context.diskRefusal !== undefined) return context.diskRefusal;
+    if ((closedGates & NEEDS_WRITABLE) !== 0 && context.hasTooFewReplicas) return NO_REPLICAS;
+    return (closedGates & NEEDS_ACKS) !== 0 && context.areKeysUnavailable ? NO_REPLICAS : undefined;
   }
 
   /** Whether a request would see what is old, and must not. @param shut gates it needs that are closed */
-  seesStale(shut: number): boolean {
-    return (shut & NEEDS_FRESH) !== 0 && this.context.isStale;
+  wouldReadStale(closedGates: number): boolean {
+    return (closedGates & NEEDS_FRESH) !== 0 && this.context.isStale;
   }
 
-  #assents(client: ClientConnection): boolean {
+  #isPermitted(client: ClientConnection): boolean {
     const { debugAllowed } = this.context;
     if (debugAllowed === "yes") return true;
     return debugAllowed === "local" && isLocal(client.connection);
   }
 
-  #notAssented(id: number): ReplyError {
+  #notPermittedError(id: number): ReplyError {
     const name = this.table.rows[id]!.fullName.toUpperCase();
     return new ReplyError(
       `ERR ${name} command not allowed. If the enable-debug-command option is set to "local", you can run it from ` +
@@ -257,7 +260,7 @@ export class Gates {
   }
 }
 
-export const onlyWhileSubscribed = (name: string): ReplyError =>
+export const subscribedModeError = (name: string): ReplyError =>
   new ReplyError(
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
   );
@@ -266,7 +269,7 @@ function needsOf(flags: number): number {
   const writes = (flags & flagBit.write) !== 0;
   return (
     ((flags & flagBit.no_auth) === 0 ? NEEDS_AUTH : 0) |
-    ((flags & flagBit.protected) !== 0 ? NEEDS_ASSENT : 0) |
+    ((flags & flagBit.protected) !== 0 ? NEEDS_PERMISSION : 0) |
     ((flags & flagBit.denyoom) !== 0 ? NEEDS_MEMORY : 0) |
     NEEDS_EVICTION |
     (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT : 0) |

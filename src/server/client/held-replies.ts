@@ -8,15 +8,15 @@ import { GatheredOutput, type Outlet, type OutputBuffer, writeBatch } from "../.
 /** What is longer gets a buffer of its own. */
 const LONG_BYTES = 16_384;
 /** Buffers kept for the next replies. */
-const SPARE = 4;
+const MAX_SPARE_BUFFERS = 4;
 
 /** Replies, or what is to be done behind them. */
 export type BufferedPart = GatheredOutput | (() => void);
 
 /** Parts that may go out together. */
-interface Cover {
+interface SealedBatch {
   /** How far the log must be safe for that. */
-  readonly upTo: number;
+  readonly requiredOffset: number;
   readonly parts: readonly BufferedPart[];
   /** Replies among them. */
   readonly count: number;
@@ -29,14 +29,14 @@ export class BufferedReplies implements OutputBuffer {
   count = 0;
   #unsealed: BufferedPart[] = [];
   #unsealedCount = 0;
-  readonly #covers: Cover[] = [];
+  readonly #sealed: SealedBatch[] = [];
   readonly #spare: GatheredOutput[] = [];
 
   /** @param woken told when something waits */
-  constructor(private readonly woken: () => void) {}
+  constructor(private readonly onBuffered: () => void) {}
 
   get isEmpty(): boolean {
-    return this.#unsealed.length + this.#covers.length === 0;
+    return this.#unsealed.length + this.#sealed.length === 0;
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
@@ -44,7 +44,7 @@ export class BufferedReplies implements OutputBuffer {
     this.byteCount += to - from;
     this.count++;
     this.#unsealedCount++;
-    this.woken();
+    this.onBuffered();
     if (last instanceof GatheredOutput && last.add(outlet, bytes, from, to)) return true;
     const length = to - from;
     const next =
@@ -56,30 +56,30 @@ export class BufferedReplies implements OutputBuffer {
 
   afterAll(then: () => void): void {
     this.#unsealed.push(then);
-    this.woken();
+    this.onBuffered();
   }
 
   /** All that was taken so far may go out once the log is safe up to there. */
-  cover(upTo = 0): void {
+  seal(requiredOffset = 0): void {
     if (this.#unsealed.length === 0) return;
-    this.#covers.push({ upTo, parts: this.#unsealed, count: this.#unsealedCount });
+    this.#sealed.push({ requiredOffset, parts: this.#unsealed, count: this.#unsealedCount });
     this.#unsealed = [];
     this.#unsealedCount = 0;
   }
 
   /** The log is safe up to there: what is covered by that is to be written, before anything that is taken later. */
-  takeCovered(safeTo = 0): readonly BufferedPart[] {
-    const open = this.#covers.findIndex(({ upTo }) => upTo > safeTo);
-    const covers = this.#covers.splice(0, open < 0 ? this.#covers.length : open);
-    for (const { count } of covers) this.count -= count;
-    return covers.length === 1 ? covers[0]!.parts : covers.flatMap(({ parts }) => parts);
+  takeDurable(durableOffset = 0): readonly BufferedPart[] {
+    const firstPending = this.#sealed.findIndex(({ requiredOffset }) => requiredOffset > durableOffset);
+    const batches = this.#sealed.splice(0, firstPending < 0 ? this.#sealed.length : firstPending);
+    for (const { count } of batches) this.count -= count;
+    return batches.length === 1 ? batches[0]!.parts : batches.flatMap(({ parts }) => parts);
   }
 
   /** Nobody is told what is not safe. @returns what does not go out */
   drop(): readonly BufferedPart[] {
-    this.cover();
+    this.seal();
     this.byteCount = 0;
-    return this.takeCovered(Infinity);
+    return this.takeDurable(Infinity);
   }
 
   /** @param next where they go from here; undefined = to their sockets */
@@ -94,7 +94,7 @@ export class BufferedReplies implements OutputBuffer {
       }
       this.byteCount -= part.length;
       part.write(next);
-      if (part.hasDefaultCapacity && this.#spare.length < SPARE) this.#spare.push(part);
+      if (part.hasDefaultCapacity && this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(part);
     }
   }
 }

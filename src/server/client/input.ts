@@ -10,7 +10,7 @@ import type { Decoder } from "../../resp/decoder.ts";
 /** Smallest block, bytes. */
 const BLOCK_BYTES = 1024;
 /** From so many bytes on, a bulk is taken at its word. */
-const MUCH = 1_048_576;
+const LARGE_BULK_BYTES = 1_048_576;
 
 /** A request by itself: where it lies, in which block of the engine's heap. */
 export interface RequestBlock {
@@ -154,7 +154,7 @@ export class Input {
       // big bulk there is soon room for all, because what has come may have to be copied each time.
       const needed = bufferedLength + length;
       const doubled = Math.max(BLOCK_BYTES, needed * 2);
-      const maxGrowth = needed < MUCH ? doubled : needed * 32;
+      const maxGrowth = needed < LARGE_BULK_BYTES ? doubled : needed * 32;
       let capacity = decoder.wanted > needed ? Math.min(maxGrowth, decoder.wanted) : doubled;
       if (this.#extend(bufferedLength, capacity)) return true;
       target = memory.wasm.alloc(capacity) >>> 0;

@@ -23,7 +23,7 @@ const SPARE_FILES = RESERVED_FILES - 8;
 export function limitClients(config: Config, log: Log): void {
   let limit = config.number("maxclients");
   const wanted = limit + RESERVED_FILES;
-  const files = allow(wanted);
+  const files = raiseFileLimit(wanted);
   if (files.now < wanted) {
     if (files.now <= RESERVED_FILES) {
       throw new StartError(
@@ -42,11 +42,11 @@ export function limitClients(config: Config, log: Log): void {
   }
   config.onChange("maxclients", (count) => {
     if (count > limit) {
-      const { now } = allow(count + RESERVED_FILES);
-      const possible = now - RESERVED_FILES;
-      if (count > possible) {
+      const { now } = raiseFileLimit(count + RESERVED_FILES);
+      const maxPossible = now - RESERVED_FILES;
+      if (count > maxPossible) {
         throw new ConfigError(
-          `The operating system is not able to handle the specified number of clients, try with ${possible}`,
+          `The operating system is not able to handle the specified number of clients, try with ${maxPossible}`,
         );
       }
     }
@@ -55,7 +55,7 @@ export function limitClients(config: Config, log: Log): void {
 }
 
 /** As allowOpenFiles, and the sockets of this process heed it. */
-function allow(wanted: number): { readonly before: number; readonly now: number } {
+function raiseFileLimit(wanted: number): { readonly before: number; readonly now: number } {
   const files = allowOpenFiles(wanted);
   if (files === undefined) return { before: wanted, now: wanted };
   openSockets.limit = files.now - SPARE_FILES;

@@ -19,7 +19,9 @@ export async function listenOnAll(
   options: ListenOptions = {},
 ): Promise<Listener[]> {
   // All at once, while the caller's fault domain is the current one.
-  const results = await Promise.allSettled(apart(hosts).map((word) => listenOn(word, port, options)));
+  const results = await Promise.allSettled(
+    removeOverlappingHosts(hosts).map((word) => listenOn(word, port, options)),
+  );
   const listeners = results.flatMap((result) => (result.status === "fulfilled" ? (result.value ?? []) : []));
   try {
     for (const result of results) if (result.status === "rejected") throw result.reason;
@@ -64,7 +66,7 @@ export async function listenOnPath(
  * stands for both kinds where both are wanted and this machine has IPv6. Throws a StartError where only some IPv4 addresses
  * are.
  */
-function apart(hosts: readonly string[]): readonly string[] {
+function removeOverlappingHosts(hosts: readonly string[]): readonly string[] {
   const isIpv4 = (word: string): boolean => !addressOf(word).includes(":");
   const isAllIpv6 = (word: string): boolean => addressOf(word) === "::";
   if (runtimeName !== "Deno" || !hosts.some(isIpv4) || !hosts.some(isAllIpv6)) return hosts;

@@ -29,7 +29,7 @@ export class Ports {
   #accept: Accept | undefined;
   #isStopped = false;
   /** Settles when the move asked for last has ended. */
-  #moved: Promise<void> = Promise.resolve();
+  #lastRebind: Promise<void> = Promise.resolve();
 
   constructor(private readonly parts: PortsParts) {}
 
@@ -49,11 +49,11 @@ export class Ports {
   }
 
   /** Another port, or other addresses. Rejects with a StartError when they cannot be had: all is as before then. */
-  move(hosts: readonly string[], port: number): Promise<void> {
-    const run = (): Promise<void> => this.#move({ hosts, port });
-    const moved = this.#moved.then(run);
-    this.#moved = moved.catch(() => {}); // whoever asked is told
-    return moved;
+  rebind(hosts: readonly string[], port: number): Promise<void> {
+    const run = (): Promise<void> => this.#rebind({ hosts, port });
+    const rebound = this.#lastRebind.then(run);
+    this.#lastRebind = rebound.catch(() => {}); // whoever asked is told
+    return rebound;
   }
 
   stop(): void {
@@ -63,19 +63,19 @@ export class Ports {
     this.#socket = undefined;
   }
 
-  async #move(next: BindSettings): Promise<void> {
+  async #rebind(next: BindSettings): Promise<void> {
     const before = this.#bound;
     const old = this.#listeners;
     // `*` cannot be had beside an address of the same port.
-    const isInTheWay = next.port === before.port;
-    if (isInTheWay) this.#close(old);
+    const isSamePort = next.port === before.port;
+    if (isSamePort) this.#close(old);
     try {
       await this.#listen(next);
     } catch (error) {
-      if (isInTheWay) await this.#listen(before);
+      if (isSamePort) await this.#listen(before);
       throw error;
     }
-    if (!isInTheWay) this.#close(old);
+    if (!isSamePort) this.#close(old);
   }
 
   async #listen(settings: BindSettings): Promise<void> {

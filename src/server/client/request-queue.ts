@@ -74,8 +74,8 @@ export class RequestQueue {
   #allocate(length: number): number {
     let block = this.#blocks.at(-1);
     if (block === undefined || block.length + length > block.capacity) {
-      const usual = block === undefined ? FIRST_BYTES : Math.min(block.capacity * 2, BLOCK_BYTES);
-      const capacity = Math.max(usual, length);
+      const defaultCapacity = block === undefined ? FIRST_BYTES : Math.min(block.capacity * 2, BLOCK_BYTES);
+      const capacity = Math.max(defaultCapacity, length);
       const ptr = this.arena.memory.wasm.alloc(capacity) >>> 0;
       if (ptr === 0) return 0;
       block = { ptr, capacity, length: 0 };

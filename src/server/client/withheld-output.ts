@@ -3,14 +3,14 @@ import type { Outlet, OutputBuffer } from "../../io/turn.ts";
 
 interface Part {
   /** The subscription that has to be known before it goes out. */
-  readonly number: number;
+  readonly subscriptionSeq: number;
   readonly send: () => void;
 }
 
 /** Stands before the output that a client had. */
 export class SubscribeOutputBuffer implements OutputBuffer {
   /** The client's last subscription. */
-  number = 0;
+  subscriptionSeq = 0;
   #parts: Part[] = [];
 
   constructor(public next: OutputBuffer) {}
@@ -28,13 +28,14 @@ export class SubscribeOutputBuffer implements OutputBuffer {
   }
 
   #add(send: () => void): void {
-    this.#parts.push({ number: this.number, send });
+    this.#parts.push({ subscriptionSeq: this.subscriptionSeq, send });
   }
 
   /** Subscriptions up to this one are known. @returns whether nothing waits any more */
-  release(known: number): boolean {
-    const later = this.#parts.findIndex(({ number }) => number > known);
-    for (const { send } of this.#parts.splice(0, later < 0 ? this.#parts.length : later)) send();
-    return this.number <= known;
+  release(confirmedSeq: number): boolean {
+    const firstPending = this.#parts.findIndex(({ subscriptionSeq }) => subscriptionSeq > confirmedSeq);
+    for (const { send } of this.#parts.splice(0, firstPending < 0 ? this.#parts.length : firstPending))
+      send();
+    return this.subscriptionSeq <= confirmedSeq;
   }
 }

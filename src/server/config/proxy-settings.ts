@@ -365,8 +365,8 @@ class PoolReader {
     const [, hostPort = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (hostPort === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
     const address = this.#address(hostPort, node);
-    const usual = address.port === NAMELESS_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
-    return { name: name ?? usual, weight: this.#weight(weight, node), address };
+    const defaultName = address.port === NAMELESS_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
+    return { name: name ?? defaultName, weight: this.#weight(weight, node), address };
   }
 
   #local(text: string, node: unknown): ShardSettings {

@@ -31,7 +31,7 @@ export class MetricsPort {
 
   /** Listens there from now on, and nowhere else; port 0 = nowhere. Rejects with a StartError, and then listens where it did. */
   move(hosts: readonly string[], port: number): Promise<void> {
-    return this.#ports.move(hosts, port);
+    return this.#ports.rebind(hosts, port);
   }
 
   stop(): void {

@@ -81,11 +81,11 @@ export class NodeMigration implements Migration {
       },
     };
     const transfer = new Transfer(host, request, (outcome) => {
-      this.#moves.delete(move);
-      this.#end(move, database, request, outcome);
+      this.#moves.delete(job);
+      this.#end(job, database, request, outcome);
     });
-    const move = { client: connection, transfer, keys: request.keys };
-    this.#moves.add(move);
+    const job = { client: connection, transfer, keys: request.keys };
+    this.#moves.add(job);
     transfer.begin();
   }
 

@@ -9,7 +9,7 @@ const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
 
 export interface SlotLogListener {
-  written(): void;
+  onWritten(): void;
   /** All keys have changed at once, as by FLUSHALL: no stream of a few slots can say that. */
   overtaken(): void;
 }
@@ -49,7 +49,7 @@ export class SlotLog extends SharedBytes implements RecordReader {
       this.adopt(record.blocks);
       this.write(record.tail);
     }
-    this.listener.written();
+    this.listener.onWritten();
   }
 
   endUnit(): void {

@@ -84,7 +84,7 @@ export interface SlotMigrationsParts extends SlotSourceParts, SlotTargetParts {
 interface Agreement {
   readonly client: ClientConnection;
   /** Those that have not been heard yet. */
-  readonly open: Set<SlotSource>;
+  readonly unconfirmed: Set<SlotSource>;
   writeReply(reply: Reply): void;
 }
 
@@ -146,7 +146,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   cancel(id: string | undefined): number {
-    const isMeant = (party: SlotSource | SlotTarget): boolean => id === undefined || party.move.id === id;
+    const isMeant = (party: SlotSource | SlotTarget): boolean => id === undefined || party.spec.id === id;
     const targets = [...this.#targets].filter(isMeant);
     for (const target of targets) target.handleEvent({ type: "cancelled" });
     return this.#cancel([...this.#sources].filter(isMeant)) + targets.length;
@@ -222,7 +222,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const slots = slotsIn(ranges);
     const refusal = checkCanExport(this.#cluster.state, slots, target);
     if (refusal !== undefined) throw new ReplyError(refusal.error);
-    const isBusy = new Set([...this.#sources].flatMap(({ move }) => move.slots));
+    const isBusy = new Set([...this.#sources].flatMap(({ spec }) => spec.slots));
     const busy = slots.find((slot) => isBusy.has(slot));
     if (busy !== undefined) throw new ReplyError(`ERR I am already migrating slot ${busy}.`);
     return this.#open({ id, ranges, slots, target });
@@ -248,7 +248,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   #begin(client: Client, sources: readonly SlotSource[], writeReply: (reply: Reply) => void): void {
     const connection = connectionOf(client);
-    const agreement = { client: connection, open: new Set(sources), writeReply };
+    const agreement = { client: connection, unconfirmed: new Set(sources), writeReply };
     this.#agreements.add(agreement);
     this.parts.blockedClients.block(connection, 0, {
       // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
@@ -305,7 +305,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   #abortImports(slots: readonly number[], event: ImportEvent): void {
     const concerned = new Set(slots);
     for (const target of this.#targets)
-      if (target.move.slots.some((slot) => concerned.has(slot))) target.handleEvent(event);
+      if (target.spec.slots.some((slot) => concerned.has(slot))) target.handleEvent(event);
   }
 
   /**
@@ -335,10 +335,10 @@ export class NodeSlotMigrations implements SlotMigrations {
     if (!party.machine.isOver) return;
     const isKnown = party instanceof SlotSource ? this.#sources.delete(party) : this.#targets.delete(party);
     if (!isKnown) return;
-    if (party instanceof SlotSource && party.machine.phase === "done") this.#emptying.add(party.move.slots);
+    if (party instanceof SlotSource && party.machine.phase === "done") this.#emptying.add(party.spec.slots);
     const job = this.#jobOf(party);
     this.#finishedJobs.push(job);
-    this.#report(job, party.move.slots.length);
+    this.#report(job, party.spec.slots.length);
     const maxLength = this.parts.config.number("cluster-slot-migration-log-max-len");
     this.#finishedJobs.splice(0, Math.max(0, this.#finishedJobs.length - maxLength));
   }
@@ -354,13 +354,13 @@ export class NodeSlotMigrations implements SlotMigrations {
     const { phase, message } = source.machine;
     if (phase === "connecting" || phase === "asking") return;
     for (const agreement of this.#agreements) {
-      if (!agreement.open.delete(source)) continue;
+      if (!agreement.unconfirmed.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")
         this.parts.blockedClients.unblockWithError(
           agreement.client,
           new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
         );
-      else if (agreement.open.size === 0) {
+      else if (agreement.unconfirmed.size === 0) {
         this.#agreements.delete(agreement);
         this.parts.blockedClients.unblockWithReply(agreement.client, agreement.writeReply);
       }
@@ -368,7 +368,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   #jobOf(party: SlotSource | SlotTarget): SlotMigrationJob {
-    const { id, ranges } = party.move;
+    const { id, ranges } = party.spec;
     const { id: self } = this.#cluster.state.myself;
     const { times, machine } = party;
     const shared = { id, ranges, ...times, message: toUnicode(machine.message), retries: 0 };
@@ -379,7 +379,7 @@ export class NodeSlotMigrations implements SlotMigrations {
         ...shared,
         operation: "export",
         source: self,
-        target: party.move.target,
+        target: party.spec.target,
         endedAtMs,
         phase: EXPORT_PHASES[party.machine.phase],
         keysSent,
@@ -390,7 +390,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     return {
       ...shared,
       operation: "import",
-      source: party.move.source,
+      source: party.spec.source,
       target: self,
       endedAtMs,
       phase: IMPORT_PHASES[party.machine.phase],

@@ -87,16 +87,16 @@ export class SlotSource {
   constructor(
     private readonly parts: SlotSourceParts,
     private readonly cluster: Cluster,
-    readonly move: ExportSpec,
+    readonly spec: ExportSpec,
     private readonly onPhaseChanged: () => void,
     phase?: ExportPhase,
   ) {
-    const { id, ranges, slots } = move;
+    const { id, ranges, slots } = spec;
     this.#isAnnounced = phase === "doubting";
     for (const slot of slots) this.#isMoved[slot] = 1;
     this.machine = new SlotExport(id, cluster.state.myself.id, rangeWords(ranges), monotonicMs(), phase);
     this.#log = new SlotLog(this.#isMoved, {
-      written: () => this.#schedule(),
+      onWritten: () => this.#schedule(),
       overtaken: () => {
         this.#isOvertaken = true;
         soon(() => this.stop("failed", FLUSHED)); // behind the request that did it
@@ -120,7 +120,7 @@ export class SlotSource {
 
   tick(): void {
     const { state } = this.cluster;
-    const { slots, target } = this.move;
+    const { slots, target } = this.spec;
     if (this.machine.canStop) {
       const refusal = checkCanExport(state, slots, target);
       if (refusal !== undefined) return this.#onRejected(refusal);
@@ -173,7 +173,7 @@ export class SlotSource {
           break;
         case "announce":
           if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
-          this.parts.exportTracker.leaving(this.move.slots, this.move.target);
+          this.parts.exportTracker.leaving(this.spec.slots, this.spec.target);
           this.#isAnnounced = true;
           this.#rehearse();
           break;
@@ -181,13 +181,13 @@ export class SlotSource {
           this.#pauseSlots(effect.epoch);
           break;
         case "release":
-          this.#release(effect.isInDoubt);
+          this.#resumeSlots(effect.isInDoubt);
           break;
         case "give":
           this.cluster.ask({
             type: "giveSlots",
-            slots: this.move.slots,
-            node: this.move.target,
+            slots: this.spec.slots,
+            node: this.spec.target,
             epoch: effect.epoch,
           });
           this.tick();
@@ -195,7 +195,7 @@ export class SlotSource {
         case "ended":
           this.#drop();
           if (this.#isAnnounced && this.machine.phase !== "done")
-            this.parts.exportTracker.staying(this.move.slots);
+            this.parts.exportTracker.staying(this.spec.slots);
           break;
         default:
           effect satisfies never;
@@ -204,7 +204,7 @@ export class SlotSource {
   }
 
   #connect(): void {
-    const node = this.cluster.state.nodes.get(this.move.target);
+    const node = this.cluster.state.nodes.get(this.spec.target);
     const closed = (reason: string): void => this.#feed({ type: "closed", reason });
     if (node === undefined) return soon(() => closed("the target is no longer a known node"));
     const link = new PeerLink(this.parts.config, node, this.cluster.state.options.nodeTimeoutMs, {
@@ -235,17 +235,21 @@ export class SlotSource {
   #cut(): void {
     const { changes, keys, snapshots } = this.parts;
     const { source } = snapshots;
-    const keyCount = this.move.slots.reduce((sum, slot) => sum + keys.countInSlot(slot, 0), 0);
+    const keyCount = this.spec.slots.reduce((sum, slot) => sum + keys.countInSlot(slot, 0), 0);
     changes.flush(); // what was written before is in the snapshot
     changes.log.add(this.#log);
     this.#logReader = this.#log.open("target");
-    const moved: SnapshotSource = {
+    const slotSource: SnapshotSource = {
       databases: () => [0],
       sizes: () => ({ keys: keyCount, expires: 0 }),
       begin: (database, slot) => (this.#isMoved[slot] === 1 ? source.begin(database, slot) : undefined),
     };
     const writer = new RdbWriter(undefined, (bytes) => this.#rdb.write(bytes));
-    const snapshot = new Snapshot(moved, writer, { createdAtMs: nowMs(), usedMemory: 0, aofBase: false });
+    const snapshot = new Snapshot(slotSource, writer, {
+      createdAtMs: nowMs(),
+      usedMemory: 0,
+      aofBase: false,
+    });
     this.#snapshot = snapshot;
     snapshots.add(snapshot, {
       failed: (error) => soon(() => this.stop("failed", dataErrorText(error))),
@@ -255,7 +259,7 @@ export class SlotSource {
   }
 
   #rehearse(): void {
-    const { slots, target: node } = this.move;
+    const { slots, target: node } = this.spec;
     const epoch = this.cluster.state.currentEpoch + 1;
     this.cluster.rehearse([
       { type: "freezeSlots", slots, node, epoch },
@@ -265,15 +269,15 @@ export class SlotSource {
 
   #pauseSlots(epoch: number): void {
     if (this.#isOvertaken) return this.stop("failed", FLUSHED);
-    const { slots, target: node } = this.move;
+    const { slots, target: node } = this.spec;
     if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
     const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
     if ("error" in result) return this.#onRejected(result);
     this.#feed({ type: "held" });
   }
 
-  #release(isInDoubt: boolean): void {
-    const { slots } = this.move;
+  #resumeSlots(isInDoubt: boolean): void {
+    const { slots } = this.spec;
     const result = this.cluster.ask({ type: "releaseSlots", slots, isInDoubt });
     // Otherwise it is tried again.
     if (isInDoubt && !("error" in result)) this.#feed({ type: "released" });

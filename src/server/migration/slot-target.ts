@@ -49,14 +49,14 @@ export class SlotTarget {
   constructor(
     private readonly parts: SlotTargetParts,
     private readonly cluster: Cluster,
-    readonly move: ImportSpec,
+    readonly spec: ImportSpec,
     private readonly connection: Connection,
     private readonly onPhaseChanged: () => void,
   ) {
     const { importStaging, clients } = parts;
     // A source may be heard dead and replaced after half the node timeout at the earliest.
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
-    importStaging.empty(move.slots);
+    importStaging.empty(spec.slots);
     this.client = adoptStream(clients, connection, {
       failed: () => {}, // as it did at the source
       stopped: (what) => this.#feed({ type: "closed", reason: `the source sent ${what}` }),
@@ -76,7 +76,7 @@ export class SlotTarget {
   }
 
   tick(): void {
-    const { source, slots } = this.move;
+    const { source, slots } = this.spec;
     const refusal = checkCanImport(this.cluster.state, slots, source);
     this.#feed(refusal === undefined ? { type: "tick" } : { type: "closed", reason: refusal.error });
   }
@@ -120,7 +120,7 @@ export class SlotTarget {
   #run(bytes: Uint8Array): void {
     if (this.machine.phase === "copying") {
       this.#feed({ type: "copied" });
-      const { slots, source } = this.move;
+      const { slots, source } = this.spec;
       const epoch = this.cluster.state.currentEpoch + 1;
       this.cluster.rehearse([{ type: "takeSlots", slots, source, epoch }]);
     }
@@ -139,7 +139,7 @@ export class SlotTarget {
 
   #applyEffects(effects: readonly ImportEffect[]): void {
     const { importStaging, replication } = this.parts;
-    const { slots, source } = this.move;
+    const { slots, source } = this.spec;
     for (const effect of effects) {
       switch (effect.type) {
         case "send":

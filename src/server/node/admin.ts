@@ -76,11 +76,11 @@ export class Admin implements Administration {
     const { memory, keys, stats, backlog } = this.node;
     let replicaBuffers = this.node.replication.master.fullSyncBytes;
     let clientBuffers = 0;
-    let scriptBytes = replicaBuffers;
+    let jsHeapBytes = replicaBuffers;
     for (const client of this.clients.all()) {
       if (client.kind === "replica") replicaBuffers += client.memoryBytes;
       else clientBuffers += client.memoryBytes;
-      scriptBytes += client.scriptBytes;
+      jsHeapBytes += client.jsHeapBytes;
     }
     const engineUsed = memory.usedBytes;
     // What replicas that lag keep of the backlog beyond its size is told as theirs.
@@ -94,7 +94,7 @@ export class Admin implements Administration {
     const lua = scripts.memoryBytes + this.node.functions.memoryBytes;
     const buffers = aofBuffer + backlogBytes + replicaBuffers + clientBuffers + clusterLinks + lua;
     return {
-      used: engineUsed + aofBuffer + logged + scriptBytes + clusterLinks + lua,
+      used: engineUsed + aofBuffer + logged + jsHeapBytes + clusterLinks + lua,
       peak: stats.peakMemoryBytes,
       startup: this.#startupBytes,
       overhead: this.#startupBytes + buffers,

@@ -57,25 +57,25 @@ export function configure(node: Node, client: Client, pairs: ConfigPairs, answer
       log.warn(reasonOf(error));
       respond(refused);
     });
-  const moved = contained(() => {
+  const onRebound = contained(() => {
     const refused = set();
     if (refused === undefined) return respond();
     // Another of the directives cannot be set: the ports move back.
     const returned = contained(() => respond(refused));
-    move(node, next, before).then(returned, failed(refused));
+    rebind(node, next, before).then(returned, failed(refused));
   });
-  move(node, before, next).then(moved, failed({ argument, reason: UNREACHABLE[argument] }));
+  rebind(node, before, next).then(onRebound, failed({ argument, reason: UNREACHABLE[argument] }));
 }
 
 /** Listens in other places, or goes on where it did and rejects. */
-async function move({ metrics, ports }: Node, from: ListenAddresses, to: ListenAddresses): Promise<void> {
+async function rebind({ metrics, ports }: Node, from: ListenAddresses, to: ListenAddresses): Promise<void> {
   const isElsewhere = from.hosts.join(" ") !== to.hosts.join(" ");
   const moveMetrics = async ({ hosts, metricsPort }: ListenAddresses): Promise<void> => {
     if (isElsewhere || from.metricsPort !== to.metricsPort) await metrics.move(hosts, metricsPort);
   };
   await moveMetrics(to);
   try {
-    if (isElsewhere || from.port !== to.port) await ports.move(to.hosts, to.port);
+    if (isElsewhere || from.port !== to.port) await ports.rebind(to.hosts, to.port);
   } catch (error) {
     await moveMetrics(from);
     throw error;

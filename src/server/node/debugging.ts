@@ -45,8 +45,8 @@ export class NodeDebugging implements Debugging {
     return this.node.cron.isPaused;
   }
 
-  set isCronPaused(isSo: boolean) {
-    this.node.cron.isPaused = isSo;
+  set isCronPaused(isPaused: boolean) {
+    this.node.cron.isPaused = isPaused;
   }
 
   delayAppends(ms: number): void {
@@ -54,7 +54,7 @@ export class NodeDebugging implements Debugging {
   }
 
   setReplyPeakResetInterval(everyMs?: number): void {
-    this.node.clients.peakMs = everyMs;
+    this.node.clients.peakResetMs = everyMs;
   }
 
   beforeWrite(key: Uint8Array): void {

@@ -1,14 +1,14 @@
 // What the gates look at, read from the node when one of them is closed.
 import { aofMisconf, MISCONF, type ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { GateFacts, POSTPONE } from "../client/gates.ts";
+import type { GateContext, POSTPONE } from "../client/gates.ts";
 import type { Node } from "./node.ts";
 
-export class NodeGateContext implements GateFacts {
+export class NodeGateContext implements GateContext {
   constructor(private readonly node: Node) {}
 
-  meetFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
-    return this.node.faults.meet(id, client);
+  injectFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
+    return this.node.faults.inject(id, client);
   }
 
   get busy(): ReplyError | undefined {
@@ -19,7 +19,7 @@ export class NodeGateContext implements GateFacts {
     return this.node.config.text("enable-debug-command");
   }
 
-  get memoryCeiling(): number {
+  get maxMemoryBytes(): number {
     return this.node.config.number("maxmemory");
   }
 
@@ -81,7 +81,7 @@ export class NodeGateContext implements GateFacts {
     return waits;
   }
 
-  prepares(client: ClientConnection): boolean {
+  beginPreparation(client: ClientConnection): boolean {
     return this.node.restores.begin(client);
   }
 
@@ -93,7 +93,7 @@ export class NodeGateContext implements GateFacts {
     return this.node.replication.master.acks.hidesKeys;
   }
 
-  awaitReplicas(client: ClientConnection): void {
-    this.node.clients.awaitReplicasFor(client);
+  requireAcks(client: ClientConnection): void {
+    this.node.clients.requireAcksFor(client);
   }
 }

@@ -63,7 +63,7 @@ export class Pauses {
     this.#setGates();
     // Not within the request that ends the pause: the requests released share its arenas. Those that another pause
     // holds are held anew.
-    soon(() => this.parts.clients.releaseAll());
+    soon(() => this.parts.clients.retryPostponed());
   }
 
   stop(): void {

@@ -67,9 +67,9 @@ export class Shutdown {
   }
 
   /** Looks until it is so and then goes on; whoever asks meanwhile is among the answers. */
-  #await(wait: Omit<Wait, "timer">, isSo: () => boolean, proceed: () => void): void {
+  #await(wait: Omit<Wait, "timer">, isDone: () => boolean, proceed: () => void): void {
     const timer = every(POLL_INTERVAL_MS, () => {
-      if (!isSo()) return;
+      if (!isDone()) return;
       this.stop();
       proceed();
     });

@@ -71,7 +71,7 @@ export class NodePersistence implements Persistence {
     this.directory = host.directory;
     this.#claim = new FileClaim(host, "dbfilename");
     this.#name = new DataFileName(host, "dbfilename", (name) => exists(absolute(name, this.directory)));
-    host.config.onChange("dir", () => this.#move());
+    host.config.onChange("dir", () => this.#changeDirectory());
   }
 
   /** Absolute path of the file; empty where `dbfilename` is: then there is none, and none can be written. */
@@ -118,7 +118,7 @@ export class NodePersistence implements Persistence {
   }
 
   /** `dir` was set at run time, maybe to a path that begins where the data are now. Throws ConfigError. */
-  #move(): void {
+  #changeDirectory(): void {
     const { config, isLoading } = this.host;
     if (isLoading) throw LOADING;
     const path = config.path("dir");

@@ -65,7 +65,7 @@ export class Snapshots {
 
   add(snapshot: Snapshot, owner: SnapshotOwner): void {
     this.#active.set(snapshot, owner);
-    snapshot.written = () => this.#release();
+    snapshot.onValueWritten = () => this.#release();
     this.#updateGate();
   }
 

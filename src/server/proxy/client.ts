@@ -11,7 +11,7 @@ import { encodeRequest } from "../../resp/encode.ts";
 import { NO_AUTH, ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { formatClientAddress, formatServerAddress } from "../client/addresses.ts";
-import { onlyWhileSubscribed } from "../client/gates.ts";
+import { subscribedModeError } from "../client/gates.ts";
 import { PendingReply, type ReplyQueueOwner } from "./answer.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
@@ -206,7 +206,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
     if (this.isOnlyListening && table.rows[id]!.command.whileSubscribed !== true)
-      return this.replyError(onlyWhileSubscribed(table.rows[id]!.fullName));
+      return this.replyError(subscribedModeError(table.rows[id]!.fullName));
     const isBlocking = (flags & flagBit.blocking) !== 0;
     if (
       this.#pendingReplies.count > 0 &&
@@ -440,7 +440,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** Answers the request at hand here. */
   reply(write: (reply: Reply) => void): void {
-    const bytes = this.pool.written(this.lane.protocol, write);
+    const bytes = this.pool.encodeReply(this.lane.protocol, write);
     deliverReply(this.expect(), bytes);
   }
 

@@ -47,7 +47,7 @@ export class Hub {
   constructor(private set: ShardSet) {}
 
   /** Channels may belong to other shards now: those are subscribed to there, and then no more where they were. */
-  move(set: ShardSet): void {
+  reroute(set: ShardSet): void {
     this.set = set;
     for (const topic of this.#topics.values()) {
       const before = topic.feeds;

@@ -109,13 +109,13 @@ export class Pool {
     if (this.#hasStopped) return next.stop();
     this.set = next;
     this.databases.clear();
-    this.hub.move(this.set);
+    this.hub.reroute(this.set);
     before.retire();
   }
 
   #shards(settings: PoolSettings): ShardSet {
     const Shards = settings.cluster.length === 0 ? FixedShards : ClusterShards;
-    return new Shards(settings, this.log, () => this.hub.move(this.set));
+    return new Shards(settings, this.log, () => this.hub.reroute(this.set));
   }
 
   stop(): void {
@@ -163,7 +163,7 @@ export class Pool {
   }
 
   /** What `write` writes, as bytes that are used again for the next. A ReplyError it throws is what is written. */
-  written(protocol: 2 | 3, write: (reply: Reply) => void): Uint8Array {
+  encodeReply(protocol: 2 | 3, write: (reply: Reply) => void): Uint8Array {
     const buffer = this.#buffer;
     const reply = this.#reply;
     buffer.end = 0;

@@ -107,7 +107,7 @@ function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, s
     .then(async ({ keys, next }) => {
       const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
       const chosen = type === undefined ? matching : await ofType(client, type, matching);
-      sendReply(client.pool.written(2, (reply) => writeKeys(reply, next, chosen)));
+      sendReply(client.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
     })
     .catch((error: unknown) => {
       if (!(error instanceof ReplyError)) throw error;

@@ -29,7 +29,7 @@ export function select(client: ProxyClient, args: Args): void {
   if (client.redirects !== undefined && database !== 0) throw SELECT_IN_CLUSTER;
   const { databases, set } = client.pool;
   const pendingReply = client.expect();
-  if (database === 0 || databases.has(database)) return choose(client, database, pendingReply);
+  if (database === 0 || databases.has(database)) return switchDatabase(client, database, pendingReply);
   client.await(pendingReply);
   void Promise.all(set.shards.map((shard) => objectionOf(shard, database))).then((results) => {
     const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHED);
@@ -37,7 +37,7 @@ export function select(client: ProxyClient, args: Args): void {
     if (!results.includes(undefined))
       return pendingReply.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
     if (!results.includes(UNREACHED)) databases.add(database);
-    choose(client, database, pendingReply);
+    switchDatabase(client, database, pendingReply);
   });
 }
 
@@ -51,7 +51,7 @@ async function objectionOf(shard: Shard, database: number): Promise<string | und
   return text?.startsWith("ERR shard ") === true ? UNREACHED : text;
 }
 
-function choose(client: ProxyClient, database: number, pendingReply: PendingReply): void {
+function switchDatabase(client: ProxyClient, database: number, pendingReply: PendingReply): void {
   if (client.lane.database !== database) client.changeLane({ ...client.lane, database });
   deliverReply(pendingReply, OK);
 }

@@ -26,7 +26,7 @@ function confirmation(
   count: number,
 ): Uint8Array {
   return client.pool
-    .written(client.lane.protocol, (reply) => {
+    .encodeReply(client.lane.protocol, (reply) => {
       reply.push(3);
       reply.bulk(verb);
       if (name === undefined) reply.null();

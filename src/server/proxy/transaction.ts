@@ -220,7 +220,7 @@ class Attempt {
     if (found === undefined) return deliverReply(this.receiver, reply);
     // The keys were watched where they are no more: as good as a change.
     if (this.isWatching) {
-      const none = this.client.pool.written(this.client.lane.protocol, (to) => to.nullArray());
+      const none = this.client.pool.encodeReply(this.client.lane.protocol, (to) => to.nullArray());
       return deliverReply(this.receiver, none);
     }
     const next = found.shard.link(this.client.lane, this.client.id);

@@ -384,7 +384,7 @@ export class ReplicationMaster {
   }
 
   wait(client: ClientConnection, count: number, timeoutMs: number, reply: Reply): void {
-    const offset = client.loggedBefore(this.host.backlog.end);
+    const offset = client.offsetBeforeRequest(this.host.backlog.end);
     const replicas = (): number => this.#countOnline((link) => link.ackOffset >= offset);
     this.#wait(client, timeoutMs, reply, {
       hasEnough: () => replicas() >= count,
@@ -400,8 +400,8 @@ export class ReplicationMaster {
     reply: Reply,
   ): void {
     const { aof, backlog, config } = this.host;
-    const offset = client.loggedBefore(backlog.end);
-    const loggedTo = client.loggedBefore(aof.loggedTo, client.fileLoggedTo);
+    const offset = client.offsetBeforeRequest(backlog.end);
+    const loggedTo = client.offsetBeforeRequest(aof.loggedTo, client.aofOffset);
     const lacksFile = (): boolean => local && !config.flag("appendonly");
     const isSynced = (): boolean => aof.syncedTo >= loggedTo;
     const replicas = (): number => this.#countOnline((link) => link.syncedOffset >= offset);

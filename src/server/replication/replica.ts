@@ -192,7 +192,7 @@ export class ReplicationReplica {
     const { backlog, config, changes, memory, scripting } = this.host;
     // The writes of a suspended script are in memory and will never be in the backlog: the offset does not describe the data.
     const hasDiverged = !this.isReplicating && scripting.hasPartialWrites;
-    changes.apart(); // in a transaction, what it wrote before this ends here
+    changes.endUnit(); // in a transaction, what it wrote before this ends here
     backlog.isReplicating = true;
     backlog.window = config.number("repl-backlog-size");
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);

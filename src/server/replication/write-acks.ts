@@ -61,12 +61,12 @@ export class WriteAcks implements OutputBuffer {
     );
     this.#requiredAcks = config.number("cluster-write-acks");
     if (this.#requiredAcks > 0) this.#shortSinceMs = nowMs();
-    clients.awaitReplicas(this.#requiredAcks > 0 ? this : undefined);
+    clients.setAckBuffer(this.#requiredAcks > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (requiredAcks) => {
       if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
       if (this.#requiredAcks === 0) this.#writes.committedOffset = host.backlog.end; // nothing was promised so far
       this.#requiredAcks = requiredAcks;
-      clients.awaitReplicas(requiredAcks > 0 ? this : undefined);
+      clients.setAckBuffer(requiredAcks > 0 ? this : undefined);
       if (requiredAcks === 0) this.#release(Infinity);
       this.refresh();
     });
@@ -135,15 +135,15 @@ export class WriteAcks implements OutputBuffer {
     soon(() => {
       this.#isWoken = false;
       this.host.changes.flush();
-      this.#bufferedReplies.cover(this.host.backlog.end);
+      this.#bufferedReplies.seal(this.host.backlog.end);
       this.#isAllAcknowledged();
       this.#release(this.#writes.committedOffset);
     });
   }
 
   #release(acknowledgedTo: number): void {
-    if (acknowledgedTo === Infinity) this.#bufferedReplies.cover();
-    this.#bufferedReplies.write(this.#bufferedReplies.takeCovered(acknowledgedTo), this.host.clients.output);
+    if (acknowledgedTo === Infinity) this.#bufferedReplies.seal();
+    this.#bufferedReplies.write(this.#bufferedReplies.takeDurable(acknowledgedTo), this.host.clients.output);
   }
 
   // --- Replicas ------------------------------------------------------------------------------------------------
@@ -172,7 +172,7 @@ export class WriteAcks implements OutputBuffer {
     const isOff = this.#requiredAcks === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
     if (isOff || !this.master.isMaster) return;
     const replicas = this.master.eligibleReplicas;
-    const inSyncReplicas = this.#writes.choose(this.#requiredAcks, replicas);
+    const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, replicas);
     const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {

@@ -138,7 +138,7 @@ export class CommandRunner {
         this.requestErrors.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
       }
     }
-    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isOn || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
@@ -173,7 +173,7 @@ export class CommandRunner {
     if (isUnit) changes.together();
     if (hasEvents) this.#handleEvents(id);
     this.#log(client, source, status);
-    if (isUnit) changes.apart();
+    if (isUnit) changes.endUnit();
     this.conclude(client, id, true);
   }
 
@@ -214,10 +214,10 @@ export class CommandRunner {
       if (!(error instanceof ReplyError)) throw error;
       this.requestErrors.fail(client, id, replyAt, error);
     }
-    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
     const { start, at, multibulk } = source;
     context.end(database, multibulk ? start : at, at);
-    if (isUnit) changes.apart();
+    if (isUnit) changes.endUnit();
     this.timer.stop(client);
     this.conclude(client, id, false);
   }

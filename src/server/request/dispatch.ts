@@ -15,12 +15,12 @@ import { Exec, type ExecParts } from "./exec.ts";
 import type { ExecutionFrame } from "./frame.ts";
 import {
   POSTPONE,
-  LATER,
-  NEEDS_ASSENT,
+  PREPARING,
+  NEEDS_PERMISSION,
   NEEDS_AUTH,
-  NEEDS_CLIENT,
-  NEEDS_DECLARED,
-  NEEDS_NOTICE,
+  NEEDS_NORMAL_CLIENT,
+  NEEDS_SCRIPT_FLAGS,
+  PRE_RUN_GATES,
   NEEDS_TRACKING,
 } from "../client/gates.ts";
 import { RequestErrors, type RequestErrorsParts } from "./refusals.ts";
@@ -34,7 +34,7 @@ const PIPELINE_BYTES = 128;
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
 
 /** Gates asked before routing. */
-const ADMISSION = NEEDS_AUTH | NEEDS_ASSENT | NEEDS_CLIENT | NEEDS_DECLARED;
+const ADMISSION = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
 
 const DB = STATE_DB >> 2;
 
@@ -142,9 +142,9 @@ export class Dispatcher {
     let needs = gates.needs[id]!;
     if (transaction !== undefined) needs |= transactions.needs(transaction, id);
     if ((needs & (client.closedGates | gates.closed) & ADMISSION) !== 0) {
-      const refusal = gates.admit(id, client);
+      const refusal = gates.checkBeforeRouting(id, client);
       if (refusal !== undefined) return this.#requestErrors.reject(client, id, refusal);
-      if ((needs & NEEDS_DECLARED) !== 0) {
+      if ((needs & NEEDS_SCRIPT_FLAGS) !== 0) {
         needs = gates.needsWith(id, this.parts.declared.of(id));
         if (transaction !== undefined) needs |= transactions.needs(transaction, id);
       }
@@ -159,15 +159,15 @@ export class Dispatcher {
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return this.#requestErrors.reject(client, id, refusal);
     }
-    const shut = needs & (client.closedGates | gates.closed);
-    if (shut !== 0 && !client.isMaster) {
-      const verdict = gates.checkAfterRouting(shut, id, client);
+    const closedGates = needs & (client.closedGates | gates.closed);
+    if (closedGates !== 0 && !client.isMaster) {
+      const verdict = gates.checkAfterRouting(closedGates, id, client);
       if (verdict === POSTPONE) return client.postpone(this.parts.args);
-      if (verdict === LATER) return;
+      if (verdict === PREPARING) return;
       if (verdict !== undefined) return this.#requestErrors.reject(client, id, verdict);
     }
-    if (transaction !== undefined) return this.#runInside(client, transaction, id, shut);
-    if ((shut & NEEDS_NOTICE) !== 0) gates.notice(shut, id, client);
+    if (transaction !== undefined) return this.#runInside(client, transaction, id, closedGates);
+    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
     const { asking } = client;
     this.#runner.run(client, id, decoder);
     // It holds for one request, or for all that MULTI begins.
@@ -176,20 +176,20 @@ export class Dispatcher {
   }
 
   /** A request after MULTI: it waits, unless it is one of those that do not. */
-  #runInside(client: ClientConnection, transaction: Transaction, id: number, shut: number): void {
+  #runInside(client: ClientConnection, transaction: Transaction, id: number, closedGates: number): void {
     const { transactions, gates, reply } = this.parts;
     if (transactions.executes(id)) {
-      if ((shut & NEEDS_NOTICE) !== 0) gates.notice(shut, id, client);
+      if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
       this.#exec.run(client, transaction, id);
     } else if (!transactions.isQueued(id)) {
       this.#runner.run(client, id, client.decoder);
     } else {
       if (!transactions.queue(client, transaction, id))
         return this.#requestErrors.reject(client, id, OUT_OF_MEMORY);
-      if ((shut & NEEDS_TRACKING) !== 0) gates.notice(NEEDS_TRACKING, id, client);
+      if ((closedGates & NEEDS_TRACKING) !== 0) gates.beforeRun(NEEDS_TRACKING, id, client);
       const replyAt = this.parts.replies.length;
       reply.raw(QUEUED);
-      if (client.replyMode !== "on") this.#replyOutput.muffle(client, replyAt);
+      if (client.replyMode !== "on") this.#replyOutput.suppressReply(client, replyAt);
     }
     if (client.transaction === undefined) client.asking = false;
   }

@@ -9,7 +9,7 @@ import type { CallTimer } from "./call-timer.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { CommandRunner } from "./command-runner.ts";
-import { NEEDS_NOTICE, type Gates } from "../client/gates.ts";
+import { PRE_RUN_GATES, type Gates } from "../client/gates.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
 import type { RequestErrors } from "./refusals.ts";
@@ -57,8 +57,8 @@ export class Exec {
     this.timer.stop(client);
     stats.called(id, this.timer.sinceUs - sinceUs, 1);
     transactions.discard(client);
-    if (isMute) this.replyOutput.muffle(client, replyAt);
-    else if (client.replyMode === "skip") client.mutesReply(); // CLIENT REPLY SKIP was about the next request
+    if (isMute) this.replyOutput.suppressReply(client, replyAt);
+    else if (client.replyMode === "skip") client.consumeReplySuppression(); // CLIENT REPLY SKIP was about the next request
     this.runner.conclude(client, id, true);
   }
 
@@ -67,14 +67,14 @@ export class Exec {
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) return reply.nullArray();
     if (!isMute) reply.array(transaction.queue.count);
-    const { written } = client;
+    const { writtenBytes } = client;
     transaction.isExecuting = true;
     changes.together();
     notifications.isTogether = true;
     transaction.queue.each((decoder) => this.#runQueued(client, decoder, isMute));
     notifications.isTogether = false;
-    changes.apart();
-    if (client.written !== written) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
+    changes.endUnit();
+    if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
   }
 
   /** One request of a transaction that EXEC runs. */
@@ -82,8 +82,8 @@ export class Exec {
     const { gates, replies, router } = this.parts;
     const id = this.runner.prepareRequest(client, decoder.argc);
     if (router.hasKeys[id] === 1) router.locate(id);
-    const shut = gates.needs[id]! & gates.closed;
-    if ((shut & NEEDS_NOTICE) !== 0) gates.notice(shut, id, client);
+    const closedGates = gates.needs[id]! & gates.closed;
+    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
     const replyAt = replies.length;
     this.runner.run(client, id, decoder);
     // CLIENT REPLY OFF among them silences what follows, itself included.

@@ -38,12 +38,12 @@ export class Observer implements Copyable {
 
   constructor(private readonly parts: ObserverParts) {
     const { config } = parts;
-    const choose = (): void => {
+    const updateTiming = (): void => {
       const slowUs = config.number("slowlog-log-slower-than");
       this.timesEach = (slowUs >= 0 && slowUs < FINE_US) || config.number("latency-monitor-threshold") > 0;
     };
-    config.watch("slowlog-log-slower-than", choose);
-    config.watch("latency-monitor-threshold", choose);
+    config.watch("slowlog-log-slower-than", updateTiming);
+    config.watch("latency-monitor-threshold", updateTiming);
   }
 
   get hasMonitors(): boolean {

@@ -36,7 +36,7 @@ export class RequestErrors {
       return client.close(
         "Possible SECURITY ATTACK detected: received POST or Host:, which suggests Cross Protocol Scripting",
       );
-    if (client.onUnknown?.(args.text(0)) === true) return;
+    if (client.onUnknownCommand?.(args.text(0)) === true) return;
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
     if (tracking.isOn) tracking.onRejected(client, undefined);
@@ -45,7 +45,7 @@ export class RequestErrors {
     stats.errorReply(refusal.message);
     const replyAt = replies.length;
     this.replyOutput.error(refusal.message);
-    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
   }
 
   /** Refused before it ran, and with it the transaction it was to be part of. */
@@ -65,7 +65,7 @@ export class RequestErrors {
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
       client.asking = false;
     if (tracking.isOn) tracking.onRejected(client, id);
-    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
   }
 
   /** Ran, and ended in an error: that is its whole reply, which begins at `replyAt`. */

@@ -21,7 +21,7 @@ import { Decoder } from "../../resp/decoder.ts";
 import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { type Gates, POSTPONE, NEEDS_NOTICE } from "../client/gates.ts";
+import { type Gates, POSTPONE, PRE_RUN_GATES } from "../client/gates.ts";
 import type { Stats } from "../node/stats.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
 import type { Changes } from "../writes/changes.ts";
@@ -191,8 +191,8 @@ export class ScriptCalls {
       stats.errorReply(UNKNOWN_COMMAND);
       return UNKNOWN_COMMAND;
     }
-    const shut = gates.needs[id]! & (client.closedGates | gates.closed);
-    const refusal = this.#refusal(client, id, argc, shut);
+    const closedGates = gates.needs[id]! & (client.closedGates | gates.closed);
+    const refusal = this.#refusal(client, id, argc, closedGates);
     if (refusal !== undefined) {
       stats.recordRejection(id, refusal);
       return refusal;
@@ -204,26 +204,26 @@ export class ScriptCalls {
         return detour;
       }
     }
-    if ((shut & NEEDS_NOTICE) !== 0) gates.notice(shut, id, client);
-    const { written } = client;
+    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+    const { writtenBytes } = client;
     const replyAt = replies.length;
     this.runner.run(client, id, this.#source);
-    this.replyAt = client.written === written ? replyAt : 0; // it may have had to make room
+    this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0; // it may have had to make room
     return undefined;
   }
 
-  #refusal(client: ClientConnection, id: number, argc: number, shut: number): string | undefined {
+  #refusal(client: ClientConnection, id: number, argc: number, closedGates: number): string | undefined {
     const { gates, table } = this.parts;
     if (!table.acceptsCount(id, argc)) return WRONG_COUNT;
     const flags = table.flags[id]!;
     if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
     if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
-    const isChecked = shut !== 0 && !client.isMaster && !this.hasWritten;
-    if (isChecked && gates.seesStale(shut)) return STALE_FOR_SCRIPT.message;
+    const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
+    if (isChecked && gates.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
     if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#rights.isReadOnly) return READ_ONLY;
     if (isChecked) {
-      const refusal = gates.passInScript(shut);
+      const refusal = gates.checkInScript(closedGates);
       if (refusal !== undefined) return refusal.message;
     }
     if ((flags & flagBit.write) === 0) return undefined;

@@ -68,7 +68,7 @@ export class SlotTimer extends CallTimer {
     super.restart(client);
     const { backlog, replication } = this.parts;
     this.#client = client;
-    this.#writtenBefore = client.written;
+    this.#writtenBefore = client.writtenBytes;
     this.#replicaCount = backlog.wanted ? replication.master.replicas.length : 0;
   }
 
@@ -111,7 +111,7 @@ export class SlotTimer extends CallTimer {
   /** Where the next reply begins, from the beginning of the batch. */
   get #replyAt(): number {
     const { u32 } = this.parts.memory;
-    return this.#client.written - this.#writtenBefore + u32[ARENA_END]! - u32[ARENA]!;
+    return this.#client.writtenBytes - this.#writtenBefore + u32[ARENA_END]! - u32[ARENA]!;
   }
 
   #addSample(slot: number, requestBytes: number): void {
@@ -143,10 +143,11 @@ export class SlotTimer extends CallTimer {
 
   /** Every replica is sent what the calls have changed. */
   #addLogged(from: number, to: number): void {
-    const loggedTo = this.#loggedTo;
-    loggedTo[to] = this.parts.changes.loggedBytes;
+    const logOffsets = this.#loggedTo;
+    logOffsets[to] = this.parts.changes.loggedBytes;
     for (let i = from; i < to; i++)
-      this.#samples[(i << SAMPLE_SHIFT) + REPLY]! += (loggedTo[i + 1]! - loggedTo[i]!) * this.#replicaCount;
+      this.#samples[(i << SAMPLE_SHIFT) + REPLY]! +=
+        (logOffsets[i + 1]! - logOffsets[i]!) * this.#replicaCount;
   }
 
   /** The call noted last waits for its answer, and is counted when that comes. */

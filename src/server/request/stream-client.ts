@@ -7,7 +7,7 @@ import { toUnicode } from "../../resp/byte-text.ts";
 import { DATABASE_OUT_OF_RANGE, NOT_IN_STREAM, OUT_OF_MEMORY, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Clients } from "../client/clients.ts";
-import { NEEDS_CLIENT } from "../client/gates.ts";
+import { NEEDS_NORMAL_CLIENT } from "../client/gates.ts";
 
 /** What may be among them that leaves our keys alone whether we know it or not. */
 const HARMLESS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
@@ -38,13 +38,13 @@ export function adoptStream(
   listener: StreamListener,
 ): ClientConnection {
   const client = clients.adoptMaster(connection);
-  client.closedGates |= NEEDS_CLIENT;
+  client.closedGates |= NEEDS_NORMAL_CLIENT;
   client.replyMode = "off";
   const stop = (what: string): void => {
     listener.stopped(what);
     client.finish();
   };
-  client.onUnknown = (name) => {
+  client.onUnknownCommand = (name) => {
     if (!HARMLESS.has(name.toUpperCase())) stop(`the unknown command '${name}'`);
     return true;
   };

@@ -10,7 +10,7 @@ import type { NodeFunctions } from "./functions.ts";
 import type { NodeScripting } from "./scripting.ts";
 
 /** Of a row, those that a script declares in its place. */
-const DECLARED = flagBit.stale | flagBit.denyoom | flagBit.write | flagBit.may_replicate;
+const DECLARABLE_FLAGS = flagBit.stale | flagBit.denyoom | flagBit.write | flagBit.may_replicate;
 
 export interface DeclaredFlagsParts {
   readonly args: Args;
@@ -31,7 +31,7 @@ export class DeclaredFlags {
     if (declared === undefined) return flags;
     const writes = !declared.has("no-writes");
     return (
-      (flags & ~DECLARED) |
+      (flags & ~DECLARABLE_FLAGS) |
       (writes ? flagBit.write : 0) |
       (writes && !declared.has("allow-oom") ? flagBit.denyoom : 0) |
       (declared.has("allow-stale") ? flagBit.stale : 0)

@@ -161,7 +161,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const rights = rightsOf(this.node, client, code.flags, isReadOnly);
     const calls = (this.#calls = dispatcher.scriptCalls);
     const replyAt = replies.length;
-    const { written } = client;
+    const { writtenBytes } = client;
     if (client.tracking !== undefined)
       client.scriptKeys = Array.from({ length: args.number(KEYS_AT - 1)! }, (_, i) =>
         args.latin1(KEYS_AT + i),
@@ -179,7 +179,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     client.scriptKeys = undefined;
     const failure = stop ?? engine.reply();
     if (failure === undefined) return;
-    replies.truncate(client.written === written ? replyAt : 0);
+    replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
     const text = textOf(code.name, failure);
     if (!failure.isCounted) throw new ReplyError(text);
     reply.error(text);
@@ -219,7 +219,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const stop = engine.resume();
     this.#endSlice(calls, stop);
     if (stop === SUSPENDED) return false;
-    changes.apart();
+    changes.endUnit();
     frame.flushLog();
     client.recordLogOffsets(this.node);
     client.scriptKeys = undefined;

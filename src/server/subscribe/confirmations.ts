@@ -7,22 +7,22 @@ export class Confirmations {
   readonly #clients = new Set<ClientConnection>();
 
   /** What this client is sent from now on waits until this subscription is known. */
-  bufferUntilConfirmed(client: ClientConnection, number: number): void {
+  bufferUntilConfirmed(client: ClientConnection, subscriptionSeq: number): void {
     const { connection } = client;
     const output =
       connection.output instanceof SubscribeOutputBuffer
         ? connection.output
         : new SubscribeOutputBuffer(connection.output);
-    output.number = number;
+    output.subscriptionSeq = subscriptionSeq;
     connection.output = output;
     this.#clients.add(client);
   }
 
   /** Subscriptions up to this one are known. */
-  release(known: number): void {
+  release(confirmedSeq: number): void {
     for (const client of this.#clients) {
       const { output } = client.connection;
-      if (!(output instanceof SubscribeOutputBuffer) || !output.release(known)) continue;
+      if (!(output instanceof SubscribeOutputBuffer) || !output.release(confirmedSeq)) continue;
       client.connection.output = output.next;
       this.#clients.delete(client);
     }

@@ -152,7 +152,7 @@ export class Cron {
     this.#closeIdle(now);
     this.#closeOverfull(now);
     parts.clients.eviction.evictIfNeeded(parts.clients.all());
-    parts.clients.measure(now);
+    parts.clients.resetReplyPeaksIfDue(now);
     if (parts.tracking.isOn) parts.tracking.limit();
     if (parts.replicaExpiries.isOn && this.activeExpire && !parts.pauses.areWritesPaused)
       parts.replicaExpiries.expireCycle();
@@ -223,7 +223,7 @@ export class Cron {
     if (timeoutMs === 0) return;
     for (const client of this.parts.clients.all()) {
       client.updateOutputActivity(now);
-      if (client.mayIdle && now - client.lastActiveAtMs > timeoutMs)
+      if (client.isSubjectToTimeout && now - client.lastActiveAtMs > timeoutMs)
         client.close("idle client exceeded the configured timeout");
     }
   }

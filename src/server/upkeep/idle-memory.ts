@@ -7,7 +7,7 @@ import { releasePages } from "../../io/pages.ts";
 /** The part given back each second. */
 const SHARE = 0.2;
 /** The least a round gives back, so that the last of it goes too. */
-const LEAST_BYTES = 2 ** 20;
+const MIN_RELEASE_BYTES = 2 ** 20;
 /** What stays, as a part of what is in use. */
 const RETAINED_FRACTION = 1 / 32;
 /** Given back at a time: some hundred microseconds. */
@@ -24,7 +24,7 @@ export class IdleMemory {
   round(rate: number): void {
     const { idleBytes, activeBytes } = this.memory;
     const surplus = idleBytes - activeBytes * RETAINED_FRACTION;
-    this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * SHARE) / rate, LEAST_BYTES);
+    this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * SHARE) / rate, MIN_RELEASE_BYTES);
   }
 
   /** Whether this round has something to give back. */

@@ -199,7 +199,7 @@ export class Changes {
     this.#unit.begin();
   }
 
-  apart(): void {
+  endUnit(): void {
     if (this.#runCount === 1 && this.#unit.isEmpty) this.#unit.end(); // its only record: nothing need be held
     this.flush();
     this.#unit.end();

@@ -85,9 +85,9 @@ export class SteppedRestores implements Restores {
     const detached = client.detachRequest();
     if (detached === undefined) return false;
     // A request from the arena lies elsewhere now.
-    const moved = ({ ptr, length }: Slice): Slice => ({ ptr: ptr - from + detached.from, length });
-    const payload = moved(args.at(3));
-    const restore = rdb.beginRestore(moved(args.at(1)), payload, expireAtMs);
+    const relocate = ({ ptr, length }: Slice): Slice => ({ ptr: ptr - from + detached.from, length });
+    const payload = relocate(args.at(3));
+    const restore = rdb.beginRestore(relocate(args.at(1)), payload, expireAtMs);
     const copy = new PayloadCopy(memory, payload.ptr, payload.length);
     this.#pending.push({ client, detached, restore, payload: copy });
     this.#schedule();

@@ -8,7 +8,7 @@ const EXEC = encodeRequest(["EXEC"]);
 
 function taken(stream: AofStream): string {
   const text = Buffer.concat(stream.pieces()).toString();
-  stream.written(text.length);
+  stream.markWritten(text.length);
   return text.replaceAll(/[*$]\d+\r\n/g, "").replaceAll("\r\n", " ");
 }
 
@@ -37,7 +37,7 @@ test("what was not written stays, and more than a block of it comes in one go", 
   const all = Buffer.concat(stream.pieces());
   expect(all.length).toBe(stream.length);
   expect(all.subarray(-long.length).equals(long)).toBe(true);
-  stream.written(10);
+  stream.markWritten(10);
   expect(Buffer.concat(stream.pieces()).equals(all.subarray(10))).toBe(true);
 });
 

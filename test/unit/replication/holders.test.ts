@@ -33,7 +33,7 @@ class Master {
 
   /** @returns the holders' digits when others are chosen */
   choose(copies: number, followers: readonly ConnectedReplica[]): string | undefined {
-    const holders = this.writes.choose(copies, followers);
+    const holders = this.writes.nextSet(copies, followers);
     if (holders === undefined) return undefined;
     this.end += 10;
     this.writes.named(holders, followers, this.end);

@@ -122,7 +122,7 @@ export class AofWriter {
 
   /** Drops the records that were not written yet. */
   skip(): void {
-    this.stream.written(this.stream.length);
+    this.stream.markWritten(this.stream.length);
   }
 
   /**
@@ -239,7 +239,7 @@ export class AofWriter {
     try {
       file.append(stream.pieces());
     } finally {
-      stream.written(file.sizeBytes - before); // a failed write that could not be taken back has left some
+      stream.markWritten(file.sizeBytes - before); // a failed write that could not be taken back has left some
       this.host.recordLatency("aof-write", this.host.nowMs() - beganAtMs);
     }
   }
@@ -348,7 +348,7 @@ export class AofWriter {
     }
     if (unsyncedBytes(file) === 0 || this.host.skipsSync) return false;
     const beganAtMs = this.host.nowMs();
-    this.#bufferedReplies.cover();
+    this.#bufferedReplies.seal();
     this.#isCommitting = true;
     const blocks = this.#group.isQuick && !this.host.isSaving;
     this.#sync(file, (problem) => this.#synced(problem, beganAtMs), blocks);
@@ -362,13 +362,13 @@ export class AofWriter {
     const endedAtMs = this.host.nowMs();
     this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
     this.#group.synced(this.#bufferedReplies.count, beganAtMs, endedAtMs);
-    this.#bufferedReplies.write(this.#bufferedReplies.takeCovered());
+    this.#bufferedReplies.write(this.#bufferedReplies.takeDurable());
     if (this.stream.length > 0 || !this.#bufferedReplies.isEmpty) this.#wake(); // for what has come meanwhile
   }
 
   #release(): void {
-    this.#bufferedReplies.cover();
-    this.#bufferedReplies.write(this.#bufferedReplies.takeCovered());
+    this.#bufferedReplies.seal();
+    this.#bufferedReplies.write(this.#bufferedReplies.takeDurable());
   }
 
   #chooseOutput(): void {

@@ -548,7 +548,7 @@ export class NodeAof implements AppendOnly {
   #turnOff(): void {
     this.#isInterrupted = false;
     if (this.state === "off") return;
-    this.host.changes.apart(); // in a transaction, what was written before this ends here
+    this.host.changes.endUnit(); // in a transaction, what was written before this ends here
     this.#setState("off");
     this.isScheduled = false;
     this.#abandonRewrite();

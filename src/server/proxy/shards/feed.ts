@@ -44,7 +44,7 @@ export class Feed {
     private readonly onMessage: (message: Uint8Array) => void,
     private readonly missed: (reason: string) => void,
   ) {
-    shard.movers.add(this.#moved);
+    shard.movers.add(this.#onMasterChanged);
   }
 
   want(kind: Kind, name: string): void {
@@ -66,7 +66,7 @@ export class Feed {
   }
 
   /** Another server is the master: that is where is published now. */
-  readonly #moved = (): void => {
+  readonly #onMasterChanged = (): void => {
     const connection = this.#connection;
     this.#connection = undefined;
     connection?.close();
@@ -75,7 +75,7 @@ export class Feed {
   };
 
   close(): void {
-    this.shard.movers.delete(this.#moved);
+    this.shard.movers.delete(this.#onMasterChanged);
     this.#isClosed = true;
     this.#retry?.stop();
     const connection = this.#connection;

@@ -79,7 +79,7 @@ export class Masters {
 
   /** What more than half of those say that answered. */
   #majority(name: string): Address | undefined {
-    const addresses = this.#watchers.flatMap((watcher) => watcher.known.get(name) ?? []);
+    const addresses = this.#watchers.flatMap((watcher) => watcher.masters.get(name) ?? []);
     return addresses.find(
       (reported) => addresses.filter((other) => isSameAddress(other, reported)).length * 2 > addresses.length,
     );
@@ -88,7 +88,7 @@ export class Masters {
 
 class Watcher {
   /** Where this sentinel has the masters, by name. */
-  readonly known = new Map<string, Address>();
+  readonly masters = new Map<string, Address>();
   #subscription: Connection | undefined;
   #questions: Connection | undefined;
   #isConnecting = false;
@@ -176,19 +176,19 @@ class Watcher {
     if (!Array.isArray(value) || value[0] !== "message") return;
     const [name = "", , , host = "", port] = String(value[2]).split(" ");
     const address = { host, port: Number(port) };
-    this.known.set(name, address);
+    this.masters.set(name, address);
     this.onMasterAddress(name, address);
   }
 
   #onAddressReply(name: string, value: ReplyValue): void {
     if (!Array.isArray(value)) {
-      this.known.delete(name);
+      this.masters.delete(name);
       return this.#reportIfNew(
         value instanceof Error ? value.message : `it does not monitor a master named ${name}`,
       );
     }
     this.#lastError = "";
-    this.known.set(name, { host: String(value[0]), port: Number(value[1]) });
+    this.masters.set(name, { host: String(value[0]), port: Number(value[1]) });
     this.onMasterAddress(name, undefined);
   }
 

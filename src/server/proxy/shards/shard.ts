@@ -88,7 +88,7 @@ export class Shard implements Destination {
       link.close(REPLACES);
       link.open();
     }
-    for (const moved of this.movers) moved();
+    for (const listener of this.movers) listener();
   }
 
   /** A cluster has given all its slots to others. Should it hang, those who wait for it would wait in vain. */

@@ -23,12 +23,12 @@ test("replies: the largest of the last seconds, and what the socket does not tak
   reader.ask("ECHO", "x".repeat(1000));
   reader.ask("PING");
   expect(fields()).toBe("rbp=1009 obl=0 oll=0 omem=0 events=r");
-  node.clients.measure(Date.now());
-  node.clients.measure(Date.now() + 1000);
+  node.clients.resetReplyPeaksIfDue(Date.now());
+  node.clients.resetReplyPeaksIfDue(Date.now() + 1000);
   reader.reads = false;
   reader.ask("PING");
   expect(fields()).toBe("rbp=7 obl=0 oll=1 omem=7 events=rw");
-  node.clients.measure(Date.now() + 5000);
+  node.clients.resetReplyPeaksIfDue(Date.now() + 5000);
   expect(fields()).toStartWith("rbp=0 ");
 });
 

@@ -19,7 +19,7 @@ const ALL = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 function ends(): { readonly source: Node; readonly target: Node; readonly follow: () => void } {
   const [source, target] = [0, 1].map(() => bareNode(scope, { "cluster-enabled": "yes" })) as [Node, Node];
   const stream = streamTo(target);
-  const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { written: () => {}, overtaken: () => {} });
+  const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, overtaken: () => {} });
   const reader = log.open("target")!;
   source.mutations.add(log);
   const follow = (): void => {

@@ -81,7 +81,7 @@ test("the log of other slots that leave does not keep them from going at once, a
   ] as const) {
     const { node, slot } = filled();
     const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1, slot + 1, slot + 2), {
-      written: () => {},
+      onWritten: () => {},
       overtaken: () => {},
     });
     log.open("target");
