@@ -86,7 +86,7 @@ export class Cluster implements ClusterApi {
   /** Slots into which the master's stream has imported keys since the machine was last notified. */
   readonly #imported = new Set<number>();
   /** The state has moved on from what was saved. */
-  #saveIsDue = false;
+  #isSaveDue = false;
   /** Why nodes.conf could not be saved the last time. */
   #saveError: string | undefined;
   #triedAtMs = 0;
@@ -180,7 +180,7 @@ export class Cluster implements ClusterApi {
 
   /** Whether nodes.conf says all that is known at this moment. */
   get isOnDisk(): boolean {
-    return !this.#saveIsDue && this.#saveError === undefined;
+    return !this.#isSaveDue && this.#saveError === undefined;
   }
 
   /** See ClusterState. */
@@ -233,7 +233,7 @@ export class Cluster implements ClusterApi {
 
   stop(): void {
     this.#busPort.stop();
-    const reason = this.#saveIsDue || this.#file.isBehind ? this.#save() : undefined;
+    const reason = this.#isSaveDue || this.#file.isBehind ? this.#save() : undefined;
     const text = `At shutdown, can't update cluster config file: ${reason}`;
     if (reason !== undefined) this.#effects.execute({ type: "log", level: "warning", text });
     this.#file.close();
@@ -343,10 +343,10 @@ export class Cluster implements ClusterApi {
   }
 
   #saveWhenDue(): string | undefined {
-    if (!this.#saveIsDue && !this.#file.isBehind) return undefined;
+    if (!this.#isSaveDue && !this.#file.isBehind) return undefined;
     if (this.#saveError !== undefined && monotonicMs() - this.#triedAtMs < RETRY_MS) return undefined;
     if (this.#file.isDue) return this.#save();
-    return this.#saveIsDue ? this.#save(true) : undefined;
+    return this.#isSaveDue ? this.#save(true) : undefined;
   }
 
   /** With `appendfsync always`, a slot's state must survive a power failure like the keys that are written to it next. */
@@ -356,22 +356,22 @@ export class Cluster implements ClusterApi {
   }
 
   #saveSoon(): undefined {
-    this.#saveIsDue = true;
+    this.#isSaveDue = true;
   }
 
   /** @returns why it could not; what was saved before stands then, and it is tried again */
-  #save(isBrief = false): string | undefined {
+  #save(isJournalOnly = false): string | undefined {
     this.#triedAtMs = monotonicMs();
     try {
       const text = this.nodesConf;
-      if (isBrief) this.#file.writeJournal(text);
+      if (isJournalOnly) this.#file.writeJournal(text);
       else this.#file.replace(text);
     } catch (error) {
-      this.#saveIsDue = true;
+      this.#isSaveDue = true;
       this.#saveError = reasonOf(error);
       return this.#saveError;
     }
-    this.#saveIsDue = false;
+    this.#isSaveDue = false;
     if (this.#saveError === undefined) return undefined;
     this.#saveError = undefined;
     this.#bus.feed({ type: "saved" });

@@ -17,7 +17,7 @@ import type { NodePubSub } from "../subscribe/pubsub.ts";
 import type { Cron } from "../upkeep/cron.ts";
 import type { NodeDatabases } from "../writes/databases.ts";
 import type { Cluster } from "./cluster.ts";
-import type { SlotKeys } from "./slot-keys.ts";
+import type { SlotKeyInvalidator } from "./slot-keys.ts";
 import type { SlotDeletions } from "../migration/slot-deletions.ts";
 import type { NodeSlotStats } from "./slot-stats.ts";
 
@@ -27,7 +27,7 @@ export interface EffectParts {
   readonly cluster: Cluster | undefined;
   readonly cron: Cron;
   readonly exportTracker: ExportTracker;
-  readonly disownedKeys: SlotKeys;
+  readonly disownedKeys: SlotKeyInvalidator;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
   readonly log: Log;

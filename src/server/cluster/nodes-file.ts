@@ -9,7 +9,7 @@ import { Journal, readJournal } from "../../io/journal.ts";
  * What is in the journal alone is put on disk so long after it got there, and the file is replaced so often at most: that holds
  * everybody, and who has just saved something briefly is in a hurry.
  */
-const REPLACE_MS = 1000;
+const REPLACE_INTERVAL_MS = 1000;
 
 export class NodesFile {
   readonly #journal: Journal;
@@ -42,7 +42,7 @@ export class NodesFile {
 
   /** It is time to replace the file, should there be anything new. */
   get isDue(): boolean {
-    return this.clock() - this.#changedAtMs >= REPLACE_MS;
+    return this.clock() - this.#changedAtMs >= REPLACE_INTERVAL_MS;
   }
 
   /** The newest text; empty when there is none. Throws DiskError. */

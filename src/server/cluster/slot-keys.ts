@@ -10,18 +10,18 @@ import type { KeyAudience } from "../request/key-feed.ts";
 /** Keys told of in one step: some hundred microseconds. */
 const STEP_KEYS = 128;
 
-export interface SlotKeysParts {
+export interface SlotKeyInvalidatorParts {
   readonly memory: Memory;
   readonly keys: Keys;
 }
 
-export class SlotKeys {
+export class SlotKeyInvalidator {
   readonly #slots = new SlotSet();
   /** Where the walk over the keys of the first of them goes on. */
   #cursor = 0n;
 
   constructor(
-    private readonly parts: SlotKeysParts,
+    private readonly parts: SlotKeyInvalidatorParts,
     private readonly audience: KeyAudience,
   ) {}
 

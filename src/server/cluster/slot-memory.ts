@@ -20,7 +20,7 @@ export interface SlotMemoryParts {
 }
 
 /** Slots whose memory is being added up. */
-class Sum {
+class MemorySum {
   readonly bytes = new Map<number, number>();
   #at = 0;
   /** Bucket to go on with in the slot at hand. */
@@ -46,7 +46,7 @@ class Sum {
 
 interface PendingRequest {
   readonly client: ClientConnection;
-  readonly sum: Sum;
+  readonly sum: MemorySum;
   readonly answer: (reply: Reply, bytes: SlotBytes) => void;
 }
 
@@ -58,7 +58,7 @@ export class SlotMemory {
 
   weigh(...[client, slots, answer]: Parameters<SlotStats["measureMemory"]>): void {
     const { cron, keys, reply, blockedClients } = this.parts;
-    const sum = new Sum(keys, slots);
+    const sum = new MemorySum(keys, slots);
     const keyCount = slots.reduce((count, slot) => count + keys.countInSlot(slot, 0), 0);
     if (keyCount <= FEW_KEYS || client.cannotBlock) {
       while (!sum.isDone) sum.step();

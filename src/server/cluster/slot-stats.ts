@@ -22,7 +22,7 @@ const METRIC_SOURCES = {
 } as const satisfies Record<Exclude<SlotMetric, "key-count">, readonly [SlotCount, number]>;
 
 /** What a request that is answered later has cost so far. */
-export interface Unanswered {
+export interface BlockedRequestCost {
   readonly slot: number;
   readonly us: number;
   readonly bytesIn: number;
@@ -36,7 +36,7 @@ export class NodeSlotStats implements SlotStats {
   #counters: SlotCounters | undefined;
   /** Who owned each slot when that was looked at last. */
   readonly #owners: (ClusterNode | undefined)[] = [];
-  readonly #unanswered = new WeakMap<ClientConnection, Unanswered>();
+  readonly #blockedCosts = new WeakMap<ClientConnection, BlockedRequestCost>();
 
   constructor(private readonly parts: SlotStatsParts) {
     this.#memory = new SlotMemory(parts);
@@ -94,15 +94,15 @@ export class NodeSlotStats implements SlotStats {
   }
 
   /** A request is answered later, and is to be counted then. */
-  postponed(client: ClientConnection, request: Unanswered): void {
-    this.#unanswered.set(client, request);
+  postponed(client: ClientConnection, request: BlockedRequestCost): void {
+    this.#blockedCosts.set(client, request);
   }
 
   /** A request that waited has been answered. */
   answered(client: ClientConnection, bytesOut: number): void {
-    const request = this.#unanswered.get(client);
+    const request = this.#blockedCosts.get(client);
     if (request === undefined) return;
-    this.#unanswered.delete(client);
+    this.#blockedCosts.delete(client);
     this.#counters?.add(request.slot, CPU_US, request.us);
     this.#counters?.add(request.slot, BYTES_IN, request.bytesIn);
     this.#counters?.add(request.slot, BYTES_OUT, bytesOut);

@@ -35,7 +35,7 @@ import type { ClientConnection, ClientHost } from "../client/client.ts";
 import { limitClients } from "../client/limit.ts";
 import { Clients } from "../client/clients.ts";
 import { Cluster } from "../cluster/cluster.ts";
-import { SlotKeys } from "../cluster/slot-keys.ts";
+import { SlotKeyInvalidator } from "../cluster/slot-keys.ts";
 import { SlotDeletions } from "../migration/slot-deletions.ts";
 import { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
@@ -142,7 +142,7 @@ export class Node implements ClientHost, Server {
   readonly databases: NodeDatabases;
   readonly slotDeletions: SlotDeletions;
   /** Of slots that another node serves from now on. */
-  readonly disownedKeys: SlotKeys;
+  readonly disownedKeys: SlotKeyInvalidator;
   readonly importInvalidations: ImportInvalidations;
   readonly slotStats: NodeSlotStats;
   readonly tracking: KeyTracking;
@@ -227,7 +227,7 @@ export class Node implements ClientHost, Server {
     this.slotDeletions = new SlotDeletions(this, EXPORTED_DATABASE, (slots) =>
       this.exportTracker.propagateLeft(slots),
     );
-    this.disownedKeys = new SlotKeys(this, this.feed);
+    this.disownedKeys = new SlotKeyInvalidator(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cron = new Cron(this);
     this.gates = new Gates(this.table, new NodeGateContext(this));

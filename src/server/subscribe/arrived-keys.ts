@@ -4,19 +4,19 @@
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { SlotKeys, type SlotKeysParts } from "../cluster/slot-keys.ts";
+import { SlotKeyInvalidator, type SlotKeyInvalidatorParts } from "../cluster/slot-keys.ts";
 import type { KeyTracking } from "./tracking.ts";
 
 /** Cached keys looked at in one step: some hundred microseconds. */
 const STEP_KEYS = 256;
 
-export interface ImportInvalidationsParts extends SlotKeysParts {
+export interface ImportInvalidationsParts extends SlotKeyInvalidatorParts {
   readonly tracking: KeyTracking;
 }
 
 export class ImportInvalidations {
   /** Gone through whole, for prefixes. */
-  readonly #allKeys: SlotKeys;
+  readonly #allKeys: SlotKeyInvalidator;
   /** Of which cached keys are looked for. */
   readonly #slots = new SlotSet();
   #cached: Iterator<string> | undefined;
@@ -24,7 +24,7 @@ export class ImportInvalidations {
   #remaining = 0;
 
   constructor(private readonly parts: ImportInvalidationsParts) {
-    this.#allKeys = new SlotKeys(parts, parts.tracking);
+    this.#allKeys = new SlotKeyInvalidator(parts, parts.tracking);
   }
 
   add(slots: readonly number[]): void {

@@ -14,7 +14,7 @@ import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { Clients } from "../client/clients.ts";
-import type { SlotKeys } from "../cluster/slot-keys.ts";
+import type { SlotKeyInvalidator } from "../cluster/slot-keys.ts";
 import type { SlotDeletions } from "../migration/slot-deletions.ts";
 import type { ImportStaging } from "../migration/arrivals.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
@@ -60,7 +60,7 @@ export interface CronParts {
   readonly eviction: Eviction;
   readonly replicaExpiries: ReplicaExpiries;
   readonly slotDeletions: SlotDeletions;
-  readonly disownedKeys: SlotKeys;
+  readonly disownedKeys: SlotKeyInvalidator;
   readonly importInvalidations: ImportInvalidations;
   readonly importStaging: ImportStaging;
   readonly slotStats: NodeSlotStats;
