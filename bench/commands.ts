@@ -4,7 +4,7 @@ import { Scope } from "../test/support/cleanup.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
 import { measure, ourTarget, redisTarget, type Target } from "./load.ts";
-import { chosen, compact, type Findings, median, type Options, pairedRatio, times } from "./report.ts";
+import { selectRows, compact, type Findings, median, type Options, pairedRatio, times } from "./report.ts";
 
 const RANGE = 1_000_000;
 
@@ -152,7 +152,8 @@ async function measureCases(title: string, cases: readonly Case[], options: Opti
   const scope = new Scope();
   try {
     const targets = [await redisTarget(scope), await ourTarget(scope)];
-    for (const found of chosen(cases, options)) await runCase(found, targets, rounds, isQuick ? 20 : 1, rows);
+    for (const found of selectRows(cases, options))
+      await runCase(found, targets, rounds, isQuick ? 20 : 1, rows);
   } finally {
     await scope.close();
   }

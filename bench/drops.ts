@@ -7,7 +7,7 @@ import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
 import { ourTarget, redisTarget, type Target } from "./load.ts";
 import { waitsDuring } from "./probe.ts";
-import { chosen, type Findings, type Options } from "./report.ts";
+import { selectRows, type Findings, type Options } from "./report.ts";
 
 const ELEMENTS = 10_000_000;
 const PER_REQUEST = 100;
@@ -72,13 +72,13 @@ async function measureWorstLatencies(
     { kind: "trimmed", name: "stream trimmed" },
   ];
   found.push(["nothing done", await during(() => Bun.sleep(AFTER_MS))]);
-  for (const { kind, name: word } of chosen(kinds, options)) {
+  for (const { kind, name: word } of selectRows(kinds, options)) {
     const grew = await during(() => feed(target.port, grown(kind, elements)));
     if (kind !== "trimmed") found.push([`${kind} grown`, grew]);
     found.push([word, await during(ends[kind]!)]);
     await client.ask("DEL", "{t}big");
   }
-  if (chosen([{ name: "keys of one tag" }], options).length === 0) return found;
+  if (selectRows([{ name: "keys of one tag" }], options).length === 0) return found;
   found.push(["keys of one tag written", await during(() => feed(target.port, tagged(elements)))]);
   found.push([
     "keys of one tag read, given expiries",

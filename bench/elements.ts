@@ -3,7 +3,7 @@ import { Scope } from "../test/support/cleanup.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
 import { ourTarget, redisTarget, steadyBytes, type Target } from "./load.ts";
-import { chosen, type Findings, median, type Options, ratio } from "./report.ts";
+import { selectRows, type Findings, median, type Options, ratio } from "./report.ts";
 
 type Requests = (count: number) => Iterable<readonly Argument[]>;
 
@@ -62,7 +62,7 @@ export async function run(options: Options): Promise<Findings> {
   const { isQuick, rounds } = options;
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
-  for (const shape of chosen(SHAPES, options)) {
+  for (const shape of selectRows(SHAPES, options)) {
     const elements = isQuick ? shape.elements / 10 : shape.elements;
     const costs: readonly number[][] = [[], []];
     for (let round = 0; round < rounds; round++) {

@@ -29,7 +29,7 @@ export interface Options {
 }
 
 /** Returns the rows that `--only` selects. */
-export function chosen<Row extends { readonly name: string }>(
+export function selectRows<Row extends { readonly name: string }>(
   rows: readonly Row[],
   { only }: Options,
 ): Row[] {

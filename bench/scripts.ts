@@ -5,7 +5,7 @@ import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import { feed } from "./feed.ts";
 import { fill, measure, ourTarget, processorMs, redisTarget, type Target } from "./load.ts";
-import { chosen, compact, type Findings, median, type Options, pairedRatio, times } from "./report.ts";
+import { selectRows, compact, type Findings, median, type Options, pairedRatio, times } from "./report.ts";
 
 const KEYS = 100_000;
 /**
@@ -114,7 +114,7 @@ export async function run(options: Options): Promise<Findings> {
     const rows = new Map<string, Figures[][]>();
     const divisor = options.isQuick ? 20 : 1;
     const warmRuns = options.isQuick ? 1 : WARM_RUNS;
-    for (const found of chosen(CASES, options)) {
+    for (const found of selectRows(CASES, options)) {
       for (const target of targets) await fill(target, KEYS);
       // The servers alternate, so that background noise affects both equally.
       for (let round = 0; round < warmRuns + options.rounds; round++) {

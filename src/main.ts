@@ -90,5 +90,5 @@ function describeStartFailure(error: unknown): string {
   throw error;
 }
 
-const [called = "", ...rest] = commandLine();
-void main(REDIS_PROGRAM_NAME.test(called) && !isDaemon ? [called, ...rest] : rest);
+const [programName = "", ...rest] = commandLine();
+void main(REDIS_PROGRAM_NAME.test(programName) && !isDaemon ? [programName, ...rest] : rest);

@@ -19,14 +19,14 @@ let database: u32 = 0;
 let slot: u32 = 0;
 let bucket: u32 = 0;
 /** The entry whose value is partly defragmented (0 if none), and the cursor within that value. */
-let inside: usize = 0;
+let currentEntry: usize = 0;
 let reached: u32 = 0;
 
 export function beginDefrag(): void {
   database = 0;
   slot = 0;
   bucket = 0;
-  inside = 0;
+  currentEntry = 0;
 }
 
 /**
@@ -69,19 +69,19 @@ function defragSlot(db: usize): void {
 function defragEntries(first: usize): bool {
   // If the entry where the last step stopped is no longer in this bucket, start from the bucket's first
   // entry.
-  if (inside != 0 && !isInChain(first, inside)) inside = 0;
+  if (currentEntry != 0 && !isInChain(first, currentEntry)) currentEntry = 0;
   for (let line = first; line != 0; line = relocatedLine(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const cell = Cell.of(line, ctz(taken));
-      if (inside != 0 && Cell.element(cell) != inside) continue;
+      if (currentEntry != 0 && Cell.element(cell) != currentEntry) continue;
       const current = Cell.element(cell);
       const entry = pinCount != 0 && isPinned(current) ? current : relocate(current);
       Cell.setElement(cell, entry);
       DefragBudget.left--;
       if (isInlineValue(entry)) continue;
-      reached = relocateRecord(entry, inside == 0 ? 0 : reached);
-      inside = reached == RELOCATED ? 0 : entry;
-      if (inside != 0) return false;
+      reached = relocateRecord(entry, currentEntry == 0 ? 0 : reached);
+      currentEntry = reached == RELOCATED ? 0 : entry;
+      if (currentEntry != 0) return false;
     }
   }
   return true;

@@ -177,8 +177,8 @@ export function xclaim(): i32 {
   const minIdleMs = max(parsed, 0);
   let idsEnd: u32 = IDLE + 1;
   while (idsEnd < Args.count() && readId(idsEnd)) idsEnd++;
-  const wrong = readOptions(idsEnd);
-  if (wrong < 0) return wrong;
+  const parseError = readOptions(idsEnd);
+  if (parseError < 0) return parseError;
   beginClaims();
   for (let i = IDLE + 1; i < idsEnd; i++) {
     assert(readId(i), "a stream ID that was already validated failed to parse");
@@ -229,8 +229,8 @@ export function xautoclaim(): i32 {
   const wrongType = openToRead(Args.slot(), Args.ptr(KEY), Args.length(KEY));
   if (!readNumber(IDLE)) return REFUSED_AUTOCLAIM_IDLE;
   const minIdleMs = max(parsed, 0);
-  const wrong = readStart(5);
-  if (wrong < 0) return wrong;
+  const parseError = readStart(5);
+  if (parseError < 0) return parseError;
   let count = DEFAULT_COUNT;
   isIdOnly = false;
   for (let i: u32 = 6; i < Args.count(); i++) {

@@ -64,8 +64,8 @@ export function xpending(): i32 {
   }
   if (!parse(Args.ptr(at + 2), Args.length(at + 2))) return REFUSED_NOT_INTEGER;
   const limit = <u64>max(parsed, 0);
-  const wrong = readRange(at);
-  if (wrong < 0) return wrong;
+  const parseError = readRange(at);
+  if (parseError < 0) return parseError;
   const group = openGroup();
   if (group == 0) return refused;
   let own: usize = 0;
@@ -82,14 +82,14 @@ export function xpending(): i32 {
 }
 
 function readRange(at: u32): i32 {
-  let wrong = readStart(at);
-  if (wrong < 0) return wrong;
+  let parseError = readStart(at);
+  if (parseError < 0) return parseError;
   startMs = idMs;
   startSeq = idSeq;
-  wrong = readEnd(at + 1);
+  parseError = readEnd(at + 1);
   endMs = idMs;
   endSeq = idSeq;
-  return wrong;
+  return parseError;
 }
 
 /**

@@ -27,14 +27,15 @@ export function growLeaf(tree: usize, score: f64, item: usize): bool {
   const height = Tree.height(tree);
   const isLast = foundCell == LEAF_CELLS && Leaf.next(leaf) == 0;
   if (isLast || (foundCell == 0 && Leaf.previous(leaf) == 0)) return addAtEnd(tree, isLast, score, item);
-  if (height == 0) return spread(tree, 0, leaf, 0, score, item);
+  if (height == 0) return redistribute(tree, 0, leaf, 0, score, item);
   const parent = Path.node(height - 1);
   const index = Path.index(height - 1);
   const before = index == 0 ? u32.MAX_VALUE : Inner.cells(parent, index - 1);
   const after = index + 1 == Inner.count(parent) ? u32.MAX_VALUE : Inner.cells(parent, index + 1);
-  if (before == u32.MAX_VALUE && after == u32.MAX_VALUE) return spread(tree, index, leaf, 0, score, item);
+  if (before == u32.MAX_VALUE && after == u32.MAX_VALUE)
+    return redistribute(tree, index, leaf, 0, score, item);
   const first = before <= after ? index - 1 : index;
-  return spread(tree, first, Inner.child(parent, first), Inner.child(parent, first + 1), score, item);
+  return redistribute(tree, first, Inner.child(parent, first), Inner.child(parent, first + 1), score, item);
 }
 
 function addAtEnd(tree: usize, isLast: bool, score: f64, item: usize): bool {
@@ -61,7 +62,7 @@ function addAtEnd(tree: usize, isLast: bool, score: f64, item: usize): bool {
  * @param first index of `left` in its parent
  * @param right 0 if `left` has no sibling
  */
-function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, item: usize): bool {
+function redistribute(tree: usize, first: u32, left: usize, right: usize, score: f64, item: usize): bool {
   const height = Tree.height(tree);
   const leftCount = Leaf.count(left);
   const total = leftCount + (right == 0 ? 0 : Leaf.count(right)) + 1;

@@ -74,8 +74,8 @@ export class Journal implements Resource {
   write(text: string, baseText: string): void {
     this.prepare(baseText);
     this.#isClear = false;
-    const longest = HEAD_BYTES + 3 * text.length; // UTF-8 needs at most 3 bytes per UTF-16 code unit
-    if (this.#record.length < longest) this.#record = Buffer.alloc(2 * longest);
+    const maxBytes = HEAD_BYTES + 3 * text.length; // UTF-8 needs at most 3 bytes per UTF-16 code unit
+    if (this.#record.length < maxBytes) this.#record = Buffer.alloc(2 * maxBytes);
     const record = this.#record;
     const length = record.write(text, HEAD_BYTES);
     record.write(`${this.#baseHash} ${hashOf(text)} ${String(length).padStart(10, "0")}\n`, 0, "latin1");

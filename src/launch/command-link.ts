@@ -84,14 +84,14 @@ export class CommandLink {
   }
 
   #received(chunk: Uint8Array): void {
-    const wrong = this.#reader.read(chunk, (value) => {
+    const parseError = this.#reader.read(chunk, (value) => {
       const waiting = this.#waiting.shift();
       // The message is printed to a terminal, so it must not contain line breaks or control characters.
       if (value instanceof ReplyError) waiting?.reject(new ReplyError(printableLine(value.message)));
       else waiting?.resolve(value);
     });
-    if (wrong === undefined) return;
-    this.#fail(wrong);
+    if (parseError === undefined) return;
+    this.#fail(parseError);
     this.connection.close();
   }
 

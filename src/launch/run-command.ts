@@ -88,9 +88,9 @@ function ownerOf(argument: string): CommandName {
 
 async function check(args: readonly string[]): Promise<void> {
   if (args.length === 0) return print(helpOf("check-config"));
-  const { report, isFit } = await (await import("../server/config/check.ts")).checkConfig(args);
+  const { report, isValid } = await (await import("../server/config/check.ts")).checkConfig(args);
   print(report);
-  exitAtEnd(isFit ? 0 : 1);
+  exitAtEnd(isValid ? 0 : 1);
 }
 
 async function complete([shell = ""]: readonly string[]): Promise<void> {

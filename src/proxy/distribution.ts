@@ -69,15 +69,15 @@ export class Distribution {
   /** @param random returns a number from 0 to less than 1 */
   constructor(
     private readonly shards: readonly WeightedShard[],
-    private readonly spread: DistributionOptions,
+    private readonly options: DistributionOptions,
     private readonly md5: Md5,
     private readonly random: () => number,
   ) {
-    this.#hash = hashNamed(spread.hash, md5);
-    this.#hasTag = spread.hashTag !== "";
-    this.#isRandom = spread.distribution === "random";
-    this.#open = spread.hashTag.charCodeAt(0);
-    this.#close = spread.hashTag.charCodeAt(1);
+    this.#hash = hashNamed(options.hash, md5);
+    this.#hasTag = options.hashTag !== "";
+    this.#isRandom = options.distribution === "random";
+    this.#open = options.hashTag.charCodeAt(0);
+    this.#close = options.hashTag.charCodeAt(1);
     this.include(shards.map(() => true));
   }
 
@@ -94,7 +94,7 @@ export class Distribution {
     if (this.#isRandom) this.#owners = Uint32Array.from(indexes);
     else
       this.#setPoints(
-        this.spread.distribution === "ketama" ? this.#ketamaPoints(indexes) : this.#modulaPoints(indexes),
+        this.options.distribution === "ketama" ? this.#ketamaPoints(indexes) : this.#modulaPoints(indexes),
       );
   }
 

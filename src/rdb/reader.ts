@@ -135,7 +135,7 @@ export interface RdbCodec {
 }
 
 /** Descriptions of the RDB value types that this server does not support. */
-const FOREIGN: Readonly<Record<number, string>> = {
+const UNSUPPORTED_TYPES: Readonly<Record<number, string>> = {
   6: "a module's value", 7: "a module's value",
   22: "a hash with field expiration", 23: "a hash with field expiration",
   24: "a hash with field expiration", 25: "a hash with field expiration",
@@ -383,7 +383,7 @@ export class RdbReader {
   }
 
   #entry(type: number): void {
-    const unsupported = FOREIGN[type];
+    const unsupported = UNSUPPORTED_TYPES[type];
     if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && unsupported === undefined)
       throw new RdbError(`unknown value type ${type}`);
     const key = this.#string();

@@ -52,8 +52,8 @@ export class PayloadReader {
       const line = String.fromCharCode(...this.#head).replace(/\r$/, "");
       this.#head = [];
       if (line === "") continue;
-      const wrong = this.#begin(line);
-      if (wrong !== undefined) return failure(wrong);
+      const headerError = this.#begin(line);
+      if (headerError !== undefined) return failure(headerError);
       return this.take(bytes.subarray(i + 1));
     }
     return { pieces: [], ended: false, rest: NOTHING };

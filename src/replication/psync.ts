@@ -63,7 +63,7 @@ export type PsyncReply =
   | { readonly type: "retryLater" }
   /** The master does not support PSYNC. */
   | { readonly type: "unknown" }
-  | { readonly type: "wrong" };
+  | { readonly type: "invalid" };
 
 /**
  * Parses the master's reply to PSYNC.
@@ -73,13 +73,13 @@ export function parsePsyncReply(line: string, hasData: boolean): PsyncReply {
   const [word, replId, offset = ""] = line.split(" ");
   if (word === "+FULLRESYNC") {
     const isRight = isReplId(replId ?? "") && /^\d+$/.test(offset) && isOffset(Number(offset));
-    return isRight ? { type: "full", replId: replId ?? "", offset: Number(offset) } : { type: "wrong" };
+    return isRight ? { type: "full", replId: replId ?? "", offset: Number(offset) } : { type: "invalid" };
   }
   if (word === "+CONTINUE") {
     // Validate a new ID, because sub-replicas will use it in their own PSYNC requests.
     const isRight = hasData && (replId === undefined || isReplId(replId));
-    return isRight ? { type: "partial", replId } : { type: "wrong" };
+    return isRight ? { type: "partial", replId } : { type: "invalid" };
   }
   if (/^-(NOMASTERLINK|LOADING|NOAUTH|NOPERM|MASTERDOWN)/.test(line)) return { type: "retryLater" };
-  return { type: line.startsWith("-") ? "unknown" : "wrong" };
+  return { type: line.startsWith("-") ? "unknown" : "invalid" };
 }

@@ -304,7 +304,7 @@ export class ReplicaMachine {
         return this.#goOnline();
       case "retryLater":
         return this.#fail(`Master is currently unable to PSYNC, retrying: ${line}`, "notice");
-      case "wrong":
+      case "invalid":
         return this.#fail(`Unexpected reply to PSYNC from master: ${line}`, "warning");
       case "unknown":
         // Fall back to SYNC. The RDB then has no replication ID, so a later partial resync is not possible.

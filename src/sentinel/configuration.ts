@@ -117,8 +117,10 @@ export function readLine(
     if (masterOption === undefined) return undefined;
     if (masterOption.type === "script" && !state.environment.isExecutable(values[0] ?? ""))
       return `The script '${values[0]}' does not exist or cannot be executed.`;
-    const wrong = setMasterOption(master, masterOption, values);
-    return wrong === undefined ? undefined : `Invalid value '${values[wrong]}' for 'sentinel ${name}'`;
+    const invalidIndex = setMasterOption(master, masterOption, values);
+    return invalidIndex === undefined
+      ? undefined
+      : `Invalid value '${values[invalidIndex]}' for 'sentinel ${name}'`;
   });
 }
 

@@ -16,7 +16,7 @@ const DOWN_AFTER_TIMES = 10;
 
 export function bestReplica(step: StepContext, master: Master): Replica | undefined {
   return [...master.replicas.values()]
-    .filter((replica) => isFit(step, replica))
+    .filter((replica) => isEligible(step, replica))
     .toSorted(
       (a, b) =>
         // Prefer a replica that is already a master. Another sentinel may have promoted it and then failed,
@@ -35,7 +35,7 @@ function byRunId({ runId: a = "~" }: Replica, { runId: b = "~" }: Replica): numb
   return a < b ? -1 : Number(a > b);
 }
 
-function isFit({ state, nowMs }: StepContext, replica: Replica): boolean {
+function isEligible({ state, nowMs }: StepContext, replica: Replica): boolean {
   const { master, link, priority, infoAtMs, linkDownMs } = replica;
   const { pingPeriod, infoPeriod } = state.timings;
   if (replica.isDown || !isConnected(replica) || priority === 0) return false;

@@ -98,8 +98,8 @@ export function changeMaster(
   givenName: string,
   values: readonly string[],
 ): number | undefined {
-  const wrong = setMasterOption(master, option, values);
-  if (wrong !== undefined) return wrong;
+  const invalidIndex = setMasterOption(master, option, values);
+  if (invalidIndex !== undefined) return invalidIndex;
   step.save();
   if (option.type === "credential")
     for (const { link } of [master, ...master.replicas.values()]) disconnect(step, link);

@@ -131,7 +131,7 @@ export class ClusterLoad {
       return Int32Array.from(pieces, (piece, i) => {
         const reply = replies[i]?.value;
         const version = reply === undefined ? ABSENT : piece.version(reply);
-        if (version === NONSENSE) this.#tally.find("wrong", `${piece.name} at port ${port}`);
+        if (version === NONSENSE) this.#tally.addFinding("wrong", `${piece.name} at port ${port}`);
         return version;
       });
     } finally {
@@ -225,7 +225,7 @@ class LoadClient {
         if (version === undefined) continue;
         if (version === NONSENSE || version > key.attempted) this.#judge(key, version);
         else if (version < due)
-          this.tally.find("lost", `${piece.name} is at version ${version}, expected at least ${due}`);
+          this.tally.addFinding("lost", `${piece.name} is at version ${version}, expected at least ${due}`);
         else if (version < key.acked) forgone++;
         [oldest, newest] = [Math.min(oldest, version), Math.max(newest, version)];
       }
@@ -289,12 +289,16 @@ class LoadClient {
 
   #judge(key: LoadKey, version: number): void {
     const { name, acked, attempted } = key;
-    if (version === NONSENSE) this.tally.find("wrong", `${name} has a value that was never written`);
+    if (version === NONSENSE) this.tally.addFinding("wrong", `${name} has a value that was never written`);
     else if (version === ABSENT && acked > 0)
-      this.tally.find("lost", `${name} is missing, expected version ${acked}`);
-    else if (version < acked) this.tally.find("stale", `${name} is at version ${version}, expected ${acked}`);
+      this.tally.addFinding("lost", `${name} is missing, expected version ${acked}`);
+    else if (version < acked)
+      this.tally.addFinding("stale", `${name} is at version ${version}, expected ${acked}`);
     else if (version > attempted)
-      this.tally.find("wrong", `${name} is at version ${version}, but the last version sent is ${attempted}`);
+      this.tally.addFinding(
+        "wrong",
+        `${name} is at version ${version}, but the last version sent is ${attempted}`,
+      );
     else {
       key.acked = version;
       // A write that is not visible now will never be applied, because the connection that carried it is

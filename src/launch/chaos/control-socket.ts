@@ -66,8 +66,8 @@ export async function listenForControl(
     const reader = new ReplyReader(); // a request is an array of bulk strings, which the reply parser can read
     return {
       received: (chunk) => {
-        const wrong = reader.read(chunk, (request) => void serve(connection, request));
-        if (wrong !== undefined) connection.close();
+        const parseError = reader.read(chunk, (request) => void serve(connection, request));
+        if (parseError !== undefined) connection.close();
       },
       closed: () => {},
     };
@@ -94,11 +94,11 @@ export async function askSupervisor(port: number, words: readonly string[]): Pro
     return await new Promise((resolve, reject) => {
       connection.handler = {
         received: (chunk) => {
-          const wrong = reader.read(chunk, (reply) => {
+          const parseError = reader.read(chunk, (reply) => {
             if (reply instanceof ReplyError) reject(new Error(reply.message.replace(/^ERR /, "")));
             else resolve(String(reply));
           });
-          if (wrong !== undefined) reject(wrong);
+          if (parseError !== undefined) reject(parseError);
         },
         closed: () => reject(new Error("the cluster has stopped")),
       };

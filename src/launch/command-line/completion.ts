@@ -1,7 +1,7 @@
 // Generates the bash, zsh and fish scripts that `slotmesh completion` prints. Each script lists all
 // subcommands, flags and directives itself, because starting a JavaScript runtime on every press of Tab would
 // be too slow.
-import { ABOUT } from "../../server/config/about.ts";
+import { DESCRIPTIONS } from "../../server/config/about.ts";
 import { DIRECTIVES, type Name } from "../../server/config/directives.ts";
 import { type Command, commandEntries, flagsOf, type Shell } from "./commands.ts";
 
@@ -11,8 +11,8 @@ type Offer = readonly [word: string, about: string];
 const commands: readonly Offer[] = commandEntries.map(([name, { summary }]) => [name, summary]);
 /** Directives that slotmesh implements. Those that it only accepts and ignores are not offered. */
 const directives: readonly Offer[] = (Object.keys(DIRECTIVES) as Name[])
-  .filter((name) => DIRECTIVES[name].built === true)
-  .map((name) => [`--${name}`, ABOUT[name]]);
+  .filter((name) => DIRECTIVES[name].supported === true)
+  .map((name) => [`--${name}`, DESCRIPTIONS[name]]);
 const plain = (words: readonly string[]): readonly Offer[] => words.map((word) => [word, ""]);
 
 const inQuotes = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;

@@ -1,5 +1,5 @@
 // Generates the `--help` texts and docs/command-line.md from the subcommand table.
-import { ABOUT } from "../../server/config/about.ts";
+import { DESCRIPTIONS } from "../../server/config/about.ts";
 import { VERSION } from "../../server/node/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
 
@@ -18,7 +18,7 @@ export function helpOf(name: CommandName): string {
   const own = flagsOf(command).map(([flag, { value, about }]) => {
     return [`--${flag}${value === undefined ? "" : ` <${value}>`}`, about] as const;
   });
-  const directives = commonDirectives.map((each) => [`--${each} <value>`, ABOUT[each]] as const);
+  const directives = commonDirectives.map((each) => [`--${each} <value>`, DESCRIPTIONS[each]] as const);
   const others = takesDirectives
     ? [["--<directive> <value>", "any other redis.conf directive"] as const]
     : [];

@@ -84,11 +84,11 @@ function participantsOf(masters: readonly Master[], loads: Float64Array): Partic
     master,
     excess: loadOf(master.slots, loads) - shares[i]!,
   }));
-  for (const isFit of [
+  for (const isEligible of [
     ({ master, excess }: Participant): boolean => master.role !== "give" || excess > 0,
     ({ master, excess }: Participant): boolean => master.role !== "take" || excess <= 0,
   ]) {
-    const eligible = participants.filter(isFit).map(({ master }) => master);
+    const eligible = participants.filter(isEligible).map(({ master }) => master);
     if (eligible.length < participants.length) return participantsOf(eligible, loads);
   }
   return participants;

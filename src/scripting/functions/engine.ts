@@ -154,10 +154,10 @@ export class FunctionEngine {
    * @param keyAt index of the first of the `keyCount` key arguments; the remaining arguments are passed as
    * `args`
    */
-  run(called: LibraryFunction, keyAt: number, keyCount: number): ScriptStop | undefined {
+  run(target: LibraryFunction, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
-    const reference = this.#current?.references.get(called) ?? this.#reload(called);
+    const reference = this.#current?.references.get(target) ?? this.#reload(target);
     if (typeof reference !== "number") return reference;
     return this.#trackSuspension(this.#current!.runtime.run(reference, this.#prepare, 2));
   }
@@ -165,8 +165,8 @@ export class FunctionEngine {
   /**
    * Reloads the function's library in the current interpreter. Returns the function's Lua registry reference.
    */
-  #reload(called: LibraryFunction): number | ScriptFailure {
-    const library = this.#libraryOf.get(called)!;
+  #reload(target: LibraryFunction): number | ScriptFailure {
+    const library = this.#libraryOf.get(target)!;
     try {
       // No timeout is needed: a library has no input, so reloading takes no longer than the original load.
       this.#bind(library, this.#execute(library.code, NO_DEADLINE));
@@ -175,7 +175,7 @@ export class FunctionEngine {
       throw error;
     }
     return (
-      this.#current!.references.get(called) ??
+      this.#current!.references.get(target) ??
       failureOf("ERR the library did not register the function again")
     );
   }

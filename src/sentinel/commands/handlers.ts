@@ -172,11 +172,11 @@ export function set(sentinel: SentinelApi, args: Args, reply: Reply, ctx: Contex
     const values = Array.from({ length: count }, (_, i) => args.latin1(at + 1 + i));
     if (option.type === "credential") ctx.redact(at + 1);
     if (option.type === "script") checkScript(sentinel, option.name, values[0]!);
-    const wrong = sentinel.runRequest((step) =>
+    const invalidIndex = sentinel.runRequest((step) =>
       requests.changeMaster(step, found, option, givenName, values),
     );
-    if (wrong !== undefined)
-      throw new ReplyError(`ERR Invalid argument '${values[wrong]}' for SENTINEL SET '${givenName}'`);
+    if (invalidIndex !== undefined)
+      throw new ReplyError(`ERR Invalid argument '${values[invalidIndex]}' for SENTINEL SET '${givenName}'`);
     at += 1 + count;
   }
   replyIfSaved(sentinel, reply);

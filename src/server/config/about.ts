@@ -5,15 +5,15 @@ import type { Name } from "./directives.ts";
 const NO_TLS = "TLS is not supported";
 const NO_ACL = "ACLs are not supported";
 const ONE_THREAD = "a single thread serves all clients";
-const SYSTEM = "slotmesh does not change kernel or allocator settings";
-const RUNTIME = "the JavaScript runtime controls this socket option";
+const NO_SYSTEM_TUNING = "slotmesh does not change kernel or allocator settings";
+const SET_BY_RUNTIME = "the JavaScript runtime controls this socket option";
 const ALWAYS_LAZY = "accepted for compatibility; large values are always freed incrementally";
 const NO_SYSLOG = "syslog is not supported; the log goes to standard output or to logfile";
 const LISTPACK = "in the compact listpack encoding";
 
-export const ABOUT: Readonly<Record<Name, string>> = {
+export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   bind: "addresses to listen on",
-  "bind-source-addr": RUNTIME,
+  "bind-source-addr": SET_BY_RUNTIME,
   port: "TCP port for clients; 0 = listen only on the Unix socket",
   "metrics-port": "HTTP port for Prometheus metrics; 0 = disabled",
   "tcp-backlog": "length of the queue of connections that wait to be accepted",
@@ -22,7 +22,7 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   unixsocket: "path of a Unix socket to listen on",
   unixsocketperm: "permissions of the Unix socket, in octal",
   unixsocketgroup: "the Unix socket belongs to the group of the process",
-  "socket-mark-id": RUNTIME,
+  "socket-mark-id": SET_BY_RUNTIME,
   "protected-mode": "accept only local clients while no password is set",
   maxclients: "maximum number of client connections; the open file limit may reduce it",
   "max-new-connections-per-cycle": "connections are accepted as they arrive",
@@ -62,9 +62,9 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   "ignore-warnings": "slotmesh has no startup checks to suppress",
   "use-exit-on-panic": "a crash always exits the process and never aborts it",
   "watchdog-period": "slotmesh has no software watchdog; use the slow log to find slow commands",
-  "disable-thp": SYSTEM,
-  "oom-score-adj": SYSTEM,
-  "oom-score-adj-values": SYSTEM,
+  "disable-thp": NO_SYSTEM_TUNING,
+  "oom-score-adj": NO_SYSTEM_TUNING,
+  "oom-score-adj-values": NO_SYSTEM_TUNING,
   "io-threads": ONE_THREAD,
   "io-threads-do-reads": ONE_THREAD,
   "events-per-io-thread": ONE_THREAD,
@@ -73,7 +73,7 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   bio_cpulist: ONE_THREAD,
   aof_rewrite_cpulist: ONE_THREAD,
   bgsave_cpulist: ONE_THREAD,
-  "jemalloc-bg-thread": SYSTEM,
+  "jemalloc-bg-thread": NO_SYSTEM_TUNING,
   "locale-collate": "SORT ALPHA always compares bytes",
   "availability-zone": "nodes do not report an availability zone",
   "extended-redis-compatibility": "the server always identifies itself as Redis 7.0",
@@ -150,7 +150,7 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   "repl-ping-replica-period": "interval in seconds between the PINGs that a master sends to its replicas",
   "repl-backlog-size": "size of the replication backlog, which allows a partial resync after a disconnection",
   "repl-backlog-ttl": "seconds without replicas after which the backlog is freed; 0 = never",
-  "repl-disable-tcp-nodelay": RUNTIME,
+  "repl-disable-tcp-nodelay": SET_BY_RUNTIME,
   "repl-diskless-sync": "a master never uses its dump.rdb for a full sync",
   "repl-diskless-sync-delay":
     "seconds that a full sync waits for more replicas; replicas can also join one that has just started",

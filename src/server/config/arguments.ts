@@ -16,7 +16,7 @@ export interface Arguments {
 }
 
 /** What stands for a word that no value follows. */
-const BARE: ReadonlyMap<string, string> = new Map([
+const VALUELESS_FLAGS: ReadonlyMap<string, string> = new Map([
   ["--save", 'save ""'],
   ["--sentinel", "sentinel"],
 ]);
@@ -43,7 +43,8 @@ export function readArguments(args: readonly string[]): Arguments {
     else if (WITH_VALUE.test(arg) && !wantsValue)
       options.push(arg.replace(WITH_VALUE, (_, name: string, value: string) => `${name} ${quote(value)} `));
     else if (arg.startsWith("--") && !wantsValue) {
-      const bare = (args[i + 1]?.startsWith("--") ?? true) ? BARE.get(arg.toLowerCase()) : undefined;
+      const bare =
+        (args[i + 1]?.startsWith("--") ?? true) ? VALUELESS_FLAGS.get(arg.toLowerCase()) : undefined;
       options.push(bare ?? `${arg.slice(2)} `);
       wantsValue = bare === undefined && splitWords(arg)?.length === 1;
     } else {

@@ -11,7 +11,7 @@ import {
 } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "./config.ts";
-import { ABOUT } from "./about.ts";
+import { DESCRIPTIONS } from "./about.ts";
 import type { Name } from "./directives.ts";
 import { FatalConfigError, type Line, printable } from "./lines.ts";
 import { NOT_A_SENTINEL } from "./parse.ts";
@@ -29,56 +29,56 @@ interface Findings {
   subject: "node" | "sentinel";
   /** By directive: later lines override earlier ones. */
   readonly set: Map<string, Entry>;
-  readonly passedOver: Map<string, Entry>;
+  readonly ignored: Map<string, Entry>;
   /** Directives that are set to their defaults. */
-  idleCount: number;
+  defaultCount: number;
   readonly errors: FatalConfigError[];
 }
 
-interface Verdict {
+interface CheckResult {
   readonly report: string;
-  readonly isFit: boolean;
+  readonly isValid: boolean;
 }
 
 /**
  * Checks the configuration of a server, of a sentinel (it has `sentinel` lines) or of a proxy (a .yml or .yaml file).
  * @param args as `slotmesh server` takes them
  */
-export async function checkConfig(args: readonly string[]): Promise<Verdict> {
+export async function checkConfig(args: readonly string[]): Promise<CheckResult> {
   if (/\.ya?ml$/i.test(args[0] ?? "")) return await checkProxy(args);
   let input: string | undefined;
   const sources = {
     ...SYSTEM_SOURCES,
     readStandardInput: () => (input ??= SYSTEM_SOURCES.readStandardInput()),
   };
-  const asServer = await find(args, sources, "server");
+  const asServer = await collectFindings(args, sources, "server");
   const hasSentinelLines = asServer.errors.some(({ reason }) => reason === NOT_A_SENTINEL);
-  const findings = hasSentinelLines ? await find(args, sources, "sentinel") : asServer;
-  return { report: describe(findings), isFit: findings.errors.length === 0 };
+  const findings = hasSentinelLines ? await collectFindings(args, sources, "sentinel") : asServer;
+  return { report: describe(findings), isValid: findings.errors.length === 0 };
 }
 
-async function checkProxy([name = "", ...rest]: readonly string[]): Promise<Verdict> {
+async function checkProxy([name = "", ...rest]: readonly string[]): Promise<CheckResult> {
   if (rest.length > 0)
-    return { report: "Flags are not allowed when checking a proxy configuration file.\n", isFit: false };
+    return { report: "Flags are not allowed when checking a proxy configuration file.\n", isValid: false };
   const { readSettingsFile } = await import("./proxy-file.ts");
   try {
     const pools = readSettingsFile(toUnicode(name)).map((pool) => pool.name);
-    return { report: `Pools: ${pools.join(", ")}\nThe proxy configuration is valid.\n`, isFit: true };
+    return { report: `Pools: ${pools.join(", ")}\nThe proxy configuration is valid.\n`, isValid: true };
   } catch (error) {
     if (!(error instanceof DiskError || error instanceof StartError)) throw error;
     return {
       report: `Errors:\n  ${pathAndReasonOf(error)}\n\nThe proxy configuration is invalid.\n`,
-      isFit: false,
+      isValid: false,
     };
   }
 }
 
-async function find(args: readonly string[], sources: Sources, mode: Mode): Promise<Findings> {
+async function collectFindings(args: readonly string[], sources: Sources, mode: Mode): Promise<Findings> {
   const findings: Findings = {
     subject: "node",
     set: new Map(),
-    passedOver: new Map(),
-    idleCount: 0,
+    ignored: new Map(),
+    defaultCount: 0,
     errors: [],
   };
   try {
@@ -103,7 +103,7 @@ async function examine(
   mode: Mode,
   findings: Findings,
 ): Promise<void> {
-  const { set, passedOver, errors } = findings;
+  const { set, ignored, errors } = findings;
   const lines = new Map<Name, Line>();
   const refuse = (error: FatalConfigError): void => {
     const isKnown = errors.some(({ message }) => message === error.message); // its file is included twice
@@ -111,19 +111,19 @@ async function examine(
   };
   const config = configure(args, sources, mode, {
     refuse,
-    obeyed(line, name) {
+    onApplied(line, name) {
       if (name === undefined) set.set(line.text, { text: printable(line.text), place: placeOf(line) });
       else lines.set(name, line);
     },
-    passedOver: (line, note) =>
-      void passedOver.set(line.text, { text: printable(line.text), place: placeOf(line), note }),
+    onIgnored: (line, note) =>
+      void ignored.set(line.text, { text: printable(line.text), place: placeOf(line), note }),
   });
   if (config.isSentinel) findings.subject = "sentinel";
-  const moot = config.moot();
+  const moot = config.ignoredDirectives();
   for (const [name, line] of lines) {
     const entry = { text: textOf(config, name), place: placeOf(line) };
-    if (moot.includes(name)) passedOver.set(name, { ...entry, note: ABOUT[name] });
-    else if (config.isDefault(name)) findings.idleCount++;
+    if (moot.includes(name)) ignored.set(name, { ...entry, note: DESCRIPTIONS[name] });
+    else if (config.isDefault(name)) findings.defaultCount++;
     else set.set(name, entry);
   }
   const directory = absolute(config.path("dir"));
@@ -149,7 +149,7 @@ function textOf(config: Config, name: Name): string {
 /** As a reader goes through the files. */
 const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric: true });
 
-function describe({ subject, set, passedOver, idleCount, errors }: Findings): string {
+function describe({ subject, set, ignored, defaultCount, errors }: Findings): string {
   const inOrder = errors.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
   const count = errors.length === 1 ? "1 error" : `${errors.length} errors`;
   const verdict =
@@ -158,9 +158,9 @@ function describe({ subject, set, passedOver, idleCount, errors }: Findings): st
       : `The ${subject} configuration is invalid: ${count}.`;
   return [
     ...table("Set:", [...set.values()]),
-    ...table("Ignored:", [...passedOver.values()]),
+    ...table("Ignored:", [...ignored.values()]),
     ...(errors.length === 0 ? [] : ["Errors:", ...inOrder.map(describeError), ""]),
-    ...(idleCount === 0 ? [] : [`Directives set to their default value (not listed): ${idleCount}`]),
+    ...(defaultCount === 0 ? [] : [`Directives set to their default value (not listed): ${defaultCount}`]),
     verdict,
     "",
   ].join("\n");

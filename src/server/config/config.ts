@@ -15,9 +15,9 @@ import {
   type ValueOf,
   findDirective,
 } from "./directives.ts";
-import { ABOUT } from "./about.ts";
+import { DESCRIPTIONS } from "./about.ts";
 import { type DefaultUser, defaultUserConflict } from "./default-user.ts";
-import { ConfigError, type Setting, several } from "./kinds.ts";
+import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";
 import { splitWords } from "../../resp/words.ts";
 
@@ -74,7 +74,7 @@ function defaultOf(name: Name): Setting {
 }
 
 /** One word of a file or the command line may hold all of a directive's, quotes included. */
-function spread(words: readonly string[]): readonly string[] {
+function splitSingleArgument(words: readonly string[]): readonly string[] {
   const [word] = words;
   if (word === undefined || word === "" || words.length > 1) return words;
   const inner = splitWords(word);
@@ -170,9 +170,9 @@ export class Config implements Configuration {
   /** Sets a directive at start-up, from a line of a file or the command line. Throws ConfigError. */
   load(name: Name, words: readonly string[]): void {
     const { kind, initial } = directiveOf(name);
-    const replacesDefault = kind.replacedAtRunTime === true && !this.#loaded.has(name);
-    const typed = kind.takesSeveral === true ? spread(words) : words;
-    const given = EMPTY_MEANS_DEFAULT.has(name) && several(typed).length === 0 ? initial : typed;
+    const replacesDefault = kind.replacesAtRunTime === true && !this.#loaded.has(name);
+    const typed = kind.takesMultipleWords === true ? splitSingleArgument(words) : words;
+    const given = EMPTY_MEANS_DEFAULT.has(name) && listWords(typed).length === 0 ? initial : typed;
     const setting = kind.parse(given, replacesDefault ? undefined : this.#setting(name));
     rejectUnsupported(name, setting);
     this.#settings.set(name, setting);
@@ -181,18 +181,18 @@ export class Config implements Configuration {
   }
 
   /** Directives set to what has no effect here, and does no harm either. */
-  moot(): readonly Name[] {
-    return NAMES.filter((name) => directiveOf(name).built === "moot" && !this.isDefault(name));
+  ignoredDirectives(): readonly Name[] {
+    return NAMES.filter((name) => directiveOf(name).supported === "ignored" && !this.isDefault(name));
   }
 
   /** For the log: what is said of them, or of those among them that CONFIG SET named. */
   ignoredDirectiveWarnings(names?: readonly string[]): readonly string[] {
     const requested = names?.map(findDirective);
-    return this.moot()
+    return this.ignoredDirectives()
       .filter((name) => requested?.includes(name) ?? true)
       .map((name) => {
         const value = toUnicode(this.text(name));
-        return `The directive '${name}' has no effect in slotmesh: the value '${value}' is ignored (${ABOUT[name]})`;
+        return `The directive '${name}' has no effect in slotmesh: the value '${value}' is ignored (${DESCRIPTIONS[name]})`;
       });
   }
 
@@ -306,21 +306,21 @@ export class Config implements Configuration {
   }
 
   #set(pairs: ConfigPairs, isLocal: boolean): void {
-    const chosen = this.#choose(pairs, isLocal);
-    const next = chosen.map(({ name, spelling, text }) => this.#parse(name, spelling, text));
-    const before = chosen.map(({ name }) => this.#setting(name));
-    for (const [i, { name }] of chosen.entries()) {
+    const resolved = this.#choose(pairs, isLocal);
+    const next = resolved.map(({ name, spelling, text }) => this.#parse(name, spelling, text));
+    const before = resolved.map(({ name }) => this.#setting(name));
+    for (const [i, { name }] of resolved.entries()) {
       const setting = next[i];
       if (setting !== undefined) this.#settings.set(name, setting);
     }
-    for (const [i, { name, spelling }] of chosen.entries()) {
+    for (const [i, { name, spelling }] of resolved.entries()) {
       if (isSame(next[i], before[i])) continue;
       try {
         this.#notifyWatchers(name);
       } catch (error) {
-        for (const [j, other] of chosen.entries())
+        for (const [j, other] of resolved.entries())
           this.#settings.set(other.name, before[j] ?? defaultOf(other.name));
-        for (const notified of chosen.slice(0, i + 1)) this.#notifyWatchers(notified.name);
+        for (const notified of resolved.slice(0, i + 1)) this.#notifyWatchers(notified.name);
         if (error instanceof ConfigError) throw new SetError(spelling, error.message);
         throw error;
       }
@@ -333,8 +333,8 @@ export class Config implements Configuration {
     const { kind } = directiveOf(name);
     const lines = kind.lines(this.#setting(name)).map((line) => `${name} ${line}`);
     // Or they would add to those of the included file.
-    const addsUp = kind.replacedAtRunTime === true && this.included.has(name) && this.text(name) !== "";
-    return addsUp ? [`${name} ""`, ...lines] : lines;
+    const isCumulative = kind.replacesAtRunTime === true && this.included.has(name) && this.text(name) !== "";
+    return isCumulative ? [`${name} ""`, ...lines] : lines;
   }
 
   /** Whether the value is what any node has that reads nothing of the directive, whatever it is called by. */
@@ -361,30 +361,30 @@ export class Config implements Configuration {
 
   /** The directives of a CONFIG SET, each allowed to change at run time; the first that is not ends it. */
   #choose(pairs: ConfigPairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
-    const chosen: { name: Name; spelling: string; text: string }[] = [];
-    const whoMay = this.value("enable-protected-configs");
+    const resolved: { name: Name; spelling: string; text: string }[] = [];
+    const protectedAccess = this.value("enable-protected-configs");
     for (const [spelling, text] of pairs) {
       const name = findDirective(spelling);
       if (name === undefined) throw new SetError(spelling, undefined);
       const { change } = directiveOf(name);
       if (change === "start") throw new SetError(spelling, "can't set immutable config");
-      if (change === "protected" && whoMay !== "yes" && !(isLocal && whoMay === "local")) {
+      if (change === "protected" && protectedAccess !== "yes" && !(isLocal && protectedAccess === "local")) {
         throw new SetError(spelling, "can't set protected config");
       }
-      if (chosen.some((other) => other.name === name && other.spelling === spelling.toLowerCase())) {
+      if (resolved.some((other) => other.name === name && other.spelling === spelling.toLowerCase())) {
         throw new SetError(spelling, "duplicate parameter");
       }
-      chosen.push({ name, spelling: spelling.toLowerCase(), text });
+      resolved.push({ name, spelling: spelling.toLowerCase(), text });
     }
-    return chosen;
+    return resolved;
   }
 
   #parse(name: Name, spelling: string, text: string): Setting {
     const { kind, watched } = directiveOf(name);
     const before = this.#setting(name);
-    const words = kind.takesSeveral !== true ? [text] : text === "" ? [] : text.split(" ");
+    const words = kind.takesMultipleWords !== true ? [text] : text === "" ? [] : text.split(" ");
     try {
-      const setting = kind.parse(words, kind.replacedAtRunTime === true ? undefined : before);
+      const setting = kind.parse(words, kind.replacesAtRunTime === true ? undefined : before);
       rejectUnsupported(name, setting);
       if (watched && setting.text !== before.text && !this.#watchers.has(name)) {
         throw new ConfigError("this directive can be set only at startup on this server");
@@ -413,7 +413,7 @@ function isSame(a: Setting | undefined, b: Setting | undefined): boolean {
 
 /** Directives nothing acts on keep their default; accepting another value would promise what does not happen. */
 function rejectUnsupported(name: Name, setting: Setting): void {
-  if (directiveOf(name).built !== false) return;
+  if (directiveOf(name).supported !== false) return;
   const { text } = defaultOf(name);
   if (setting.text === text) return;
   throw new ConfigError(`slotmesh does not support '${name}': only its default, '${text}', is accepted`);

@@ -38,27 +38,27 @@ export interface Directive<V = unknown> {
    * False = known from Redis or Valkey, but nothing here acts on it: any value but the default is refused. `moot` = nothing
    * acts on it, and no client could tell: another value is accepted with a warning.
    */
-  readonly built: boolean | "moot";
+  readonly supported: boolean | "ignored";
   /** What of it patterns of CONFIG GET do not find: Redis 7.0 hides it too, or it is younger and without effect. */
   readonly hidden?: "row" | "alias";
 }
 
-type Options = Partial<Pick<Directive, "alias" | "change" | "watched" | "built" | "hidden">>;
+type Options = Partial<Pick<Directive, "alias" | "change" | "watched" | "supported" | "hidden">>;
 
 function row<V>(kind: Kind<V>, initial: string | readonly string[], options: Options = {}): Directive<V> {
   const words = typeof initial === "string" ? [initial] : initial;
-  return { kind, initial: words, change: "runtime", watched: false, built: true, ...options };
+  return { kind, initial: words, change: "runtime", watched: false, supported: true, ...options };
 }
 
 const START: Options = { change: "start" };
-const UNBUILT: Options = { built: false };
-const UNBUILT_START: Options = { built: false, change: "start" };
-const MOOT: Options = { built: "moot" };
-const MOOT_START: Options = { built: "moot", change: "start" };
+const UNSUPPORTED: Options = { supported: false };
+const UNSUPPORTED_START: Options = { supported: false, change: "start" };
+const IGNORED: Options = { supported: "ignored" };
+const IGNORED_START: Options = { supported: "ignored", change: "start" };
 /** Not every runtime can have the process called otherwise. */
-const TITLE: Options = { built: canSetProcessTitle ? true : "moot" };
-const HIDDEN_UNBUILT: Options = { built: false, hidden: "row" };
-const HIDDEN_MOOT: Options = { built: "moot", hidden: "row" };
+const TITLE: Options = { supported: canSetProcessTitle ? true : "ignored" };
+const HIDDEN_UNSUPPORTED: Options = { supported: false, hidden: "row" };
+const HIDDEN_IGNORED: Options = { supported: "ignored", hidden: "row" };
 const alias = (name: string): Options => ({ alias: name });
 const hiddenAlias = (name: string): Options => ({ alias: name, hidden: "alias" });
 
@@ -67,7 +67,7 @@ const no = (options?: Options): Directive<boolean> => row(flag(), "no", options)
 const count = (initial: number, min: number, max: number | bigint, options?: Options): Directive<number> =>
   row(integer(min, max), String(initial), options);
 const port = (initial: number, options?: Options): Directive<number> => count(initial, 0, 65535, options);
-const none = (options?: Options): Directive<string> => row(string(), "", options);
+const emptyString = (options?: Options): Directive<string> => row(string(), "", options);
 
 const signals = choices(["default", "save", "nosave", "now", "force"], (words) =>
   words.includes("save") && words.includes("nosave")
@@ -87,9 +87,9 @@ const hostname = string((word) => {
  * where a comma, a space or a quote would be read as something else.
  * @param longest what the message that tells it has room for
  */
-const announcedAddress = (longest: number) =>
+const announcedAddress = (maxLength: number) =>
   string((word) => {
-    if (word.length > longest) return `Addresses must be less than ${longest + 1} characters`;
+    if (word.length > maxLength) return `Addresses must be less than ${maxLength + 1} characters`;
     return hasAddressCharacters(word)
       ? undefined
       : "Addresses may only contain alphanumeric characters, hyphens, underscores, dots, colons or percent signs";
@@ -105,7 +105,7 @@ const guarded = (): Directive<"no" | "yes" | "local"> => row(choice("no", "yes",
 
 const network = {
   bind: row(list(16, "Too many bind addresses specified."), ["127.0.0.1", "-::1"]),
-  "bind-source-addr": none(UNBUILT),
+  "bind-source-addr": emptyString(UNSUPPORTED),
   port: port(6379),
   /** Ours: whoever asks there gets what INFO tells, for Prometheus; 0 = there is none. */
   "metrics-port": port(0),
@@ -114,12 +114,12 @@ const network = {
   timeout: count(0, 0, INT_MAX),
   unixsocket: row(fileName(), "", START),
   unixsocketperm: row(integer(0, 0o777, { octal: true }), "0", START),
-  unixsocketgroup: none({ ...HIDDEN_UNBUILT, change: "start" }),
-  "socket-mark-id": count(0, 0, 4294967295, UNBUILT_START),
+  unixsocketgroup: emptyString({ ...HIDDEN_UNSUPPORTED, change: "start" }),
+  "socket-mark-id": count(0, 0, 4294967295, UNSUPPORTED_START),
   "protected-mode": yes(),
   maxclients: count(10000, 1, 4294967295),
-  "max-new-connections-per-cycle": count(10, 1, 1000, HIDDEN_MOOT),
-  "max-new-tls-connections-per-cycle": count(1, 1, 1000, HIDDEN_MOOT),
+  "max-new-connections-per-cycle": count(10, 1, 1000, HIDDEN_IGNORED),
+  "max-new-tls-connections-per-cycle": count(1, 1, 1000, HIDDEN_IGNORED),
   requirepass: row(anyBytes(), ""),
   "proto-max-bulk-len": row(memory({ min: 1048576 }), "512mb"),
   "client-query-buffer-limit": row(memory({ min: 1048576 }), "1gb"),
@@ -138,52 +138,52 @@ const general = {
   logfile: row(fileName(), "", START),
   /** Valkey 8.1's, which has no json. */
   "log-format": row(choice("legacy", "logfmt", "json"), "legacy"),
-  "hide-user-data-from-log": yes(HIDDEN_MOOT),
-  "syslog-enabled": no(UNBUILT_START),
-  "syslog-ident": row(string(), "redis", MOOT_START),
+  "hide-user-data-from-log": yes(HIDDEN_IGNORED),
+  "syslog-enabled": no(UNSUPPORTED_START),
+  "syslog-ident": row(string(), "redis", IGNORED_START),
   "syslog-facility": row(
     choice("user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"),
     "local0",
-    MOOT_START,
+    IGNORED_START,
   ),
   databases: count(16, 1, 16, START),
   dir: row(fileName(), ".", { change: "protected", watched: true }),
-  "always-show-logo": no(MOOT_START),
+  "always-show-logo": no(IGNORED_START),
   "set-proc-title": yes({ ...START, ...TITLE }),
   "proc-title-template": row(string(validateTitleTemplate), "{title} {listen-addr} {server-mode}", TITLE),
   "crash-log-enabled": yes(),
-  "crash-memcheck-enabled": yes(MOOT),
+  "crash-memcheck-enabled": yes(IGNORED),
   "enable-protected-configs": guarded(),
   "enable-debug-command": guarded(),
-  "enable-module-command": row(choice("no", "yes", "local"), "no", UNBUILT_START),
+  "enable-module-command": row(choice("no", "yes", "local"), "no", UNSUPPORTED_START),
   "shutdown-timeout": count(10, 0, INT_MAX),
   "shutdown-on-sigint": row(signals, "default"),
   "shutdown-on-sigterm": row(signals, "default"),
-  "ignore-warnings": none(MOOT),
-  "use-exit-on-panic": no(HIDDEN_MOOT),
-  "watchdog-period": count(0, 0, INT_MAX, HIDDEN_MOOT),
-  "disable-thp": yes(MOOT_START),
-  "oom-score-adj": row(choice("no", "yes", "relative", "absolute"), "no", MOOT),
-  "oom-score-adj-values": row(oomScores, ["0", "200", "800"], MOOT),
-  "io-threads": count(1, 1, 128, MOOT_START),
-  "io-threads-do-reads": no(MOOT_START),
-  "events-per-io-thread": count(2, 0, INT_MAX, HIDDEN_MOOT),
-  "prefetch-batch-max-size": count(16, 0, 128, HIDDEN_MOOT),
-  server_cpulist: none({ ...MOOT_START, ...hiddenAlias("server-cpulist") }),
-  bio_cpulist: none({ ...MOOT_START, ...hiddenAlias("bio-cpulist") }),
-  aof_rewrite_cpulist: none({ ...MOOT_START, ...hiddenAlias("aof-rewrite-cpulist") }),
-  bgsave_cpulist: none({ ...MOOT_START, ...hiddenAlias("bgsave-cpulist") }),
-  "jemalloc-bg-thread": yes(MOOT),
-  "locale-collate": none(HIDDEN_UNBUILT),
-  "availability-zone": none(HIDDEN_UNBUILT),
-  "extended-redis-compatibility": no(HIDDEN_MOOT),
+  "ignore-warnings": emptyString(IGNORED),
+  "use-exit-on-panic": no(HIDDEN_IGNORED),
+  "watchdog-period": count(0, 0, INT_MAX, HIDDEN_IGNORED),
+  "disable-thp": yes(IGNORED_START),
+  "oom-score-adj": row(choice("no", "yes", "relative", "absolute"), "no", IGNORED),
+  "oom-score-adj-values": row(oomScores, ["0", "200", "800"], IGNORED),
+  "io-threads": count(1, 1, 128, IGNORED_START),
+  "io-threads-do-reads": no(IGNORED_START),
+  "events-per-io-thread": count(2, 0, INT_MAX, HIDDEN_IGNORED),
+  "prefetch-batch-max-size": count(16, 0, 128, HIDDEN_IGNORED),
+  server_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("server-cpulist") }),
+  bio_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bio-cpulist") }),
+  aof_rewrite_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("aof-rewrite-cpulist") }),
+  bgsave_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bgsave-cpulist") }),
+  "jemalloc-bg-thread": yes(IGNORED),
+  "locale-collate": emptyString(HIDDEN_UNSUPPORTED),
+  "availability-zone": emptyString(HIDDEN_UNSUPPORTED),
+  "extended-redis-compatibility": no(HIDDEN_IGNORED),
 };
 
 const keyspace = {
   maxmemory: row(
     memory({
       max: MEMORY_CEILING,
-      tooMuch: `argument must be at most ${MEMORY_CEILING}: a node's keyspace is limited to 4 GiB`,
+      tooLargeMessage: `argument must be at most ${MEMORY_CEILING}: a node's keyspace is limited to 4 GiB`,
     }),
     "0",
   ),
@@ -205,8 +205,8 @@ const keyspace = {
   "lfu-log-factor": count(10, 0, INT_MAX),
   "lfu-decay-time": count(1, 0, INT_MAX),
   hz: row(integer(0, INT_MAX, { clamp: [1, 500] }), "10"),
-  "dynamic-hz": yes(MOOT),
-  activerehashing: yes(MOOT),
+  "dynamic-hz": yes(IGNORED),
+  activerehashing: yes(IGNORED),
   "active-expire-effort": count(1, 1, 10),
   // What is big is given back by and by whatever these five and replica-lazy-flush say: either value is served.
   "lazyfree-lazy-eviction": no(),
@@ -219,7 +219,7 @@ const keyspace = {
   "active-defrag-cycle-min": count(1, 1, 99),
   "active-defrag-cycle-max": count(25, 1, 99),
   "active-defrag-ignore-bytes": row(memory({ min: 1 }), "8mb"),
-  "active-defrag-max-scan-fields": count(1000, 1, LONG_MAX, MOOT),
+  "active-defrag-max-scan-fields": count(1000, 1, LONG_MAX, IGNORED),
   "active-defrag-threshold-lower": count(10, 0, 1000),
   "active-defrag-threshold-upper": count(100, 0, 1000),
   "hash-max-listpack-entries": count(512, 0, LONG_MAX, alias("hash-max-ziplist-entries")),
@@ -228,8 +228,8 @@ const keyspace = {
   "list-compress-depth": count(0, 0, INT_MAX),
   "list-max-listpack-size": count(-2, -INT_MAX - 1, INT_MAX, alias("list-max-ziplist-size")),
   "set-max-intset-entries": count(512, 0, LONG_MAX),
-  "set-max-listpack-entries": count(128, 0, LONG_MAX, HIDDEN_MOOT),
-  "set-max-listpack-value": count(64, 0, LONG_MAX, HIDDEN_MOOT),
+  "set-max-listpack-entries": count(128, 0, LONG_MAX, HIDDEN_IGNORED),
+  "set-max-listpack-value": count(64, 0, LONG_MAX, HIDDEN_IGNORED),
   "stream-node-max-bytes": row(memory(), "4096"),
   "stream-node-max-entries": count(100, 0, LONG_MAX),
   "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
@@ -238,7 +238,7 @@ const keyspace = {
   "sanitize-dump-payload": row(choice("no", "yes", "clients"), "no"),
 };
 
-const observation = {
+const monitoring = {
   "slowlog-log-slower-than": count(10000, -1, LONG_MAX),
   "slowlog-max-len": count(128, 0, LONG_MAX),
   "latency-monitor-threshold": count(0, 0, LONG_MAX),
@@ -248,15 +248,15 @@ const observation = {
   /** Ours: what one interpreter may use. There is one for scripts and one for functions. */
   "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
   "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
-  "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels", MOOT),
-  "acllog-max-len": count(128, 0, LONG_MAX, MOOT),
-  aclfile: none(UNBUILT_START),
+  "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels", IGNORED),
+  "acllog-max-len": count(128, 0, LONG_MAX, IGNORED),
+  aclfile: emptyString(UNSUPPORTED_START),
 };
 
 const replication = {
   replicaof: row(address(), ["no", "one"], { change: "start", alias: "slaveof" }),
   masterauth: row(anyBytes(), "", hiddenAlias("primaryauth")),
-  masteruser: none(hiddenAlias("primaryuser")),
+  masteruser: emptyString(hiddenAlias("primaryuser")),
   "replica-serve-stale-data": yes(alias("slave-serve-stale-data")),
   "replica-read-only": yes(alias("slave-read-only")),
   "replica-priority": count(100, 0, INT_MAX, alias("slave-priority")),
@@ -265,22 +265,22 @@ const replication = {
   "replica-announce-port": port(0, alias("slave-announce-port")),
   "replica-lazy-flush": no(alias("slave-lazy-flush")),
   "replica-ignore-maxmemory": yes(alias("slave-ignore-maxmemory")),
-  "replica-ignore-disk-write-errors": no(MOOT),
+  "replica-ignore-disk-write-errors": no(IGNORED),
   "repl-timeout": count(60, 1, INT_MAX),
   "repl-ping-replica-period": count(10, 1, INT_MAX, alias("repl-ping-slave-period")),
   "repl-backlog-size": row(memory({ min: 1, atLeast: 16384 }), "1mb"),
   "repl-backlog-ttl": count(3600, 0, LONG_MAX),
-  "repl-disable-tcp-nodelay": no(MOOT),
-  "repl-diskless-sync": yes(MOOT),
+  "repl-disable-tcp-nodelay": no(IGNORED),
+  "repl-diskless-sync": yes(IGNORED),
   /** Redis waits 5 seconds for more replicas to share a copy; here they may still join one that has begun. */
   "repl-diskless-sync-delay": count(0, 0, INT_MAX),
   "repl-diskless-sync-max-replicas": count(0, 0, INT_MAX),
-  "dual-channel-replication-enabled": no(HIDDEN_MOOT),
+  "dual-channel-replication-enabled": no(HIDDEN_IGNORED),
   /** Whether a copy is left as the dump. It is loaded alike in any case. */
   "repl-diskless-load": row(choice("disabled", "on-empty-db", "swapdb"), "disabled"),
   "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),
   "min-replicas-max-lag": count(10, 0, INT_MAX, alias("min-slaves-max-lag")),
-  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", UNBUILT),
+  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", UNSUPPORTED),
 };
 
 const cluster = {
@@ -292,12 +292,12 @@ const cluster = {
   "cluster-port": port(0, START),
   "cluster-announce-ip": row(announcedAddress(ADDRESS_LENGTH), ""),
   "cluster-announce-hostname": row(hostname, ""),
-  "cluster-announce-human-nodename": row(hostname, "", HIDDEN_MOOT),
-  "cluster-announce-client-ipv4": none(HIDDEN_UNBUILT),
-  "cluster-announce-client-ipv6": none(HIDDEN_UNBUILT),
+  "cluster-announce-human-nodename": row(hostname, "", HIDDEN_IGNORED),
+  "cluster-announce-client-ipv4": emptyString(HIDDEN_UNSUPPORTED),
+  "cluster-announce-client-ipv6": emptyString(HIDDEN_UNSUPPORTED),
   "cluster-announce-port": port(0),
   "cluster-announce-bus-port": port(0),
-  "cluster-announce-tls-port": port(0, MOOT),
+  "cluster-announce-tls-port": port(0, IGNORED),
   "cluster-preferred-endpoint-type": row(choice("ip", "hostname", "unknown-endpoint"), "ip"),
   "cluster-migration-barrier": count(1, 0, INT_MAX),
   "cluster-allow-replica-migration": yes(),
@@ -319,8 +319,8 @@ const cluster = {
   "cluster-allow-pubsubshard-when-down": yes(),
   "cluster-slot-stats-enabled": row(slotCounts, "no"),
   /** From Valkey 9. valkey-cli reads it before it migrates keys; a cluster has one database. */
-  "cluster-databases": count(1, 1, INT_MAX, { ...UNBUILT_START, hidden: "row" }),
-  "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_MOOT),
+  "cluster-databases": count(1, 1, INT_MAX, { ...UNSUPPORTED_START, hidden: "row" }),
+  "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_IGNORED),
   "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
   /** Valkey 9's. */
   "cluster-slot-migration-log-max-len": count(1000, 0, LONG_MAX),
@@ -334,8 +334,8 @@ const persistence = {
   rdbchecksum: yes(START),
   "rdb-del-sync-files": no(),
   "rdb-key-save-delay": count(0, -INT_MAX - 1, INT_MAX, { hidden: "row" }),
-  "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_UNBUILT),
-  "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_MOOT),
+  "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_UNSUPPORTED),
+  "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_IGNORED),
   /** On: the disk begins with a file while it is still being written. */
   "rdb-save-incremental-fsync": yes(),
   appendonly: no(),
@@ -353,33 +353,33 @@ const persistence = {
 };
 
 const tls = {
-  "tls-port": port(0, UNBUILT),
-  "tls-cluster": no(UNBUILT),
-  "tls-replication": no(UNBUILT),
-  "tls-auth-clients": row(choice("no", "yes", "optional"), "yes", MOOT),
-  "tls-cert-file": none(UNBUILT),
-  "tls-key-file": none(UNBUILT),
-  "tls-key-file-pass": none(UNBUILT),
-  "tls-client-cert-file": none(UNBUILT),
-  "tls-client-key-file": none(UNBUILT),
-  "tls-client-key-file-pass": none(UNBUILT),
-  "tls-ca-cert-file": none(UNBUILT),
-  "tls-ca-cert-dir": none(UNBUILT),
-  "tls-dh-params-file": none(UNBUILT),
-  "tls-ciphers": none(UNBUILT),
-  "tls-ciphersuites": none(UNBUILT),
-  "tls-protocols": none(UNBUILT),
-  "tls-prefer-server-ciphers": no(MOOT),
-  "tls-session-caching": yes(MOOT),
-  "tls-session-cache-size": count(20480, 0, INT_MAX, MOOT),
-  "tls-session-cache-timeout": count(300, 0, INT_MAX, MOOT),
+  "tls-port": port(0, UNSUPPORTED),
+  "tls-cluster": no(UNSUPPORTED),
+  "tls-replication": no(UNSUPPORTED),
+  "tls-auth-clients": row(choice("no", "yes", "optional"), "yes", IGNORED),
+  "tls-cert-file": emptyString(UNSUPPORTED),
+  "tls-key-file": emptyString(UNSUPPORTED),
+  "tls-key-file-pass": emptyString(UNSUPPORTED),
+  "tls-client-cert-file": emptyString(UNSUPPORTED),
+  "tls-client-key-file": emptyString(UNSUPPORTED),
+  "tls-client-key-file-pass": emptyString(UNSUPPORTED),
+  "tls-ca-cert-file": emptyString(UNSUPPORTED),
+  "tls-ca-cert-dir": emptyString(UNSUPPORTED),
+  "tls-dh-params-file": emptyString(UNSUPPORTED),
+  "tls-ciphers": emptyString(UNSUPPORTED),
+  "tls-ciphersuites": emptyString(UNSUPPORTED),
+  "tls-protocols": emptyString(UNSUPPORTED),
+  "tls-prefer-server-ciphers": no(IGNORED),
+  "tls-session-caching": yes(IGNORED),
+  "tls-session-cache-size": count(20480, 0, INT_MAX, IGNORED),
+  "tls-session-cache-timeout": count(300, 0, INT_MAX, IGNORED),
 };
 
 export const DIRECTIVES = {
   ...network,
   ...general,
   ...keyspace,
-  ...observation,
+  ...monitoring,
   ...replication,
   ...cluster,
   ...persistence,
@@ -391,7 +391,7 @@ export const GROUPS = {
   Connections: network,
   General: general,
   "Keys and memory": keyspace,
-  "Monitoring, scripting and ACL": observation,
+  "Monitoring, scripting and ACL": monitoring,
   Replication: replication,
   Cluster: cluster,
   Persistence: persistence,
@@ -405,7 +405,7 @@ export type ValueOf<N extends Name> = (typeof DIRECTIVES)[N] extends Directive<i
 export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Name];
 
 /** Words a configuration of Redis may hold that are no settings; each is refused for its own reason. */
-export const FOREIGN: Readonly<Record<string, string>> = {
+export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
   loadmodule: "modules are not supported",
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
@@ -416,7 +416,7 @@ export const FOREIGN: Readonly<Record<string, string>> = {
 export const OTHER_LINES: ReadonlySet<string> = new Set(["include", "rename-command"]);
 
 /** Names that once were directives: Redis 7.0 passes over a line of one with one value, whatever that is. */
-export const RETIRED: ReadonlySet<string> = new Set([
+export const OBSOLETE_DIRECTIVES: ReadonlySet<string> = new Set([
   "list-max-ziplist-entries",
   "list-max-ziplist-value",
   "lua-replicate-commands",

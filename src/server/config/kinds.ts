@@ -21,9 +21,9 @@ export interface Kind<V> {
    */
   parse(words: readonly string[], before?: Setting<V>): Setting<V>;
   /** Takes several words; one that holds them all will do too. */
-  readonly takesSeveral?: true;
+  readonly takesMultipleWords?: true;
   /** CONFIG SET, and the first line of a file, begin anew instead of adding to what was there; later lines add up. */
-  readonly replacedAtRunTime?: true;
+  readonly replacesAtRunTime?: true;
   /** The lines CONFIG REWRITE writes, without the directive's name. */
   lines(setting: Setting<V>): readonly string[];
 }
@@ -42,7 +42,7 @@ function single(words: readonly string[]): string {
 }
 
 /** The words of a directive that takes several, where one empty word stands for none. */
-export function several(words: readonly string[]): readonly string[] {
+export function listWords(words: readonly string[]): readonly string[] {
   return words.length === 1 && words[0] === "" ? [] : words;
 }
 
@@ -120,7 +120,7 @@ export interface MemoryOptions {
   /** Smaller values are raised to this, silently. */
   readonly atLeast?: number;
   /** Said in place of the range when a value exceeds `max`. */
-  readonly tooMuch?: string;
+  readonly tooLargeMessage?: string;
   /** `5%` is allowed too, and held as -5. */
   readonly percent?: boolean;
 }
@@ -139,7 +139,8 @@ export function memory(options: MemoryOptions = {}): Kind<number> {
       }
       const bytes = parseMemory(word);
       if (bytes === undefined) throw new ConfigError(`argument must be a ${wanted} value`);
-      if (bytes > max && options.tooMuch !== undefined) throw new ConfigError(options.tooMuch);
+      if (bytes > max && options.tooLargeMessage !== undefined)
+        throw new ConfigError(options.tooLargeMessage);
       if (bytes < min || bytes > max)
         throw new ConfigError(`argument must be between ${min} and ${max} inclusive`);
       const value = Math.max(Number(bytes), options.atLeast ?? 0);
@@ -180,7 +181,7 @@ export function choices<const W extends string>(
   validate: (words: readonly W[]) => string | undefined,
 ): Kind<readonly W[]> {
   return {
-    takesSeveral: true,
+    takesMultipleWords: true,
     parse(words) {
       const found = words.map((word) => options.find((option) => option === word.toLowerCase()));
       const known = options.filter((option) => found.includes(option));
@@ -219,12 +220,12 @@ export function anyBytes(validate: (word: string) => string | undefined = () => 
 }
 
 /** A list of words, as `bind` takes. @param tooMany said when there are more than `limit` */
-export function list(limit: number, tooMany: string): Kind<readonly string[]> {
+export function list(limit: number, tooManyMessage: string): Kind<readonly string[]> {
   return {
-    takesSeveral: true,
+    takesMultipleWords: true,
     parse(words) {
-      const value = several(words);
-      if (value.length > limit) throw new ConfigError(tooMany);
+      const value = listWords(words);
+      if (value.length > limit) throw new ConfigError(tooManyMessage);
       return { value, text: value.join(" ") };
     },
     lines: ({ value }) => [listText(value)],
@@ -246,7 +247,7 @@ export interface Address {
 /** `host port`, or `no one` for none. */
 export function address(): Kind<Address | undefined> {
   return {
-    takesSeveral: true,
+    takesMultipleWords: true,
     parse(words) {
       const [host, port, ...rest] = words;
       if (host === undefined || port === undefined || rest.length > 0)

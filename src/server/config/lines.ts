@@ -70,14 +70,14 @@ export function printable(text: string): string {
  */
 export function readLines(
   texts: readonly string[],
-  whereIs: (line: number) => Omit<Line, "text" | "words">,
+  locate: (line: number) => Omit<Line, "text" | "words">,
   refuse: ConfigErrorHandler = throwConfigError,
 ): Line[] {
   const lines: Line[] = [];
   for (const [index, raw] of texts.entries()) {
     const text = trimmed(raw);
     if (text === "" || text.startsWith("#")) continue;
-    const line = { text, ...whereIs(index + 1) };
+    const line = { text, ...locate(index + 1) };
     const words = splitWords(text);
     const invisible = describeInvisibleMargin(text);
     if (text.includes("\0")) refuse(FatalConfigError.at(line, nulReason(text)));
@@ -110,10 +110,10 @@ export function readFileLines(
   refuse?: ConfigErrorHandler,
   isIncluded = false,
 ): Line[] {
-  const whereIs = (line: number): Omit<Line, "text" | "words"> => ({
+  const locate = (line: number): Omit<Line, "text" | "words"> => ({
     where: `the configuration file ${file}, at line ${line}`,
     place: `${file}:${line}`,
     isIncluded,
   });
-  return readLines(fileLines(content), whereIs, refuse);
+  return readLines(fileLines(content), locate, refuse);
 }

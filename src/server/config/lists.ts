@@ -1,5 +1,5 @@
 // Directives whose value has a grammar of its own: save points, output limits, event classes and the like.
-import { choices, ConfigError, type Kind, parseMemory, several, type Setting } from "./kinds.ts";
+import { choices, ConfigError, type Kind, parseMemory, listWords, type Setting } from "./kinds.ts";
 
 export interface SavePoint {
   readonly seconds: number;
@@ -8,10 +8,10 @@ export interface SavePoint {
 
 /** `save 900 1 300 10`: pairs of seconds and changes; an empty argument for no snapshots. Lines add up. */
 export const savePoints: Kind<readonly SavePoint[]> = {
-  takesSeveral: true,
-  replacedAtRunTime: true,
+  takesMultipleWords: true,
+  replacesAtRunTime: true,
   parse(words, before) {
-    const numbers = several(words);
+    const numbers = listWords(words);
     if (words.length === 1 && numbers.length === 0) return { value: [], text: "" };
     const points: SavePoint[] = [...(before?.value ?? [])];
     for (let i = 0; i < numbers.length; i += 2) {
@@ -43,9 +43,9 @@ const NO_LIMIT: OutputLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
 
 /** `client-output-buffer-limit class hard soft seconds ...`; a class not named keeps what it had. */
 export const outputLimits: Kind<OutputLimits> = {
-  takesSeveral: true,
+  takesMultipleWords: true,
   parse(words, before) {
-    const parts = several(words);
+    const parts = listWords(words);
     if (parts.length % 4 !== 0) {
       throw new ConfigError("Wrong number of arguments in buffer limit configuration.");
     }
@@ -81,7 +81,7 @@ function limitLines(limits: OutputLimits, replicaName: string): string[] {
 
 /** Three process scores, for master, replica and background child. */
 export const oomScores: Kind<readonly number[]> = {
-  takesSeveral: true,
+  takesMultipleWords: true,
   parse(parts) {
     if (parts.length !== 3) throw new ConfigError("wrong number of arguments");
     const value = parts.map(Number);
@@ -95,9 +95,9 @@ export const oomScores: Kind<readonly number[]> = {
 
 /** Percentiles between 0 and 100, or an empty argument for none. */
 export const percentiles: Kind<readonly number[]> = {
-  takesSeveral: true,
+  takesMultipleWords: true,
   parse(words) {
-    const parts = several(words);
+    const parts = listWords(words);
     if (parts.some((part) => !/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+|0x[0-9a-f]+)(e[+-]?[0-9]+)?$/i.test(part))) {
       throw new ConfigError("Invalid latency-tracking-info-percentiles parameters");
     }
@@ -139,7 +139,7 @@ const slotCountWords = choices(["no", "yes", ...SLOT_COUNTS], () => undefined);
 
 /** `cluster-slot-stats-enabled cpu net`. */
 export const slotCounts: Kind<readonly SlotCount[]> = {
-  takesSeveral: true,
+  takesMultipleWords: true,
   parse(words) {
     const given: readonly string[] = slotCountWords.parse(words).value;
     const value = SLOT_COUNTS.filter((count) => given.includes("yes") || given.includes(count));

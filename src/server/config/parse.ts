@@ -4,7 +4,14 @@ import { absolute } from "../../io/disk.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { ConfigError } from "./kinds.ts";
-import { FOREIGN, type Name, OTHER_LINES, RETIRED, findDirective, spellings } from "./directives.ts";
+import {
+  REJECTED_DIRECTIVES,
+  type Name,
+  OTHER_LINES,
+  OBSOLETE_DIRECTIVES,
+  findDirective,
+  spellings,
+} from "./directives.ts";
 import type { Config } from "./config.ts";
 import { readDefaultUser } from "./default-user.ts";
 import {
@@ -26,19 +33,19 @@ export interface Files {
 }
 
 /** Told what becomes of each line. */
-export interface Reader {
+export interface LineListener {
   readonly refuse: ConfigErrorHandler;
   /** The line has been obeyed. @param name of the directive it sets, if it sets one */
-  obeyed?(line: Line, name: Name | undefined): void;
-  passedOver?(line: Line, why: string): void;
+  onApplied?(line: Line, name: Name | undefined): void;
+  onIgnored?(line: Line, why: string): void;
 }
 
-const STARTING: Reader = { refuse: throwConfigError };
+const FAIL_FAST_READER: LineListener = { refuse: throwConfigError };
 
 export const NOT_A_SENTINEL =
   "sentinel directive while not in sentinel mode: start a sentinel with 'slotmesh sentinel <file>'";
 
-const DEEPEST_INCLUDE = 16;
+const MAX_INCLUDE_DEPTH = 16;
 
 /**
  * Gives every line to `config`, included files' lines where they are included.
@@ -48,7 +55,7 @@ export function applyLines(
   config: Config,
   lines: readonly Line[],
   files: Files,
-  reader = STARTING,
+  reader = FAIL_FAST_READER,
   includeStack: readonly string[] = [],
 ): void {
   for (const line of lines) {
@@ -64,16 +71,16 @@ export function applyLines(
   }
 }
 
-function applyLine(config: Config, line: Line, reader: Reader): void {
+function applyLine(config: Config, line: Line, reader: LineListener): void {
   const [name = "", ...words] = line.words;
   const directive = findDirective(name);
-  const isRetired = RETIRED.has(name.toLowerCase()) && words.length === 1;
+  const isRetired = OBSOLETE_DIRECTIVES.has(name.toLowerCase()) && words.length === 1;
   if (name.toLowerCase() === "sentinel") addSentinelLine(config, line);
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
   else if (directive !== undefined) setDirective(config, line, directive);
-  else if (isRetired) return reader.passedOver?.(line, "obsolete directive");
+  else if (isRetired) return reader.onIgnored?.(line, "obsolete directive");
   else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
-  reader.obeyed?.(line, directive);
+  reader.onApplied?.(line, directive);
 }
 
 function setDirective(config: Config, line: Line, name: Name): void {
@@ -90,7 +97,7 @@ function setDirective(config: Config, line: Line, name: Name): void {
 }
 
 /** The path of a file to include: behind `dir` it is relative to that. */
-function inside(config: Config, path: string): string {
+function resolveIncludePath(config: Config, path: string): string {
   return config.isDefault("dir") ? path : absolute(path, config.path("dir"));
 }
 
@@ -100,35 +107,35 @@ function addSentinelLine({ sentinelLines }: Config, line: Line): void {
   sentinelLines.push(line);
 }
 
-function declareUser(config: Config, line: Line, reader: Reader): void {
+function declareUser(config: Config, line: Line, reader: LineListener): void {
   config.defaultUsers.push(readDefaultUser(line));
   // The rules are left out of the report because they may contain a password.
-  reader.passedOver?.({ ...line, text: "user default" }, "only requirepass controls access");
+  reader.onIgnored?.({ ...line, text: "user default" }, "only requirepass controls access");
 }
 
 function include(
   config: Config,
   line: Line,
   files: Files,
-  reader: Reader,
+  reader: LineListener,
   includeStack: readonly string[],
 ): void {
   const [, word, ...rest] = line.words;
   if (word === undefined || rest.length > 0) throw FatalConfigError.at(line, "wrong number of arguments");
   const refusal = (reason: string): FatalConfigError => FatalConfigError.at(line, reason);
-  for (const path of filesNamed(inside(config, toUnicode(word)), files)) {
-    if (includeStack.includes(path) || includeStack.length >= DEEPEST_INCLUDE)
-      throw refusal(`include cycle, or more than ${DEEPEST_INCLUDE} levels of includes`);
+  for (const path of expandPath(resolveIncludePath(config, toUnicode(word)), files)) {
+    if (includeStack.includes(path) || includeStack.length >= MAX_INCLUDE_DEPTH)
+      throw refusal(`include cycle, or more than ${MAX_INCLUDE_DEPTH} levels of includes`);
     const inner = readFileLines(readFile(files, path, refusal), path, reader.refuse, true);
     applyLines(config, inner, files, reader, [...includeStack, path]);
   }
-  reader.obeyed?.(line, undefined);
+  reader.onApplied?.(line, undefined);
 }
 
 export const isPattern = (path: string): boolean => /[*?[]/.test(path);
 
 /** One file, or those a pattern names, if any. */
-export function filesNamed(path: string, files: Files): readonly string[] {
+export function expandPath(path: string, files: Files): readonly string[] {
   return isPattern(path) ? files.expand(path) : [path];
 }
 
@@ -147,9 +154,11 @@ export function readFile(
 
 /** Why a first word is no directive, with the one that was probably meant. */
 function unknownReason(name: string, isSentinel: boolean): string {
-  const foreign = Object.hasOwn(FOREIGN, name.toLowerCase()) ? FOREIGN[name.toLowerCase()] : undefined;
+  const foreign = Object.hasOwn(REJECTED_DIRECTIVES, name.toLowerCase())
+    ? REJECTED_DIRECTIVES[name.toLowerCase()]
+    : undefined;
   if (foreign !== undefined) return foreign;
-  const isKnown = RETIRED.has(name.toLowerCase()) || OTHER_LINES.has(name.toLowerCase());
+  const isKnown = OBSOLETE_DIRECTIVES.has(name.toLowerCase()) || OTHER_LINES.has(name.toLowerCase());
   const suggested =
     isKnown || describeLookalike(name) !== undefined
       ? undefined

@@ -57,12 +57,12 @@ export interface PoolSettings {
   /** 0 = no statistics. */
   readonly statsPort: number;
   /** Clients at a time, in each process; 0 = as many as there are open files. */
-  readonly mostClients: number;
+  readonly maxClients: number;
   /** Bytes of answers a client may leave unread; one answer may be longer. */
-  readonly mostUnread: number;
+  readonly outputLimitBytes: number;
   /** How long a shard may take to answer, milliseconds; 0 = as long as it likes. */
   readonly timeoutMs: number;
-  readonly connectsAtOnce: boolean;
+  readonly preconnects: boolean;
   /** Whether the system asks after clients that are silent for long. */
   readonly keepsAlive: boolean;
   /** Connections to each shard that clients share. */
@@ -76,10 +76,10 @@ export interface PoolSettings {
 }
 
 /** Ketama's first users had this port everywhere, and left it out of the name. */
-const NAMELESS_PORT = 11_211;
+const MEMCACHED_PORT = 11_211;
 
-const LEAST_OUTPUT = 1_048_576;
-const MOST_SERVER_WEIGHT = 2_147_483_647;
+const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
+const MAX_SERVER_WEIGHT = 2_147_483_647;
 
 const DEFAULTS = {
   hash: "fnv1a_64",
@@ -112,8 +112,8 @@ const LISTS = ["servers", "sentinels", "cluster"] as const;
 const KNOWN = ["listen", ...LISTS, ...Object.keys(DEFAULTS)];
 
 /** They would have no effect. */
-const OF_CLUSTERS = ["read_from"] as const;
-const NOT_OF_CLUSTERS = [
+const CLUSTER_ONLY_SETTINGS = ["read_from"] as const;
+const NON_CLUSTER_SETTINGS = [
   "servers",
   "sentinels",
   "hash",
@@ -138,9 +138,9 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
     const at = range === undefined || range === null ? "" : `, line ${lines.linePos(range[0]!).line}`;
     throw new StartError(`${file}${at}: ${reason}`);
   };
-  const [wrong] = document.errors;
-  if (wrong !== undefined)
-    fail({ range: wrong.pos }, wrong.message.split("\n")[0]!.replace(/ at line .*$/, ""));
+  const [syntaxError] = document.errors;
+  if (syntaxError !== undefined)
+    fail({ range: syntaxError.pos }, syntaxError.message.split("\n")[0]!.replace(/ at line .*$/, ""));
   if (!isMap(document.contents) || document.contents.items.length === 0)
     return fail(document.contents, "the file defines no pool");
   const pools = document.contents.items.map((pair) => new PoolReader(pair, fail).read());
@@ -194,7 +194,7 @@ class PoolReader {
     const [sentinels, cluster] = (["sentinels", "cluster"] as const).map((name) =>
       this.#list(name).map(({ text, node }) => this.#address(text, node)),
     ) as [Address[], Address[]];
-    for (const name of cluster.length > 0 ? NOT_OF_CLUSTERS : OF_CLUSTERS) {
+    for (const name of cluster.length > 0 ? NON_CLUSTER_SETTINGS : CLUSTER_ONLY_SETTINGS) {
       if (!this.#nodes.has(name)) continue;
       const reason = cluster.length > 0 ? "cannot be combined with 'cluster'" : "requires 'cluster'";
       this.#refuse(name, `'${name}' ${reason}`);
@@ -225,10 +225,10 @@ class PoolReader {
       database: this.#number("redis_db"),
       statsPort: this.#number("stats_port"),
       workerCount: this.#workers(),
-      mostClients: this.#number("client_connections"),
-      mostUnread: this.#memory("client_output_limit"),
+      maxClients: this.#number("client_connections"),
+      outputLimitBytes: this.#memory("client_output_limit"),
       timeoutMs: this.#number("timeout"),
-      connectsAtOnce: this.#flag("preconnect"),
+      preconnects: this.#flag("preconnect"),
       keepsAlive: this.#flag("tcpkeepalive"),
       connectionCount: this.#number("server_connections", 1),
       ejectsShards: this.#flag("auto_eject_hosts"),
@@ -280,7 +280,7 @@ class PoolReader {
 
   #memory(name: keyof Values): number {
     const bytes = Number(parseMemory(String(this.#values[name])));
-    if (bytes >= LEAST_OUTPUT && Number.isSafeInteger(bytes)) return bytes;
+    if (bytes >= MIN_OUTPUT_LIMIT_BYTES && Number.isSafeInteger(bytes)) return bytes;
     return this.#refuse(
       name,
       `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#values[name]}'`,
@@ -344,11 +344,11 @@ class PoolReader {
     return { host: host.replace(/^\[(.*)\]$/, "$1"), port: Number(port) };
   }
 
-  #shards(areWatched: boolean): readonly ShardSettings[] {
+  #shards(usesSentinels: boolean): readonly ShardSettings[] {
     const lines = this.#list("servers");
     if (lines.length === 0) this.#refuse("servers", `the pool ${this.#name} has no 'servers'`);
     const shards = lines.map(({ text, node }) =>
-      areWatched ? this.#watched(text, node) : this.#shard(text, node),
+      usesSentinels ? this.#sentinelShard(text, node) : this.#shard(text, node),
     );
     if (shards.reduce((sum, { weight }) => sum + weight, 0) > MAX_TOTAL_WEIGHT)
       this.#refuse("servers", `the sum of the server weights must not exceed ${MAX_TOTAL_WEIGHT}`);
@@ -361,15 +361,15 @@ class PoolReader {
 
   /** `host:port:weight name` or `/path:weight name`, the name may be missing. */
   #shard(text: string, node: unknown): ShardSettings {
-    if (text.startsWith("/")) return this.#local(text, node);
+    if (text.startsWith("/")) return this.#unixShard(text, node);
     const [, hostPort = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (hostPort === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
     const address = this.#address(hostPort, node);
-    const defaultName = address.port === NAMELESS_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
+    const defaultName = address.port === MEMCACHED_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
     return { name: name ?? defaultName, weight: this.#weight(weight, node), address };
   }
 
-  #local(text: string, node: unknown): ShardSettings {
+  #unixShard(text: string, node: unknown): ShardSettings {
     const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (path === "") this.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
     // Twemproxy leaves out the port alone, and not the colon before it.
@@ -381,7 +381,7 @@ class PoolReader {
   }
 
   /** `master:weight name`: what sentinels call the master; weight and name may be missing. */
-  #watched(text: string, node: unknown): ShardSettings {
+  #sentinelShard(text: string, node: unknown): ShardSettings {
     const [, master = "", weight = "1"] = /^([^\s:]+)(?::(\d+))?$/.exec(text) ?? [];
     if (master === "")
       this.fail(
@@ -393,8 +393,8 @@ class PoolReader {
 
   #weight(text: string, node: unknown): number {
     const weight = Number(text);
-    return weight >= 1 && weight <= MOST_SERVER_WEIGHT
+    return weight >= 1 && weight <= MAX_SERVER_WEIGHT
       ? weight
-      : this.fail(node, `a weight must be between 1 and ${MOST_SERVER_WEIGHT}, not ${text}`);
+      : this.fail(node, `a weight must be between 1 and ${MAX_SERVER_WEIGHT}, not ${text}`);
   }
 }

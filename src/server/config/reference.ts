@@ -1,6 +1,6 @@
 // Generates the tables of docs/configuration.md from the directive table.
-import { ABOUT } from "./about.ts";
-import { type Directive, FOREIGN, GROUPS, type Name, RETIRED } from "./directives.ts";
+import { DESCRIPTIONS } from "./about.ts";
+import { type Directive, REJECTED_DIRECTIVES, GROUPS, type Name, OBSOLETE_DIRECTIVES } from "./directives.ts";
 
 const RUN_TIME: Readonly<Record<Directive["change"], string>> = {
   runtime: "yes",
@@ -14,11 +14,12 @@ const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
 const HEAD =
   line(["directive", "default", "at run time", "description"]) + line(["---", "---", "---", "---"]);
 
-function lineOf(name: Name, { initial, alias = "", change, built }: Directive): string {
+function lineOf(name: Name, { initial, alias = "", change, supported }: Directive): string {
   const spellings = [name, alias].filter((text) => text !== "").map(code);
-  const effect = built === true ? "" : built === "moot" ? "**No effect**: " : "**Only the default**: ";
-  const atRunTime = built === false ? "" : RUN_TIME[change];
-  return line([spellings.join(", "), code(initial.join(" ")), atRunTime, effect + ABOUT[name]]);
+  const effect =
+    supported === true ? "" : supported === "ignored" ? "**No effect**: " : "**Only the default**: ";
+  const atRunTime = supported === false ? "" : RUN_TIME[change];
+  return line([spellings.join(", "), code(initial.join(" ")), atRunTime, effect + DESCRIPTIONS[name]]);
 }
 
 /** Returns the tables as Markdown. Columns are not aligned. */
@@ -27,7 +28,7 @@ export function directiveTables(): string {
     const rows = Object.entries<Directive>(directives).map(([name, row]) => lineOf(name as Name, row));
     return `## ${title}\n\n${HEAD}${rows.join("")}\n`;
   });
-  const refused = Object.entries(FOREIGN).map(([name, reason]) => `- ${code(name)}: ${reason}\n`);
-  const retired = [...RETIRED].map(code).join(", ");
+  const refused = Object.entries(REJECTED_DIRECTIVES).map(([name, reason]) => `- ${code(name)}: ${reason}\n`);
+  const retired = [...OBSOLETE_DIRECTIVES].map(code).join(", ");
   return `${tables.join("")}## Rejected directives\n\n${refused.join("")}\n${retired} are obsolete and ignored, as in Redis 7.0.\n`;
 }

@@ -13,19 +13,19 @@ export function renameCommands(
 ): CommandTable {
   if (lines.length === 0) return table;
   /** By the name it is called by, a command's own name. */
-  const called = new Map(table.commands.map(({ command: { name } }) => [name, name]));
+  const originalNames = new Map(table.commands.map(({ command: { name } }) => [name, name]));
   for (const line of lines) {
     const [, from = "", to = ""] = line.words.map(lowerAscii);
-    const originalName = called.get(from);
+    const originalName = originalNames.get(from);
     if (originalName === undefined) {
-      refuse(FatalConfigError.at(line, unknownReason(from, called.keys())));
+      refuse(FatalConfigError.at(line, unknownReason(from, originalNames.keys())));
       continue;
     }
-    called.delete(from);
-    if (called.has(to)) refuse(FatalConfigError.at(line, "Target command name already exists"));
-    else if (to !== "") called.set(to, originalName);
+    originalNames.delete(from);
+    if (originalNames.has(to)) refuse(FatalConfigError.at(line, "Target command name already exists"));
+    else if (to !== "") originalNames.set(to, originalName);
   }
-  return table.withNames(new Map(Array.from(called, ([call, originalName]) => [originalName, call])));
+  return table.withNames(new Map(Array.from(originalNames, ([call, originalName]) => [originalName, call])));
 }
 
 function unknownReason(name: string, known: Iterable<string>): string {

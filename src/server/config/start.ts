@@ -5,7 +5,7 @@ import { toUnicode } from "../../resp/byte-text.ts";
 import { readArguments } from "./arguments.ts";
 import { Config } from "./config.ts";
 import { throwConfigError, FatalConfigError, readFileLines } from "./lines.ts";
-import { applyLines, type Files, filesNamed, isPattern, type Reader, readFile } from "./parse.ts";
+import { applyLines, type Files, expandPath, isPattern, type LineListener, readFile } from "./parse.ts";
 
 export interface Sources extends Files {
   readStandardInput(): string;
@@ -26,7 +26,7 @@ export function configure(
   args: readonly string[],
   sources: Sources = SYSTEM_SOURCES,
   mode: Mode = "server",
-  reader: Reader = { refuse: throwConfigError },
+  reader: LineListener = { refuse: throwConfigError },
   program?: string,
 ): Config {
   const { file: name, stdin, isSentinel, lines } = readArguments(args);
@@ -36,7 +36,7 @@ export function configure(
   const config = new Config(path, isSentinel || mode === "sentinel" ? [] : undefined, program);
   const apply = (content: string, from: string): void =>
     applyLines(config, readFileLines(content, from, reader.refuse), sources, reader);
-  for (const each of file === undefined ? [] : filesNamed(file, sources))
+  for (const each of file === undefined ? [] : expandPath(file, sources))
     apply(readFile(sources, each), each);
   if (stdin) apply(sources.readStandardInput(), "(standard input)");
   applyLines(config, lines, sources, reader);

@@ -11,7 +11,7 @@ const VARIABLES = {
   "config-file": (config) => config.file ?? "-",
 } as const satisfies Readonly<Record<string, (config: Config) => string>>;
 
-const MARKS = /\{(?:\{|([^}]*)\}?)/g;
+const PLACEHOLDERS = /\{(?:\{|([^}]*)\}?)/g;
 
 const isVariable = (name: string): name is keyof typeof VARIABLES => Object.hasOwn(VARIABLES, name);
 
@@ -20,7 +20,7 @@ export function validateTitleTemplate(template: string): string | undefined {
   const isKnown = ([mark, name = ""]: RegExpExecArray): boolean =>
     mark === "{{" || (mark.endsWith("}") && isVariable(name));
   const isBlank = template.replaceAll(/\{(title|unixsocket)\}/g, "").trim() === ""; // as redis-server finds it
-  return !isBlank && [...template.matchAll(MARKS)].every(isKnown)
+  return !isBlank && [...template.matchAll(PLACEHOLDERS)].every(isKnown)
     ? undefined
     : "template format is invalid or contains unknown variables";
 }
@@ -29,5 +29,5 @@ export function validateTitleTemplate(template: string): string | undefined {
 export function titleOf(config: Config): string {
   const fill = (_: string, name?: string): string =>
     name !== undefined && isVariable(name) ? VARIABLES[name](config) : "{";
-  return config.text("proc-title-template").replaceAll(MARKS, fill).trim();
+  return config.text("proc-title-template").replaceAll(PLACEHOLDERS, fill).trim();
 }

@@ -96,7 +96,7 @@ export class Stats {
   }
 
   /** A command ran `count` times in a row, for `us` microseconds in all (a fraction counts). */
-  called(id: number, us: number, count = 1): void {
+  recordCall(id: number, us: number, count = 1): void {
     this.totals.commands += count;
     this.calls[id]! += count;
     this.us[id]! += us;

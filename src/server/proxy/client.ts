@@ -478,7 +478,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** What was asked cannot be called back: whoever asks for much and reads nothing must not fill the memory. */
   onReplyStarted(): void {
     const unread = this.bufferedReplyBytes + this.connection.queuedBytes;
-    if (unread > 0 && unread > this.pool.settings.mostUnread) this.pool.sendAway(this, unread);
+    if (unread > 0 && unread > this.pool.settings.outputLimitBytes) this.pool.sendAway(this, unread);
   }
 
   isNext(pendingReply: PendingReply): boolean {

@@ -195,8 +195,8 @@ export class Pool {
   }
 
   #accept(connection: Connection): ProxyClient | undefined {
-    const { mostClients, keepsAlive } = this.settings;
-    if (openSockets.isAtLimit || (mostClients > 0 && this.clients.size >= mostClients)) {
+    const { maxClients, keepsAlive } = this.settings;
+    if (openSockets.isAtLimit || (maxClients > 0 && this.clients.size >= maxClients)) {
       connection.send(errorBytes(TOO_MANY_CLIENTS));
       return undefined;
     }

@@ -60,7 +60,7 @@ export class CallTimer {
     this.readUs = 0;
     if (this.#calls > 0) {
       const us = now - this.sinceUs;
-      this.stats.called(this.#id, us, this.#calls);
+      this.stats.recordCall(this.#id, us, this.#calls);
       if (client !== undefined) this.observer.timed(client, this.#id, us / this.#calls);
     }
     this.#id = UNKNOWN;

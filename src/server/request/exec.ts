@@ -55,7 +55,7 @@ export class Exec {
       this.requestErrors.fail(client, id, replyAt, error);
     }
     this.timer.stop(client);
-    stats.called(id, this.timer.sinceUs - sinceUs, 1);
+    stats.recordCall(id, this.timer.sinceUs - sinceUs, 1);
     transactions.discard(client);
     if (isMute) this.replyOutput.suppressReply(client, replyAt);
     else if (client.replyMode === "skip") client.consumeReplySuppression(); // CLIENT REPLY SKIP was about the next request

@@ -66,8 +66,8 @@ export class Channels {
   }
 
   #received(id: ChannelId, reader: ReplyReader, chunk: Uint8Array): void {
-    const wrong = reader.read(chunk, (value) => this.emit({ type: "replied", channel: id, value }));
-    if (wrong !== undefined) this.#closeAndReport(id); // the connection is as good as none
+    const error = reader.read(chunk, (value) => this.emit({ type: "replied", channel: id, value }));
+    if (error !== undefined) this.#closeAndReport(id); // the connection is as good as none
   }
 
   #closeAndReport(id: ChannelId): void {

@@ -20,7 +20,7 @@ const DATABASES = 16;
 const CHECKSUM = 8;
 
 /** RDB opcodes with valid and invalid operands, for insertion before keys. */
-const MARKS: readonly (readonly number[])[] = [
+const OPCODES: readonly (readonly number[])[] = [
   [250, ...text("redis-ver"), ...text("7.0.15")],
   [250, ...text("repl-offset"), ...text("-99999999999999999999")],
   [250, 0xc0, 1, 0xc2, 255, 255, 255, 127],
@@ -119,7 +119,7 @@ export class FileAttack implements Attack {
     const parts: Uint8Array[] = [Buffer.from(`REDIS00${random.pick(["10", "11", "12", "09", "05", "03"])}`)];
     const count = random.between(1, 6);
     for (let i = 0; i < count; i++) {
-      while (random.chance(0.3)) parts.push(Uint8Array.from(random.pick(MARKS)));
+      while (random.chance(0.3)) parts.push(Uint8Array.from(random.pick(OPCODES)));
       const value = this.#seeds.any(random);
       parts.push(value.subarray(0, 1), Uint8Array.from(text(`key${i}`)), value.subarray(1));
     }

@@ -103,11 +103,11 @@ const MUTATIONS: readonly (readonly [number, Mutation])[] = [
 
 /** Returns a copy with one to four mutations. `other` supplies the bytes for splicing. */
 export function mutated(random: Random, bytes: Uint8Array, other: Uint8Array): Uint8Array {
-  let wrong: Uint8Array = Buffer.from(bytes);
+  let result: Uint8Array = Buffer.from(bytes);
   const count = random.pick([1, 1, 1, 2, 2, 3, 4]);
-  for (let i = 0; i < count && wrong.length > 0; i++) {
+  for (let i = 0; i < count && result.length > 0; i++) {
     const mutation = random.weighted(MUTATIONS.map(([weight, each]) => [weight, () => each] as const));
-    wrong = mutation(random, Buffer.from(wrong), other);
+    result = mutation(random, Buffer.from(result), other);
   }
-  return wrong;
+  return result;
 }

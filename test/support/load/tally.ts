@@ -60,7 +60,7 @@ export class Tally {
       this.#texts.set(text, (this.#texts.get(text) ?? 0) + 1);
   }
 
-  find(what: "lost" | "stale" | "wrong", words: string): void {
+  addFinding(what: "lost" | "stale" | "wrong", words: string): void {
     this[what]++;
     if (this.#findings.length < FINDINGS_KEPT) this.#findings.push(`${what}: ${words}`);
   }

@@ -232,7 +232,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#owners = owners;
     this.shards = [...masters];
     this.#links.clear();
-    if (this.settings.connectsAtOnce) for (const master of masters) master.link(LANE, 0).open();
+    if (this.settings.preconnects) for (const master of masters) master.link(LANE, 0).open();
     this.revision++;
     this.changed();
   }

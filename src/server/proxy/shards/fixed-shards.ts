@@ -34,7 +34,7 @@ export class FixedShards implements ShardSet {
     private readonly log: Log,
     private readonly changed: () => void,
   ) {
-    const { shards, spread, sentinels, connectsAtOnce, database } = settings;
+    const { shards, spread, sentinels, preconnects, database } = settings;
     this.#distribution = new Distribution(shards, spread, md5, randomFraction);
     this.#retries = shards.map(() => undefined);
     const now = (): number => this.#clock.nowMs;
@@ -42,7 +42,7 @@ export class FixedShards implements ShardSet {
     for (const [i, shard] of this.shards.entries()) shard.movers.add(() => this.#admit(i)); // another server may do better
     this.#masters = sentinels.length === 0 ? undefined : new Masters(settings, this.shards, log);
     this.#masters?.start();
-    if (connectsAtOnce) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
+    if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
   }
 
   get nodes(): readonly Shard[] {

@@ -14,9 +14,9 @@ async function check(files: Readonly<Record<string, string>>, ...args: string[])
   const dir = tempDir(scope);
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(dir, name), text.replaceAll("DIR", dir));
-  const { report, isFit } = await checkConfig([join(dir, "a.conf"), ...args]);
+  const { report, isValid } = await checkConfig([join(dir, "a.conf"), ...args]);
   const plain = report.replaceAll(`${dir}/`, "").replaceAll(dir, "DIR");
-  return [plain.replaceAll(/(?<=\S) {2,}/g, "  "), isFit]; // columns are as wide as the paths
+  return [plain.replaceAll(/(?<=\S) {2,}/g, "  "), isValid]; // columns are as wide as the paths
 }
 
 test("what is set, what is passed over, and that a node would start", async () => {
@@ -107,12 +107,12 @@ test("a YAML file is checked as a proxy's", async () => {
   writeFileSync(file, text);
   expect(await checkConfig([file])).toEqual({
     report: "Pools: pool\nA proxy would start with this.\n",
-    isFit: true,
+    isValid: true,
   });
   writeFileSync(file, `${text}  timout: 5\n`);
   expect(await checkConfig([file])).toEqual({
     report: expect.stringContaining("line 5: unknown setting"),
-    isFit: false,
+    isValid: false,
   });
 });
 

@@ -23,7 +23,7 @@ test("every one of them that is built is read", () => {
     ),
   );
   const unread = Object.entries(DIRECTIVES)
-    .filter(([name, { built }]) => IS_OURS.test(name) && built === true && !reads.has(name))
+    .filter(([name, { supported }]) => IS_OURS.test(name) && supported === true && !reads.has(name))
     .map(([name]) => name)
     .filter((name) => !SERVED_ANYHOW.has(name));
   expect(unread).toEqual([]);

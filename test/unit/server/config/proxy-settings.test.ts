@@ -43,7 +43,7 @@ test("a file of Twemproxy, and what goes beyond it", () => {
     failureLimit: 1,
     retryAfterMs: 2000,
     connectionCount: 1,
-    mostClients: 0,
+    maxClients: 0,
     timeoutMs: 0,
   });
   expect(alpha!.shards).toEqual([
@@ -101,7 +101,7 @@ test("numbers in quotes, and those that mean as little as possible", () => {
 
 // nutcracker 0.5.0 accepts each of these spellings: it reads every scalar as text.
 test.each<[string, object]>([
-  [pool('preconnect: "true"', "tcpkeepalive: 'true'"), { connectsAtOnce: true, keepsAlive: true }],
+  [pool('preconnect: "true"', "tcpkeepalive: 'true'"), { preconnects: true, keepsAlive: true }],
   [pool('redis: "true"', 'auto_eject_hosts: "false"'), { ejectsShards: false }],
   [pool("auto_eject_hosts: >-", "  true"), { ejectsShards: true }],
   [pool("redis_auth: null"), { password: "null" }],

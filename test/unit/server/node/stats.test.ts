@@ -41,8 +41,8 @@ describe("histogram", () => {
 describe("stats", () => {
   test("calls, failures and refusals are told apart, errors counted by code", () => {
     const stats = new Stats(3);
-    stats.called(1, 30, 3);
-    stats.called(1, 10);
+    stats.recordCall(1, 30, 3);
+    stats.recordCall(1, 10);
     stats.recordRejection(2, "NOAUTH Authentication required.");
     stats.failedWith(1, "WRONGTYPE Operation against a key");
     stats.errorReply("ERR unknown");
@@ -81,7 +81,7 @@ describe("stats", () => {
 
   test("a reset forgets all but memory in use", () => {
     const stats = new Stats(1);
-    stats.called(0, 5);
+    stats.recordCall(0, 5);
     stats.errorReply("ERR x");
     stats.observeMemory(1000);
     stats.reset(500);
