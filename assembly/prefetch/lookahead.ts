@@ -60,10 +60,10 @@ function read(index: u32, at: usize, end: usize): usize {
   const argc = readNumber(at, end, 0x2a);
   if (argc - 2 > 1024) return 0;
   const key = KEYS + (index << 3);
-  const named = MEMBER_ARGS + (index << 4);
+  const memberArgs = MEMBER_ARGS + (index << 4);
   store<u32>(key, 0);
-  store<u32>(named, 0);
-  store<u32>(named, 0, 8);
+  store<u32>(memberArgs, 0);
+  store<u32>(memberArgs, 0, 8);
   let next = after;
   let keyAt: u32 = 1;
   for (let i: u32 = 0; i < argc; i++) {
@@ -71,7 +71,7 @@ function read(index: u32, at: usize, end: usize): usize {
     if (length == u32.MAX_VALUE) break;
     if (i == 0 && after + 2 <= end && callsScript(after)) keyAt = 3;
     else if (i == keyAt) saveArgument(key, after, length, end);
-    else if (i - keyAt - 1 < 2) saveArgument(named + ((i - keyAt - 1) << 3), after, length, end);
+    else if (i - keyAt - 1 < 2) saveArgument(memberArgs + ((i - keyAt - 1) << 3), after, length, end);
     next = after + length + 2;
   }
   return load<u32>(key) == 0 ? 0 : next;

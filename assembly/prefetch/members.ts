@@ -29,9 +29,9 @@ export function prefetchMembers(entries: usize, count: u32): u32 {
   let seen: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const entry: usize = load<u32>(entries + (i << 2));
-    const named: usize = entry == 0 ? <usize>0 : memberOf(entry, MEMBER_ARGS + (i << 4));
-    if (named == 0) store<u32>(LINES + (i << 2), 0);
-    else seen ^= readLine(i, Entry.value(entry), load<u32>(named), load<u32>(named, 4));
+    const memberArgs: usize = entry == 0 ? <usize>0 : memberOf(entry, MEMBER_ARGS + (i << 4));
+    if (memberArgs == 0) store<u32>(LINES + (i << 2), 0);
+    else seen ^= readLine(i, Entry.value(entry), load<u32>(memberArgs), load<u32>(memberArgs, 4));
   }
   return seen ^ readItems(count);
 }
@@ -91,9 +91,9 @@ function hasBigTable(entry: usize): bool {
  * Returns a pointer to the (address, length) pair of the request's probable member, or 0 if there is nothing
  * worth prefetching.
  */
-function memberOf(entry: usize, named: usize): usize {
+function memberOf(entry: usize, memberArgs: usize): usize {
   if (!hasBigTable(entry)) return 0;
-  const at = Entry.type(entry) == TYPE_ZSET && load<u32>(named, 8) != 0 ? named + 8 : named;
+  const at = Entry.type(entry) == TYPE_ZSET && load<u32>(memberArgs, 8) != 0 ? memberArgs + 8 : memberArgs;
   return load<u32>(at) == 0 ? 0 : at;
 }
 

@@ -173,7 +173,7 @@ export class CommitTracker {
    * Records that a new set was appended to the stream.
    * @param end offset of the end of the control record
    */
-  named(inSyncReplicas: InSyncReplicas, replicas: readonly ConnectedReplica[], end: number): void {
+  onAnnounced(inSyncReplicas: InSyncReplicas, replicas: readonly ConnectedReplica[], end: number): void {
     if (this.#inSyncReplicas.requiredAcks > 0)
       this.#former.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
     this.#inSyncReplicas = inSyncReplicas;
@@ -216,10 +216,10 @@ export class CommitTracker {
    * pending control records.
    */
   hasEnoughReplicas(requiredAcks: number, replicas: readonly ConnectedReplica[]): boolean {
-    const named = replicas.filter((replica) => this.#announced.has(replica));
+    const announced = replicas.filter((replica) => this.#announced.has(replica));
     return (
-      named.length >= requiredAcks &&
-      this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, named))
+      announced.length >= requiredAcks &&
+      this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, announced))
     );
   }
 

@@ -346,7 +346,7 @@ export class AckedStreams extends Replication {
     const holders = data.writes.nextSet(this.copies, links);
     if (holders === undefined) return;
     this.#append(node, holders);
-    data.writes.named(holders, links, data.stream.length);
+    data.writes.onAnnounced(holders, links, data.stream.length);
   }
 
   /** Sends PSYNC to the master. */

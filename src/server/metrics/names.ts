@@ -128,8 +128,8 @@ export interface MetricName {
 
 /** By the field of INFO. */
 export const METRIC_NAMES: ReadonlyMap<string, MetricName> = new Map([
-  ...named(GAUGES, false),
-  ...named(COUNTERS, true),
+  ...parseNames(GAUGES, false),
+  ...parseNames(COUNTERS, true),
 ]);
 
 /** HELP texts of the metrics that are not a single field of INFO. */
@@ -163,7 +163,7 @@ export function helpText(name: string): string {
   return HELP_TEXTS[name] ?? `The ${FIELD_OF_METRIC.get(name) ?? name} field of INFO or CLUSTER INFO.`;
 }
 
-function named(lines: string, isCounter: boolean): (readonly [string, MetricName])[] {
+function parseNames(lines: string, isCounter: boolean): (readonly [string, MetricName])[] {
   return lines
     .trim()
     .split("\n")

@@ -177,7 +177,7 @@ export class WriteAcks implements OutputBuffer {
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
       this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
-      this.#writes.named(inSyncReplicas, replicas, backlog.end);
+      this.#writes.onAnnounced(inSyncReplicas, replicas, backlog.end);
       this.master.flush();
     }
     this.#count();

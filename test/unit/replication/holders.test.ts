@@ -36,7 +36,7 @@ class Master {
     const holders = this.writes.nextSet(copies, followers);
     if (holders === undefined) return undefined;
     this.end += 10;
-    this.writes.named(holders, followers, this.end);
+    this.writes.onAnnounced(holders, followers, this.end);
     return [...holders.sessions.keys()].map((id) => id[0]).join("");
   }
 
