@@ -18,7 +18,7 @@ const DIGITS: usize = memory.data(48);
 
 let at: usize = 0;
 let end: usize = 0;
-let before: u32 = 0;
+let previousLength: u32 = 0;
 let digitsIndex: u32 = 0;
 /** The entry read by `nextInZiplist`. */
 export let ziplistPtr: usize = 0;
@@ -32,7 +32,7 @@ export function beginZiplist(ptr: usize, bytes: u32): bool {
   if (bytes <= HEAD || load<u32>(ptr) != bytes || load<u8>(ptr + bytes - 1) != END) return false;
   at = ptr + HEAD;
   end = ptr + bytes - 1;
-  before = 0;
+  previousLength = 0;
   return true;
 }
 
@@ -50,10 +50,10 @@ export function nextInZiplist(): bool {
   const head = at + (isLong ? 5 : 1);
   const shortest: u32 = isLong ? 6 : 2;
   if (load<u8>(at) == END || left < shortest) return false;
-  if ((isLong ? load<u32>(at, 1) : <u32>load<u8>(at)) != before) return false;
+  if ((isLong ? load<u32>(at, 1) : <u32>load<u8>(at)) != previousLength) return false;
   const next = readBody(head);
   if (next == 0) return false;
-  before = <u32>(next - at);
+  previousLength = <u32>(next - at);
   at = next;
   return true;
 }

@@ -258,10 +258,10 @@ function canAllocateNow(small: f64, large: f64): bool {
   const needSmall = small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES - <f64>freePageCount();
   const growable = <f64>growablePages();
   if (growable >= needLarge + max(0, needSmall + <f64>classes)) return true;
-  const concerned = <f64>classesOf(small);
-  if (growable >= needLarge + max(0, needSmall + concerned)) return true;
+  const classCount = <f64>classesOf(small);
+  if (growable >= needLarge + max(0, needSmall + classCount)) return true;
   // Memory cannot grow enough, so require a single free run that is long enough for everything.
-  const totalPages = needLarge + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES + concerned;
+  const totalPages = needLarge + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES + classCount;
   return totalPages < <f64>freePageCount() && hasRun(<u32>Math.ceil(totalPages));
 }
 

@@ -76,8 +76,8 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
     return `port ${port} ${problem} port ${unhealthy.port}`;
   }
   if (isReplica(myself)) {
-    const isInStep = replication.masterLinkUp && replication.offset > 0;
-    return isInStep ? undefined : `port ${port} is not in sync with its master`;
+    const isInSync = replication.masterLinkUp && replication.offset > 0;
+    return isInSync ? undefined : `port ${port} is not in sync with its master`;
   }
   const online = running.replication.master.replicas.filter(({ phase }) => phase === "online").length;
   const wanted = state.replicasOf(myself).filter(({ id }) => !stopped.has(id)).length;

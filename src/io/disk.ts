@@ -132,9 +132,9 @@ export function changedAtMs(path: string): number {
  */
 export function versionOf(path: string): string {
   try {
-    const about = statSync(path);
+    const stats = statSync(path);
     // Use only the inode for a pipe, whose timestamps change whenever it is read.
-    return about.isFile() ? [about.ino, about.size, about.mtimeMs, about.ctimeMs].join() : String(about.ino);
+    return stats.isFile() ? [stats.ino, stats.size, stats.mtimeMs, stats.ctimeMs].join() : String(stats.ino);
   } catch {
     return "";
   }

@@ -629,12 +629,12 @@ export function isRefused(reason: unknown): boolean {
  */
 function handle<U extends SocketReceiver, T>(
   handler: U | undefined,
-  work: (handler: U, about: T) => void,
-  about: T,
+  work: (handler: U, argument: T) => void,
+  argument: T,
 ): void {
   if (handler === undefined) return;
-  if (handler.domain === undefined) return work(handler, about);
-  handler.domain.run(work, handler, about);
+  if (handler.domain === undefined) return work(handler, argument);
+  handler.domain.run(work, handler, argument);
 }
 
 const received = (handler: SocketReceiver, chunk: Uint8Array): void => handler.onData(chunk);

@@ -65,17 +65,17 @@ export async function join(links: readonly CommandLink[], options: JoinOptions):
   const created = !isFormed(members);
   if (created) {
     await form(links, views, options, deadlineMs);
-    return { ...(await agreement(links, idsOf(views), deadlineMs)), created };
+    return { ...(await untilAgreed(links, idsOf(views), deadlineMs)), created };
   }
   await reintroduce(joined, members, deadlineMs);
-  return { ...(await agreement(joined, idsOf(members), deadlineMs)), created };
+  return { ...(await untilAgreed(joined, idsOf(members), deadlineMs)), created };
 }
 
 /** Waits until the nodes of an existing cluster agree again. Rejects like `join`. */
 export async function untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
   const deadlineMs = nowMs() + timeoutMs;
   const { members, joined } = await membersAmong(links, deadlineMs);
-  await agreement(joined, idsOf(members), deadlineMs);
+  await untilAgreed(joined, idsOf(members), deadlineMs);
 }
 
 /** Returns the views of all nodes, plus the views and links of the nodes that are still cluster members. */
@@ -217,7 +217,7 @@ type Agreement = Pick<JoinedCluster, "view" | "elsewhere">;
  * timeout, rejects with an Error that describes the unmet condition.
  * @param ids the node IDs that correspond to `links`
  */
-async function agreement(
+async function untilAgreed(
   links: readonly CommandLink[],
   ids: ReadonlySet<string>,
   deadlineMs: number,

@@ -10,7 +10,7 @@ const CR = 13;
 const MINUS = 45;
 
 /** Maximum line length in bytes. A longer line cannot be a reply to these requests. */
-const LONGEST_LINE = 65_536;
+const MAX_LINE_BYTES = 65_536;
 
 const NOTHING = new Uint8Array(0);
 
@@ -41,8 +41,8 @@ export class RestoreReplies {
    * @param restores number of RESTORE requests
    * @returns the same as `feed`
    */
-  expect(preludes: number, restores: number): boolean {
-    this.#setupRepliesLeft = preludes;
+  expect(setupCount: number, restores: number): boolean {
+    this.#setupRepliesLeft = setupCount;
     this.#restores = restores;
     return this.feed(NOTHING);
   }
@@ -61,7 +61,7 @@ export class RestoreReplies {
     const end = this.#restores === undefined ? 0 : this.#readLines(bytes);
     if (end === undefined) return false;
     this.#rest = end === bytes.length ? NOTHING : bytes.slice(end);
-    return this.isComplete || this.#rest.length <= LONGEST_LINE;
+    return this.isComplete || this.#rest.length <= MAX_LINE_BYTES;
   }
 
   /** Parses complete reply lines. Returns the offset after the last one, or undefined on a protocol error. */

@@ -43,7 +43,7 @@ const NO_KEY: RdbKey = {
 };
 
 /** Receives a command that creates a key. The callback owns the bytes. */
-export type RequestCallback = (about: RdbKey, request: Uint8Array | LongRequest) => void;
+export type RequestCallback = (keyInfo: RdbKey, request: Uint8Array | LongRequest) => void;
 
 export class RequestSink implements RdbSink {
   /**
@@ -56,7 +56,7 @@ export class RequestSink implements RdbSink {
     private readonly keyspace: KeyspaceSink,
     private readonly rdb: Rdb,
     private readonly onRequest: RequestCallback,
-    private readonly add: (about: RdbKey, request: Uint8Array) => void = onRequest,
+    private readonly add: (keyInfo: RdbKey, request: Uint8Array) => void = onRequest,
     private readonly isWanted = (): boolean => true,
   ) {}
 
@@ -68,13 +68,13 @@ export class RequestSink implements RdbSink {
     this.onRequest(NO_KEY, encodeRequest(["FUNCTION", "LOAD", code]));
   }
 
-  string(about: RdbKey, value: Uint8Array): void {
-    this.keyspace.string(about, value);
-    this.onRequest(about, encodeRequest(["SET", about.key, value, ...expiryOf(about)]));
+  string(keyInfo: RdbKey, value: Uint8Array): void {
+    this.keyspace.string(keyInfo, value);
+    this.onRequest(keyInfo, encodeRequest(["SET", keyInfo.key, value, ...expiryOf(keyInfo)]));
   }
 
-  text(about: RdbKey, length: number): RdbValue {
-    const owned = { ...about, key: about.key.slice() };
+  text(keyInfo: RdbKey, length: number): RdbValue {
+    const owned = { ...keyInfo, key: keyInfo.key.slice() };
     const around = encodeAround(["SET", owned.key], length, expiryOf(owned));
     return new CollectedValue(
       this.keyspace.text(owned, length),
@@ -83,8 +83,8 @@ export class RequestSink implements RdbSink {
     );
   }
 
-  collection(about: RdbKey, type: number): RdbValue {
-    const owned = { ...about, key: about.key.slice() };
+  collection(keyInfo: RdbKey, type: number): RdbValue {
+    const owned = { ...keyInfo, key: keyInfo.key.slice() };
     return new CollectedValue(
       this.keyspace.collection(owned, type),
       (value) => this.#restore(owned, [Uint8Array.of(type), ...value]),
@@ -93,12 +93,12 @@ export class RequestSink implements RdbSink {
     );
   }
 
-  #splitIntoCommands(about: RdbKey, type: number): RdbValue {
-    const { key, expireAtMs } = about;
+  #splitIntoCommands(keyInfo: RdbKey, type: number): RdbValue {
+    const { key, expireAtMs } = keyInfo;
     const refuse = (): never => {
       throw new RdbError(`the value of key ${keyText(key)} is corrupt`);
     };
-    const additions = this.rdb.additions(key, type, (request) => this.add(about, request), refuse);
+    const additions = this.rdb.additions(key, type, (request) => this.add(keyInfo, request), refuse);
     return {
       get needed(): number {
         return additions.needed;
@@ -106,15 +106,15 @@ export class RequestSink implements RdbSink {
       feed: (bytes) => {
         const taken = additions.feed(bytes);
         if (additions.needed === 0 && expireAtMs !== undefined)
-          this.add(about, encodeRequest(["PEXPIREAT", key, expireAtMs]));
+          this.add(keyInfo, encodeRequest(["PEXPIREAT", key, expireAtMs]));
         return taken;
       },
       abandon: () => {},
     };
   }
 
-  #restore(about: RdbKey, value: readonly Uint8Array[]): void {
-    const { key, expireAtMs = 0 } = about;
+  #restore(keyInfo: RdbKey, value: readonly Uint8Array[]): void {
+    const { key, expireAtMs = 0 } = keyInfo;
     const footer = new Uint8Array(10);
     const view = new DataView(footer.buffer);
     view.setUint16(0, RDB_VERSION, true);
@@ -128,7 +128,7 @@ export class RequestSink implements RdbSink {
     const around = encodeAround(["RESTORE", key, expireAtMs], length, ["ABSTTL", "REPLACE"]);
     const blocks = [...value, footer];
     this.onRequest(
-      about,
+      keyInfo,
       length > SMALL_VALUE_BYTES ? { ...around, blocks } : joinBytes([around.head, ...blocks, around.tail]),
     );
   }

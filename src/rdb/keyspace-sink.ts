@@ -50,7 +50,7 @@ export interface KeyspaceSinkOptions {
   /** Receives the source code of each function library. Default: libraries are skipped. */
   library?(code: Uint8Array): void;
   /** Returns false to skip a key; its value is still validated. Default: all keys are kept. */
-  shouldKeep?(about: RdbKey): boolean;
+  shouldKeep?(keyInfo: RdbKey): boolean;
   /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
   /** `shouldKeep` is called only for keys that expire before this time, in Unix milliseconds. */
@@ -104,40 +104,40 @@ export class KeyspaceSink implements RdbSink {
     };
   }
 
-  string(about: RdbKey, value: Uint8Array): void {
-    if (!this.#shouldKeep(about)) return;
-    storeString(this.parts, this.#withTargetDatabase(about), value);
+  string(keyInfo: RdbKey, value: Uint8Array): void {
+    if (!this.#shouldKeep(keyInfo)) return;
+    storeString(this.parts, this.#withTargetDatabase(keyInfo), value);
     this.keys++;
   }
 
-  text(about: RdbKey, length: number): RdbValue {
+  text(keyInfo: RdbKey, length: number): RdbValue {
     return new LargeStringSink(
       this.parts,
-      this.#withTargetDatabase(about),
+      this.#withTargetDatabase(keyInfo),
       length,
-      this.#shouldKeep(about),
+      this.#shouldKeep(keyInfo),
       () => this.keys++,
     );
   }
 
-  collection(about: RdbKey, type: number): RdbValue {
+  collection(keyInfo: RdbKey, type: number): RdbValue {
     return new CollectionSink(
       this.parts,
-      this.#withTargetDatabase(about),
+      this.#withTargetDatabase(keyInfo),
       type,
-      this.#shouldKeep(about),
+      this.#shouldKeep(keyInfo),
       () => this.keys++,
     );
   }
 
-  #withTargetDatabase(about: RdbKey): RdbKey {
+  #withTargetDatabase(keyInfo: RdbKey): RdbKey {
     const { database } = this.options;
-    return database === undefined ? about : { ...about, database };
+    return database === undefined ? keyInfo : { ...keyInfo, database };
   }
 
-  #shouldKeep(about: RdbKey): boolean {
-    if (!canStoreKeys(this.parts, about.database)) throw databaseRangeError(this.parts, about.database);
-    return this.options.shouldKeep?.(about) ?? true;
+  #shouldKeep(keyInfo: RdbKey): boolean {
+    if (!canStoreKeys(this.parts, keyInfo.database)) throw databaseRangeError(this.parts, keyInfo.database);
+    return this.options.shouldKeep?.(keyInfo) ?? true;
   }
 }
 
@@ -156,21 +156,21 @@ export function databaseRangeError(
 }
 
 /** Stores a string with its expiry time and its LRU or LFU data. */
-function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): void {
+function storeString(parts: KeyspaceParts, keyInfo: RdbKey, value: Uint8Array): void {
   const { memory, keys } = parts;
-  const { database, key, expireAtMs } = about;
+  const { database, key, expireAtMs } = keyInfo;
   memory.database = database;
   const options = expireAtMs === undefined ? NO_EXPIRY : { expireAtMs };
-  const clock = keys.clockFor(about);
+  const clock = keys.clockFor(keyInfo);
   const store = (): void => memory.withoutEvents(() => keys.setString(key, value, options));
   if (clock === undefined) store();
   else keys.withAccessClock(clock, store);
 }
 
 /** Stores a completely loaded value with its LRU or LFU data. */
-function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: IncomingValue): void {
-  const clock = keys.clockFor(about);
-  const store = (): void => memory.withoutEvents(() => incoming.store(about.database));
+function storeValue({ keys, memory }: KeyspaceParts, keyInfo: RdbKey, incoming: IncomingValue): void {
+  const clock = keys.clockFor(keyInfo);
+  const store = (): void => memory.withoutEvents(() => incoming.store(keyInfo.database));
   if (clock === undefined) store();
   else keys.withAccessClock(clock, store);
 }
@@ -182,14 +182,14 @@ class LargeStringSink implements RdbValue {
 
   constructor(
     private readonly parts: KeyspaceParts,
-    private readonly about: RdbKey,
+    private readonly keyInfo: RdbKey,
     private readonly length: number,
     isKept: boolean,
     private readonly onStored: () => void,
   ) {
     this.#left = length;
     if (!isKept) return;
-    this.#incoming = parts.rdb.incoming(about.key, RDB_TYPE_STRING, about.expireAtMs ?? 0, true, () => {
+    this.#incoming = parts.rdb.incoming(keyInfo.key, RDB_TYPE_STRING, keyInfo.expireAtMs ?? 0, true, () => {
       throw new RdbError("a string value is corrupt");
     });
   }
@@ -203,7 +203,7 @@ class LargeStringSink implements RdbValue {
     this.#left -= piece.length;
     this.#incoming?.feedBytes(piece, this.length);
     if (this.#left === 0 && this.#incoming !== undefined) {
-      storeValue(this.parts, this.about, this.#incoming);
+      storeValue(this.parts, this.keyInfo, this.#incoming);
       this.onStored();
     }
     return piece.length;
@@ -221,13 +221,13 @@ class CollectionSink implements RdbValue {
   /** @param isKept false to validate the value without storing it */
   constructor(
     private readonly parts: KeyspaceParts,
-    private readonly about: RdbKey,
+    private readonly keyInfo: RdbKey,
     type: number,
     private readonly isKept: boolean,
     private readonly onStored: () => void,
   ) {
-    const key = about.key.slice(); // the reader reuses its buffer
-    this.#incoming = parts.rdb.incoming(about.key, type, about.expireAtMs ?? 0, isKept, () => {
+    const key = keyInfo.key.slice(); // the reader reuses its buffer
+    this.#incoming = parts.rdb.incoming(keyInfo.key, type, keyInfo.expireAtMs ?? 0, isKept, () => {
       throw new RdbError(`the value of key ${keyText(key)} is corrupt`);
     });
   }
@@ -248,7 +248,7 @@ class CollectionSink implements RdbValue {
 
   #end(): void {
     if (!this.isKept || this.#incoming.isEmpty) return this.abandon();
-    storeValue(this.parts, this.about, this.#incoming);
+    storeValue(this.parts, this.keyInfo, this.#incoming);
     this.onStored();
   }
 }

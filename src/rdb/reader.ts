@@ -391,16 +391,16 @@ export class RdbReader {
       throw new RdbError(`cannot load key ${keyText(key)}: slotmesh does not support ${unsupported}`);
     const length = type === RDB_TYPE_STRING ? this.#largeStringLength() : undefined;
     const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;
-    const about: RdbKey = {
+    const keyInfo: RdbKey = {
       database: this.#database,
       key,
       expireAtMs: this.#expireAtMs,
       idleSeconds: this.#idleSeconds,
       frequency: this.#frequency,
     };
-    if (length !== undefined) this.#value = this.sink.text?.(about, length);
-    else if (value === undefined) this.#value = this.sink.collection(about, type);
-    else this.sink.string(about, value);
+    if (length !== undefined) this.#value = this.sink.text?.(keyInfo, length);
+    else if (value === undefined) this.#value = this.sink.collection(keyInfo, type);
+    else this.sink.string(keyInfo, value);
     this.#expireAtMs = undefined;
     this.#idleSeconds = undefined;
     this.#frequency = undefined;

@@ -197,7 +197,7 @@ export class CommitTracker {
 
   /** Recomputes the committed offset. Returns true if it advanced. */
   updateCommittedOffset(replicas: readonly ConnectedReplica[]): boolean {
-    this.#former = this.#former.filter((former) => !this.#isOver(former, replicas));
+    this.#former = this.#former.filter((former) => !this.#isObsolete(former, replicas));
     if (this.#former.length > 0) return false;
     const { requiredAcks } = this.#inSyncReplicas;
     const offsets = replicas
@@ -219,7 +219,7 @@ export class CommitTracker {
     const announced = replicas.filter((replica) => this.#announced.has(replica));
     return (
       announced.length >= requiredAcks &&
-      this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, announced))
+      this.#former.every(({ inSyncReplicas }) => this.#isObsolete({ inSyncReplicas, until: 0 }, announced))
     );
   }
 
@@ -227,7 +227,7 @@ export class CommitTracker {
    * Returns true if a previous set is obsolete: a replica that lacks the record that replaced it can no
    * longer win an election.
    */
-  #isOver({ inSyncReplicas, until }: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
+  #isObsolete({ inSyncReplicas, until }: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
     const own = this.ownId();
     const ids = [...inSyncReplicas.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
     const having = ids.filter(

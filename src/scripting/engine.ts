@@ -25,7 +25,7 @@ export class ScriptEngine {
     return this.#runtime?.memoryBytes ?? 0;
   }
 
-  #open(): ScriptRuntime {
+  #ensureRuntime(): ScriptRuntime {
     if (this.#runtime !== undefined) return this.#runtime;
     this.#generation++;
     return (this.#runtime = new ScriptRuntime(this.parts, () => (this.#runtime = undefined)));
@@ -40,7 +40,7 @@ export class ScriptEngine {
     const cached = this.find(sha);
     if (cached !== undefined) return cached;
     const { flags } = readShebang(code);
-    const reference = compile(this.#open(), code);
+    const reference = compile(this.#ensureRuntime(), code);
     const script = { name: sha, code, flags, generation: this.#generation, reference };
     this.scripts.add(script);
     return script;
@@ -66,7 +66,7 @@ export class ScriptEngine {
     this.#keyCount = keyCount;
     if (this.#runtime === undefined || script.generation !== this.#generation) {
       try {
-        script.reference = compile(this.#open(), script.code);
+        script.reference = compile(this.#ensureRuntime(), script.code);
         script.generation = this.#generation;
       } catch (error) {
         if (error instanceof ReplyError) return failureOf(error.message);

@@ -52,10 +52,10 @@ export class StepContext {
    * Emits a Sentinel event with the given text. A warning about an instance also queues its master's
    * notification script.
    */
-  emitEvent(level: LogLevel, name: string, text: string, about?: Instance): void {
+  emitEvent(level: LogLevel, name: string, text: string, instance?: Instance): void {
     this.addEffect({ type: "event", level, name, text });
-    if (level !== "warning" || about === undefined) return;
-    const { notificationScript } = masterOf(about).settings;
+    if (level !== "warning" || instance === undefined) return;
+    const { notificationScript } = masterOf(instance).settings;
     if (notificationScript !== "") this.state.scripts.add([notificationScript, name, text]);
   }
 

@@ -180,7 +180,7 @@ test("followers of every kind hold the same at every moment, whenever they come"
   const own = await sized(target.client);
   const all = own + source.keys.size(0);
   await expectSizes(followers, [all, own, all, own]);
-  target.node.importStaging.adopt(ARRIVING);
+  target.node.importStaging.commit(ARRIVING);
   await expectSame(target, followers);
   await expectSizes(followers, [all, all, all, all]);
   await eventually(() => !target.node.aof.isRewriting, 10_000, "the file is rewritten");
@@ -234,7 +234,7 @@ test("replicas of a replica that come amid what arrives go on there", async () =
   change(target);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await sized(target.client)]);
-  target.node.importStaging.adopt(ARRIVING);
+  target.node.importStaging.commit(ARRIVING);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await sized(target.client)]);
 }, 120_000);
@@ -252,7 +252,7 @@ test("a link that breaks amid what arrives goes on there", async () => {
   await expectSame(target, followers);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([followers[1]], [await sized(target.client)]);
-  target.node.importStaging.adopt(ARRIVING);
+  target.node.importStaging.commit(ARRIVING);
   await expectSame(target, followers);
 }, 120_000);
 
@@ -272,7 +272,7 @@ test("a replica that is restarted amid what arrives goes on there", async () => 
   await expectSame(target, [replica]);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([replica], [await sized(target.client)]);
-  target.node.importStaging.adopt(ARRIVING);
+  target.node.importStaging.commit(ARRIVING);
   await expectSame(target, [replica]);
   await expectSizes([replica], [await sized(target.client)]);
 }, 120_000);
@@ -281,7 +281,7 @@ test("while slots leave, followers of every kind keep what is still to be delete
   const target = await Target.start();
   const own = await sized(target.client);
   arrive(target, 0, rdb.length);
-  target.node.importStaging.adopt(ARRIVING);
+  target.node.importStaging.commit(ARRIVING);
   const all = await sized(target.client);
   const early = await followersOf(target);
   const { slotDeletions } = target.node;
@@ -299,7 +299,7 @@ test("killed before all keys of slots that left are deleted, it deletes them whe
   const target = await Target.start();
   const digest = await target.client.ask("DEBUG", "DIGEST");
   arrive(target, 0, rdb.length);
-  target.node.importStaging.adopt(ARRIVING);
+  target.node.importStaging.commit(ARRIVING);
   const followers = await followersOf(target);
   target.node.slotDeletions.step = () => false;
   target.node.exportTracker.onSlotsLost(ARRIVING);
@@ -342,7 +342,7 @@ test.each(["yes", "no"])(
     await eventually(() => !target.node.aof.isRewriting, 10_000, "the file is rewritten");
     arrive(target, half, rdb.length, copy);
     change(target);
-    target.node.importStaging.adopt(ARRIVING.slice(0, 5000));
+    target.node.importStaging.commit(ARRIVING.slice(0, 5000));
     const digest = await target.client.ask("DEBUG", "DIGEST");
     target.node.vanish();
     const dir = tempDir(scope);

@@ -7,7 +7,7 @@ import { keyName, load, SimClient, type Done, type Job } from "./client.ts";
 import { fix } from "./fix.ts";
 import { attempt, change, knownMasters, moveSlot, setSlot } from "./operator.ts";
 import { call } from "./script.ts";
-import { finish, openSlots, settle } from "./settle.ts";
+import { finish, openSlots, repairAndVerify } from "./settle.ts";
 import { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -93,7 +93,7 @@ test("clients never read a stale or missing key while slots migrate back and for
     for (const end of ends) end();
     expect(clients.map(({ failures }) => failures)).toEqual([[], [], [], []]);
     expect(Math.min(...clients.map(({ answered }) => answered))).toBeGreaterThan(50);
-    settle(world);
+    repairAndVerify(world);
   }
 });
 
@@ -110,7 +110,7 @@ describe("failover of the source during a migration", () => {
       expect(importedFrom(world, "m1")).toBe("r0");
       expect(stateOf(world, "m1").ok).toBe(true);
       expect(stateOf(world, "m1").slots.owner(SLOT)?.id).toBe(world.node("r0").id);
-      settle(world);
+      repairAndVerify(world);
     }
   });
 
@@ -128,7 +128,7 @@ describe("failover of the source during a migration", () => {
     const keyCount = world.node(owner).keys.countIn(SLOT);
     expect(keyCount).toBe(KEYS);
     world.restart("m0");
-    settle(world);
+    repairAndVerify(world);
     expect(world.ownerOf(SLOT)).toBe(owner);
     expect(world.node(owner).keys.countIn(SLOT)).toBe(KEYS);
   });
@@ -144,7 +144,7 @@ describe("failover of the target during a migration", () => {
       world.run(2000);
       expect(world.nameOf(stateOf(world, "m0").slots.migrating.get(SLOT))).toBe("r1");
       expect(world.node("r1").keys.countIn(SLOT)).toBe(KEYS / 2);
-      settle(world);
+      repairAndVerify(world);
       expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
     }
   });
@@ -158,7 +158,7 @@ describe("keys in a slot that the node has lost", () => {
     world.runUntil(() => world.ownerOf(SLOT) === "m1", 2000);
     expect(world.node("m0").keys.countIn(SLOT)).toBe(KEYS / 2);
     expect(importedFrom(world, "m0")).toBe("m1");
-    settle(world);
+    repairAndVerify(world);
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });
 
@@ -171,7 +171,7 @@ describe("keys in a slot that the node has lost", () => {
     world.ask("m1", { type: "bumpEpoch" });
     world.runUntil(() => world.ownerOf(SLOT) === "m1", 2000);
     expect(world.node("m0").keys.countIn(SLOT)).toBe(KEYS / 2);
-    settle(world);
+    repairAndVerify(world);
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });
 
@@ -183,7 +183,7 @@ describe("keys in a slot that the node has lost", () => {
       world.spawn(start(world, source!, one!, masters));
       world.spawn(start(world, source!, two!, masters));
       world.run(10_000);
-      settle(world);
+      repairAndVerify(world);
       expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
     }
   });
@@ -215,7 +215,7 @@ describe("keys in a slot that the node has lost", () => {
     world.run(3000);
     expect(source.keys.countIn(SLOT)).toBe(0);
     expect(openSlots(world)).toEqual([]);
-    settle(world);
+    repairAndVerify(world);
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });
 });
@@ -240,7 +240,7 @@ test("a master that is importing keys remains a master when it loses its last sl
   world.run(3000);
   expect(isMasterNow(world, "s0")).toBe(true);
   expect(s0.keys.countIn(SLOT)).toBe(KEYS / 2);
-  settle(world);
+  repairAndVerify(world);
 });
 
 test("a master with no slots or keys left becomes a replica of the node that took its last slot", () => {
@@ -251,7 +251,7 @@ test("a master with no slots or keys left becomes a replica of the node that too
   expect(finish(world, attempt(moveSlot(world, s0, m1, SLOT, masters)), 60_000)).toBe(undefined);
   world.run(3000);
   expect(s0.following).toBe(m1.id);
-  settle(world);
+  repairAndVerify(world);
   expect(m1.keys.countIn(SLOT)).toBe(KEYS);
 });
 
@@ -259,14 +259,14 @@ describe("inconsistent slot states", () => {
   test("fix repairs a slot that is only importing, only migrating or unassigned", () => {
     const { world } = setUp(8);
     set(world, "m1", "importing", "m0");
-    settle(world);
+    repairAndVerify(world);
     set(world, "m0", "migrating", "m1");
-    settle(world);
+    repairAndVerify(world);
     for (const { name } of world.nodes.filter((node) => isMaster(node.machine.state.myself)))
       world.ask(name, { type: "delSlots", ranges: [{ start: SLOT, end: SLOT }] });
     world.run(3000);
     expect(world.ownerOf(SLOT)).toBe(undefined);
-    settle(world);
+    repairAndVerify(world);
     expect(world.ownerOf(SLOT)).toBe("m0");
   });
 
@@ -286,7 +286,7 @@ describe("inconsistent slot states", () => {
     halfMove(world, "m0", "m1");
     world.ask("m0", { type: "forget", node: world.node("m1").id });
     expect(stateOf(world, "m0").slots.migrating.size).toBe(0);
-    settle(world);
+    repairAndVerify(world);
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });
 });

@@ -70,7 +70,7 @@ test("continuous migrations do not delay a failover, and they continue after it"
       yield random.between(0, 20);
       const slot = n % 2;
       const [from, to] = world.ownerOf(slot) === "m0" ? ["m0", "m1"] : ["m1", "m0"];
-      if (typeof world.node(from!).moves.migrate([slot], world.node(to!).id) !== "string") moves++;
+      if (typeof world.node(from!).migrations.migrate([slot], world.node(to!).id) !== "string") moves++;
     }
   }
   let moves = 0;

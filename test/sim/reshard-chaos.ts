@@ -5,7 +5,7 @@ import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
 import { reshard, stumble } from "./reshard.ts";
 import type { Script } from "./script.ts";
-import { settle } from "./settle.ts";
+import { repairAndVerify } from "./settle.ts";
 import { moveAround } from "./whole-slots/chaos.ts";
 import { World } from "./world.ts";
 
@@ -78,7 +78,7 @@ function survive(seed: number, misfortune: Misfortunes, guest?: Guest): void {
     world.run(random.between(10, 3000));
   }
   for (const end of ends) end();
-  settle(world);
+  repairAndVerify(world);
   const answered = clients.reduce((sum, client) => sum + client.answered, 0);
   if (answered <= 20) world.fail(`only ${answered} requests succeeded`);
 }

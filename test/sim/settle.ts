@@ -81,7 +81,7 @@ function decideConflicts(world: World): void {
  * Ends all faults and repairs the cluster. Fails unless the nodes agree, no slot is open and the ledger
  * accepts every key.
  */
-export function settle(world: World): void {
+export function repairAndVerify(world: World): void {
   calm(world);
   forgive(world);
   const collision = world.invariants.collision();

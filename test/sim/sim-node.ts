@@ -42,7 +42,7 @@ export class SimNode {
   readonly leaving = new Map<number, NodeId>();
   /** All slots that this node has ever imported atomically. */
   readonly taken = new Set<number>();
-  moves!: NodeMoves;
+  migrations!: NodeMoves;
   readonly connections = new Set<SimConnection>();
   incarnation = 0;
   /** Events queued while the node is paused. Undefined if it is not paused. */

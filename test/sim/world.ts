@@ -114,8 +114,8 @@ export class World implements WorldContext {
     this.wires = new Wires(this, config.delayMs ?? [1, 1], (node) => this.invariants.speaks(node));
     this.replication =
       config.replicate?.(this, this.wires) ??
-      new Replication(this, this.wires, (node, change) => node.moves.wrote(change));
-    this.streams = new Streams(this, this.wires, (end) => end.node.moves.accept(end));
+      new Replication(this, this.wires, (node, change) => node.migrations.wrote(change));
+    this.streams = new Streams(this, this.wires, (end) => end.node.migrations.accept(end));
     const replicas = config.replicas ?? 0;
     for (let i = 0; i < config.masters; i++) this.#addNode(`m${i}`);
     for (let i = 0; i < replicas; i++) this.#addNode(`r${i}`);
@@ -303,7 +303,7 @@ export class World implements WorldContext {
     this.#note(name, "starts");
     this.#boot(node, parseNodesConf(node.disk));
     this.feed(node, { type: isLoading ? "loading" : "loaded" });
-    if (!isLoading) node.moves.settle();
+    if (!isLoading) node.migrations.recover();
   }
 
   /** Changes the address of a node that is down, and updates its own IP in its nodes.conf. */
@@ -318,7 +318,7 @@ export class World implements WorldContext {
   /** Notifies a node that its dataset has been loaded. */
   finishLoading(name: string): void {
     this.feed(this.node(name), { type: "loaded" });
-    this.node(name).moves.settle();
+    this.node(name).migrations.recover();
   }
 
   /** Makes a node's disk writes fail until `freeDisk`. */
@@ -344,7 +344,7 @@ export class World implements WorldContext {
     const waiting = node.asleep ?? [];
     if (node.asleep !== undefined) this.#note(name, "resumes");
     node.asleep = undefined;
-    if (node.moves.isBusy && this.random() < 0.5) node.moves.tick(); // its timer may fire before the queued I/O
+    if (node.migrations.isBusy && this.random() < 0.5) node.migrations.tick(); // its timer may fire before the queued I/O
     for (const run of waiting) this.dispatch(node, run);
   }
 
@@ -429,7 +429,7 @@ export class World implements WorldContext {
       replicationOffset: () => node.offset,
       interest: () => node.listener.interest,
     };
-    node.moves = new NodeMoves(this, node);
+    node.migrations = new NodeMoves(this, node);
     const random = seeded(Math.floor(this.random() * 2 ** 32));
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
@@ -453,7 +453,7 @@ export class World implements WorldContext {
       if (node.unsaved) this.#saveLate(node);
       this.#reportReplication(node);
       if (node.awake) node.bus.tick();
-      if (node.awake) node.moves.tick();
+      if (node.awake) node.migrations.tick();
       this.#tick(node, incarnation, TICK_MS + (node.lagMs === 0 ? 0 : this.random() * node.lagMs));
     });
   }
@@ -517,7 +517,7 @@ export class World implements WorldContext {
       case "promote": {
         const { following } = node;
         this.replication.promote(node);
-        node.moves.settle();
+        node.migrations.recover();
         this.invariants.onPromoted(node, following);
         return this.ledger.onPromoted(node, following);
       }
@@ -550,7 +550,7 @@ export class World implements WorldContext {
       case "deliver":
         return node.listener.deliver(effect.channel, effect.payload);
       case "epochReserved":
-        return this.later(0, () => this.dispatch(node, () => node.moves.tick()));
+        return this.later(0, () => this.dispatch(node, () => node.migrations.tick()));
       case "subscriptionsKnown":
       case "routesChanged":
         return;

@@ -92,7 +92,7 @@ export class ClusterLoad {
   async stop(): Promise<Report> {
     await this.pause();
     const report = this.#tally.report();
-    await this.settle();
+    await this.verify();
     this.close();
     const { errors, errorTexts, lost, stale, wrong, findings } = this.#tally.report();
     return { ...report, errors, errorTexts, lost, stale, wrong, findings };
@@ -146,14 +146,14 @@ export class ClusterLoad {
    * @param snapshots the versions on each surviving node, read after another node died
    * @returns the number of keys whose last acknowledged write had not reached any surviving node
    */
-  async settle(snapshots?: readonly KeyVersions[]): Promise<number> {
+  async verify(snapshots?: readonly KeyVersions[]): Promise<number> {
     let first = 0;
     const forgone = await Promise.all(
       this.#clients.map((client) => {
         const from = first;
         first += client.pieceCount;
         const own = snapshots?.map((nodeVersions) => nodeVersions.subarray(from, from + client.pieceCount));
-        return client.settle(own);
+        return client.verify(own);
       }),
     );
     return forgone.reduce((sum, count) => sum + count, 0);
@@ -211,7 +211,7 @@ class LoadClient {
     }
   }
 
-  async settle(snapshots: readonly KeyVersions[] | undefined): Promise<number> {
+  async verify(snapshots: readonly KeyVersions[] | undefined): Promise<number> {
     this.router.isGivingUp = false;
     let forgone = 0;
     let at = 0;

@@ -147,7 +147,7 @@ export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSl
   // Make every client read all its keys, to refresh its slot map. Otherwise a client could contact 8007 after
   // its removal.
   await load.pause();
-  await load.settle();
+  await load.verify();
   load.resume();
   const over = await cluster.run(["del-node", at("8001"), id("8007")], SIX);
   return {

@@ -136,7 +136,7 @@ export class Reshards {
     await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readSnapshots()]);
     const fixes = await this.#fix(candidate.port);
     await untilOk(living);
-    const forgone = await load.settle(snapshots);
+    const forgone = await load.verify(snapshots);
     cluster.expectClean();
     const places = await cluster.locateKeys([candidate.port, ...others]);
 
@@ -147,7 +147,7 @@ export class Reshards {
     const isAsBefore = async (): Promise<boolean> =>
       Bun.deepEquals(await cluster.locateKeys(masterPorts), places);
     await eventually(isAsBefore, AGREE_MS, "every key is still on the same master after the restart");
-    await load.settle();
+    await load.verify();
     cluster.expectClean();
     this.asked += load.report.asked;
     await cluster.resumeLoad();

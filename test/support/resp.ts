@@ -35,14 +35,14 @@ export class ReplyReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
   /** Chunks not yet appended to `#bytes`. They are concatenated only when they may complete a reply. */
-  #later: Uint8Array[] = [];
+  #pendingChunks: Uint8Array[] = [];
   #laterLength = 0;
   #start = 0;
   /** Known lower bound on the size of the current reply, in bytes from `#at`. */
   #wanted = 0;
 
   feed(chunk: Uint8Array): void {
-    this.#later.push(chunk);
+    this.#pendingChunks.push(chunk);
     this.#laterLength += chunk.length;
   }
 
@@ -53,10 +53,10 @@ export class ReplyReader {
   }
 
   #join(): void {
-    if (this.#later.length === 0) return;
-    this.#bytes = Buffer.concat([this.#bytes.subarray(this.#at), ...this.#later]);
+    if (this.#pendingChunks.length === 0) return;
+    this.#bytes = Buffer.concat([this.#bytes.subarray(this.#at), ...this.#pendingChunks]);
     this.#at = 0;
-    this.#later = [];
+    this.#pendingChunks = [];
     this.#laterLength = 0;
   }
 

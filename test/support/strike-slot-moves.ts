@@ -168,7 +168,7 @@ export class StruckMoves {
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
     expect(check).toMatchObject({ code: 0 });
     await load.pause();
-    const forgone = await load.settle(snapshots.length === 0 ? undefined : snapshots);
+    const forgone = await load.verify(snapshots.length === 0 ? undefined : snapshots);
     cluster.expectClean();
     await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");
     await cluster.resumeLoad();

@@ -10,11 +10,11 @@ import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transpor
 class HandlerError extends Error {}
 
 function guarded<T, A>(
-  handler: (socket: Socket<T>, about: A) => void,
-): (socket: Socket<T>, about: A) => void {
-  return (socket, about) => {
+  handler: (socket: Socket<T>, argument: A) => void,
+): (socket: Socket<T>, argument: A) => void {
+  return (socket, argument) => {
     try {
-      handler(socket, about);
+      handler(socket, argument);
     } catch (cause) {
       throw new HandlerError("exception in a socket event handler", { cause });
     }

@@ -184,8 +184,8 @@ class Planner {
     const neighbours = [this.#owners[start - 1], this.#owners[end + 1]].map(
       (owner) => this.participants[owner ?? NONE],
     );
-    const rank = (party: Participant): number =>
-      neighbours.includes(party) ? neighbours.indexOf(party) : neighbours.length;
+    const rank = (participant: Participant): number =>
+      neighbours.includes(participant) ? neighbours.indexOf(participant) : neighbours.length;
     return this.#takers
       .filter(({ excess }) => -excess >= this.#average / 2)
       .toSorted((a, b) => rank(a) - rank(b) || a.excess - b.excess);

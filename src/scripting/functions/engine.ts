@@ -250,7 +250,7 @@ export class FunctionEngine {
     // Clients get -BUSY before they reach this point. A full sync from the master can reach it, and is then
     // retried.
     if (this.#isSuspended) throw new ReplyError("BUSY a function is running");
-    const { runtime, globals } = (this.#current ??= this.#open());
+    const { runtime, globals } = (this.#current ??= this.#createRuntime());
     const { sandbox } = runtime;
     const reference = sandbox.compile(code.subarray(length), "@user_function");
     if (typeof reference === "string") throw new ReplyError(`ERR Error compiling function: ${reference}`);
@@ -272,7 +272,7 @@ export class FunctionEngine {
     throw new ReplyError(`ERR Error registering functions: ${failure?.text ?? OUT_OF_SCRIPT_MEMORY}`);
   }
 
-  #open(): FunctionRuntime {
+  #createRuntime(): FunctionRuntime {
     let loadingApi = 0;
     const discard = (): void => (this.#current = undefined);
     const runtime = new ScriptRuntime(this.parts, discard, (L, lua) => {

@@ -17,11 +17,11 @@ export function openLibraries(lua: Lua, L: Pointer): void {
   const open = (
     name: string,
     functions: Record<string, HostFunction>,
-    about: Record<string, string> = {},
+    metadata: Record<string, string> = {},
   ): void => {
     api.lua_createtable(L, 0, 0);
     for (const [field, run] of Object.entries(functions)) lua.register(L, field, run);
-    for (const [field, text] of Object.entries(about)) {
+    for (const [field, text] of Object.entries(metadata)) {
       lua.pushText(L, text);
       api.lua_setfield(L, -2, lua.name(field));
     }

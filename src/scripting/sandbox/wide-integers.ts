@@ -23,7 +23,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
    * Wraps a function of a table with `wrapper`. The original runs in the same Lua call frame, so its errors
    * report the usual name.
    */
-  const before = (
+  const wrap = (
     table: number,
     name: string,
     change: (at: Pointer, original: HostFunction) => number,
@@ -53,11 +53,11 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     ["find", [3]],
     ["match", [3]],
   ] as const)
-    before(strings, name, (at, original) => {
+    wrap(strings, name, (at, original) => {
       for (const index of positions) limit(at, index);
       return original(at, lua);
     });
-  before(strings, "format", (at, original) => {
+  wrap(strings, "format", (at, original) => {
     if (hasWideNumber(lua, at)) {
       const format = byteText(lua.checkBytes(at, 1));
       lua.spendFuel(format.length);
@@ -70,7 +70,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     return original(at, lua);
   });
   api.lua_settop(L, strings - 1);
-  before(globals, "tonumber", (at, original) => {
+  wrap(globals, "tonumber", (at, original) => {
     const base = api.luaL_optinteger(at, 2, 10);
     if (base === 10 || base < 2 || base > 36) return original(at, lua);
     const text = byteText(lua.checkBytes(at, 1));

@@ -67,7 +67,7 @@ export class ClusterEffects {
         return void replication.replicateFrom(effect.ip, effect.port, effect.sharesHistory);
       case "promote":
         replication.promote();
-        slotMigrations.settle(exportTracker.settle());
+        slotMigrations.recover(exportTracker.recover());
         return cron.wake();
       case "pauseWrites":
         replication.master.leaveOffsetZero();

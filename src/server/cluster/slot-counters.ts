@@ -11,10 +11,10 @@ export class SlotCounters {
   /** Requests without keys have a place of their own, NO_SLOT, so that none need be told apart. */
   readonly words = new Float64Array((SLOT_COUNT + 1) << SLOT_SHIFT);
   /** Adds what whoever counts has noted and not added yet. */
-  settle: () => void = () => {};
+  flushPending: () => void = () => {};
 
   get(slot: number, what: number): number {
-    this.settle();
+    this.flushPending();
     return Math.floor(this.words[(slot << SLOT_SHIFT) + what]!);
   }
 
@@ -24,7 +24,7 @@ export class SlotCounters {
 
   /** Slots from `from` to the one before `to` begin anew. */
   reset(from = 0, to = SLOT_COUNT): void {
-    this.settle();
+    this.flushPending();
     this.words.fill(0, from << SLOT_SHIFT, to << SLOT_SHIFT);
   }
 }

@@ -30,7 +30,7 @@ import type { ExportTracker } from "./departures.ts";
 import type { Eviction } from "../writes/eviction.ts";
 
 /** Everybody else waits for so long while a part of what is left is deleted. */
-const CLEAR_US = 2000;
+const CLEAR_BUDGET_US = 2000;
 
 export interface ImportStagingParts extends KeyspaceParts, SlotDeletionsParts {
   readonly importInvalidations: ImportInvalidations;
@@ -72,7 +72,7 @@ export class ImportStaging {
    * come for a move that failed.
    * @returns whether nothing is left
    */
-  clear(slots: readonly number[]): boolean {
+  clearStep(slots: readonly number[]): boolean {
     const { exportTracker, frame, keys, pauses, slotDeletions } = this.parts;
     exportTracker.onSlotsLost(slots);
     const nonEmpty = slots.filter((slot) =>
@@ -80,10 +80,10 @@ export class ImportStaging {
     );
     if (nonEmpty.length === 0) return true;
     if (!pauses.allowsLocalDeletions) return false;
-    const [concerned, endUs] = [bitmapOf(nonEmpty), monotonicUs() + CLEAR_US];
+    const [slotBitmap, endUs] = [bitmapOf(nonEmpty), monotonicUs() + CLEAR_BUDGET_US];
     this.#deletions.add(nonEmpty);
     return frame.run(
-      () => slotDeletions.finish(concerned, endUs) && this.#deletions.finish(concerned, endUs),
+      () => slotDeletions.finish(slotBitmap, endUs) && this.#deletions.finish(slotBitmap, endUs),
     );
   }
 
@@ -91,14 +91,14 @@ export class ImportStaging {
    * Whatever is left here of these slots, which are another node's, is gone at once. Slots without keys are dealt with as well, unlike in
    * `clear`: a deletion that is still due for one would take the keys that arrive next.
    */
-  empty(slots: readonly number[]): void {
+  clearNow(slots: readonly number[]): void {
     const { exportTracker, frame, slotDeletions, snapshots } = this.parts;
-    const concerned = bitmapOf(slots);
+    const slotBitmap = bitmapOf(slots);
     frame.run(() => {
       exportTracker.onSlotsLost(slots);
-      slotDeletions.finish(concerned);
+      slotDeletions.finish(slotBitmap);
       this.#deletions.add(slots);
-      this.#deletions.finish(concerned);
+      this.#deletions.finish(slotBitmap);
       snapshots.emptied(slots);
     });
   }
@@ -125,7 +125,7 @@ export class ImportStaging {
    * The slots are this node's, which it has on disk by now: clients are served their keys from here on. Throws OUT_OF_MEMORY,
    * see Keys.moveSlot.
    */
-  adopt(slots: readonly number[]): void {
+  commit(slots: readonly number[]): void {
     if (slots.length === 0) return;
     const { importInvalidations, blocking, changes, cron, frame, keys, snapshots } = this.parts;
     frame.run(() => {
@@ -149,13 +149,13 @@ export class ImportStaging {
         return;
       case "arrived":
         for (const slot of record.slots) this.parts.cluster?.noteImport(slot);
-        return this.adopt(record.slots);
+        return this.commit(record.slots);
       case "leaving":
-        return this.parts.exportTracker.leaving(record.slots, record.target);
+        return this.parts.exportTracker.markLeaving(record.slots, record.target);
       case "left":
         return this.parts.exportTracker.onLeftRecord(record.slots);
       case "staying":
-        return this.parts.exportTracker.staying(record.slots);
+        return this.parts.exportTracker.clearLeaving(record.slots);
       default:
         record satisfies never;
     }
@@ -173,12 +173,12 @@ export class ImportStaging {
   }
 
   /** Deletes at once what is left of some slots that did not arrive. */
-  finishDeletions(concerned: SlotBitmap): void {
-    this.#deletions.finish(concerned);
+  finishDeletions(slotBitmap: SlotBitmap): void {
+    this.#deletions.finish(slotBitmap);
   }
 
   /** This node decides about its keys from here on, after a start or a failover: no slot is on its way any more. */
-  settle(): void {
+  recover(): void {
     const { cluster, keys, slotDeletions } = this.parts;
     slotDeletions.resume();
     if (keys.size(IMPORTING_DATABASE) === 0) return;
@@ -188,7 +188,7 @@ export class ImportStaging {
       if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
       (cluster?.holderOf(slot) === "self" ? owned : others).push(slot);
     }
-    this.adopt(owned);
+    this.commit(owned);
     this.discard(others);
   }
 
@@ -208,7 +208,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
   /** What followed the copy in the piece at hand. */
   #rest: Uint8Array | undefined;
   /** The key that elements were added to last. */
-  #added: Uint8Array | undefined;
+  #lastAddedKey: Uint8Array | undefined;
 
   constructor(
     private readonly parts: ImportStagingParts,
@@ -221,9 +221,9 @@ class SnapshotLoader implements ImportSnapshotLoader {
     const propagate = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
       if (changes.isLogged) changes.log.append(IMPORTING_DATABASE, keys.slotOf(key), request);
     };
-    const add = (about: RdbKey, request: Uint8Array): void => {
-      this.#added = about.key;
-      const clock = keys.clockFor(about);
+    const add = (keyInfo: RdbKey, request: Uint8Array): void => {
+      this.#lastAddedKey = keyInfo.key;
+      const clock = keys.clockFor(keyInfo);
       if (clock === undefined) run(request);
       else keys.withAccessClock(clock, () => run(request));
     };
@@ -238,7 +238,9 @@ class SnapshotLoader implements ImportSnapshotLoader {
 
   get mustWait(): boolean {
     return (
-      this.#reader.isInsideValue && this.#added !== undefined && !this.parts.snapshots.prepare(this.#added)
+      this.#reader.isInsideValue &&
+      this.#lastAddedKey !== undefined &&
+      !this.parts.snapshots.prepare(this.#lastAddedKey)
     );
   }
 
@@ -250,8 +252,8 @@ class SnapshotLoader implements ImportSnapshotLoader {
       changes.flush();
       try {
         // What arrives cannot be evicted: a move that does not fit would have this node's own keys evicted to the last.
-        const isMost = keys.size(IMPORTING_DATABASE) > keys.size(0);
-        if ((isMost && eviction.isOver) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
+        const isStagingLarger = keys.size(IMPORTING_DATABASE) > keys.size(0);
+        if ((isStagingLarger && eviction.isOver) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
         this.#reader.feed(bytes);
       } catch (error) {
         if (!isDataError(error)) throw error;
@@ -275,9 +277,9 @@ class SnapshotLoader implements ImportSnapshotLoader {
       changes.isLogged ? undefined : this.#keyspace.piece(bytes);
     return {
       aux: (name, value) => requests.aux(name, value),
-      string: (about, value) => requests.string(about, value),
-      text: (about, length) => requests.text(about, length),
-      collection: (about, type) => requests.collection(about, type),
+      string: (keyInfo, value) => requests.string(keyInfo, value),
+      text: (keyInfo, length) => requests.text(keyInfo, length),
+      collection: (keyInfo, type) => requests.collection(keyInfo, type),
       piece,
     };
   }

@@ -27,7 +27,7 @@ export class ExportTracker {
   constructor(private readonly parts: ExportTrackerParts) {}
 
   /** Another node may have the slots at any moment from here on. */
-  leaving(slots: readonly number[], target: NodeId): void {
+  markLeaving(slots: readonly number[], target: NodeId): void {
     for (const slot of slots) this.#targets.set(slot, target);
     this.#propagate(formatControlRecord({ type: "leaving", slots, target }), slots);
   }
@@ -36,7 +36,7 @@ export class ExportTracker {
    * It will not, or their keys are deleted. While writes are held nobody is told: a replica may be about to take over, and waits for
    * the very end of the log. It asks the target then, which has not taken them.
    */
-  staying(slots: readonly number[]): void {
+  clearLeaving(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot);
     if (!this.parts.pauses.areWritesPaused)
       this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
@@ -103,13 +103,13 @@ export class ExportTracker {
    * This node decides about its keys from here on, after a start or a failover.
    * @returns slots that are its own, as far as it knows, and that another node may have taken
    */
-  settle(): ReadonlyMap<number, NodeId> {
+  recover(): ReadonlyMap<number, NodeId> {
     const { cluster } = this.parts;
-    const doubtful = new Map(this.#targets);
+    const unresolved = new Map(this.#targets);
     this.#targets.clear();
-    this.onSlotsLost([...doubtful.keys()].filter((slot) => cluster?.holderOf(slot) === "other"));
-    for (const slot of doubtful.keys()) if (cluster?.holderOf(slot) !== "self") doubtful.delete(slot);
-    return doubtful;
+    this.onSlotsLost([...unresolved.keys()].filter((slot) => cluster?.holderOf(slot) === "other"));
+    for (const slot of unresolved.keys()) if (cluster?.holderOf(slot) !== "self") unresolved.delete(slot);
+    return unresolved;
   }
 
   #propagate(record: string, slots: readonly number[]): void {

@@ -19,13 +19,13 @@ import type { BlockedClients } from "../subscribe/waiting.ts";
 import { Deadlines } from "../../io/deadlines.ts";
 import { KeysInFlight } from "./keys-in-flight.ts";
 import { TargetLinks } from "./target-links.ts";
-import { Packing, type PackingParts } from "./packing.ts";
+import { RestoreEncoder, type RestoreEncoderParts } from "./packing.ts";
 import { type Outcome, Transfer } from "./transfer.ts";
 
 /** So many are kept for the next requests. */
 const SPARE_WRITERS = 4;
 
-export interface MigrationParts extends PackingParts, Logs {
+export interface MigrationParts extends RestoreEncoderParts, Logs {
   readonly keys: Keys;
   readonly changes: Changes;
   readonly gates: Gates;
@@ -38,7 +38,7 @@ export interface MigrationParts extends PackingParts, Logs {
   readonly cluster: Cluster | undefined;
 }
 
-interface Move {
+interface MigrateJob {
   readonly client: ClientConnection;
   readonly transfer: Transfer;
   readonly keys: MovingKeys;
@@ -48,7 +48,7 @@ export class NodeMigration implements Migration {
   readonly inFlight: KeysInFlight;
   readonly #links = new TargetLinks();
   readonly #deadlines = new Deadlines();
-  readonly #moves = new Set<Move>();
+  readonly #jobs = new Set<MigrateJob>();
   /** Those that nobody uses. */
   readonly #writers: RequestWriter[] = [];
 
@@ -68,53 +68,53 @@ export class NodeMigration implements Migration {
     const host = {
       links: this.#links,
       deadlines: this.#deadlines,
-      pack: (isSelected: boolean) => {
+      createEncoder: (isSelected: boolean) => {
         const writer = this.#writers.pop() ?? new RequestWriter();
-        return new Packing(this.parts, writer, database, request, isSelected);
+        return new RestoreEncoder(this.parts, writer, database, request, isSelected);
       },
       // Looking at a key may find that it has expired, which is told like any change.
-      encodeStep: (packing: Packing) => this.parts.frame.run(() => packing.step()),
-      unpack: (packing: Packing) => {
-        packing.close();
-        packing.writer.reset();
-        if (this.#writers.length < SPARE_WRITERS) this.#writers.push(packing.writer);
+      encodeStep: (encoder: RestoreEncoder) => this.parts.frame.run(() => encoder.step()),
+      releaseEncoder: (encoder: RestoreEncoder) => {
+        encoder.close();
+        encoder.writer.reset();
+        if (this.#writers.length < SPARE_WRITERS) this.#writers.push(encoder.writer);
       },
     };
     const transfer = new Transfer(host, request, (outcome) => {
-      this.#moves.delete(job);
+      this.#jobs.delete(job);
       this.#end(job, database, request, outcome);
     });
     const job = { client: connection, transfer, keys: request.keys };
-    this.#moves.add(job);
+    this.#jobs.add(job);
     transfer.begin();
   }
 
   /** The node is to hold what another one holds: what is here is nobody's to give away any more. */
   abort(): void {
-    const moves = [...this.#moves];
-    this.#moves.clear();
-    for (const { client, transfer, keys } of moves) {
+    const jobs = [...this.#jobs];
+    this.#jobs.clear();
+    for (const { client, transfer, keys } of jobs) {
       transfer.abort();
-      this.#land(keys);
+      this.#removeFromFlight(keys);
       this.parts.blockedClients.unblockForRoleChange(client);
     }
-    if (moves.length > 0) this.#landed();
+    if (jobs.length > 0) this.#onKeysSettled();
   }
 
   stop(): void {
-    for (const { transfer } of this.#moves) transfer.abort();
-    this.#moves.clear();
+    for (const { transfer } of this.#jobs) transfer.abort();
+    this.#jobs.clear();
     this.#links.stop();
     this.#deadlines.stop();
   }
 
-  #end({ client, keys }: Move, database: number, request: MigrateRequest, outcome: Outcome): void {
+  #end({ client, keys }: MigrateJob, database: number, request: MigrateRequest, outcome: Outcome): void {
     const { parts } = this;
     const { error } = outcome;
     parts.frame.run(() => {
       if (error !== undefined) keys.keepUnacknowledged(outcome.acknowledged);
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
-      this.#land(keys);
+      this.#removeFromFlight(keys);
       if (error === undefined)
         parts.blockedClients.unblockWithReply(
           client,
@@ -122,7 +122,7 @@ export class NodeMigration implements Migration {
           () => this.#resume(client),
         );
       else parts.blockedClients.unblockWithError(client, error);
-      this.#landed();
+      this.#onKeysSettled();
     });
   }
 
@@ -151,14 +151,14 @@ export class NodeMigration implements Migration {
   }
 
   /** Keys that were in flight no longer are: who waited for them is served, and a failover may have waited as well. */
-  #landed(): void {
+  #onKeysSettled(): void {
     const { blocking, cluster, pauses } = this.parts;
     blocking.landed();
     if (pauses.areWritesPaused) cluster?.reportReplication();
   }
 
   /** They are not in flight any more. */
-  #land(keys: MovingKeys): void {
+  #removeFromFlight(keys: MovingKeys): void {
     this.inFlight.remove(keys);
     keys.close();
   }

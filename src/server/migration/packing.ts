@@ -11,24 +11,24 @@ import type { RequestWriter } from "../../resp/request-writer.ts";
 const STEP_BYTES = 131_072;
 
 /** What is sent over a connection, and what has to be answered. */
-export interface Shipment {
+export interface EncodedRequests {
   /** The receiver's to use up. */
   readonly blocks: Uint8Array[];
   /** Requests before the first RESTORE. */
-  readonly preludes: number;
+  readonly setupCount: number;
   /** RESTOREs: one for each key sent. */
-  readonly restores: number;
+  readonly restoreCount: number;
 }
 
-export interface PackingParts {
+export interface RestoreEncoderParts {
   readonly memory: Memory;
   readonly rdb: Rdb;
   /** RESTORE-ASKING is sent in place of RESTORE. */
   readonly clusterEnabled: boolean;
 }
 
-export class Packing {
-  readonly #preludes: number;
+export class RestoreEncoder {
+  readonly #setupCount: number;
   /** The long value at hand, and what is written of it. */
   #dump: SteppedDump | undefined;
   #pieces: Uint8Array[] = [];
@@ -39,7 +39,7 @@ export class Packing {
    * @param isSelected the database they go to is the one the connection has selected
    */
   constructor(
-    private readonly parts: PackingParts,
+    private readonly parts: RestoreEncoderParts,
     readonly writer: RequestWriter,
     private readonly database: number,
     private readonly request: MigrateRequest,
@@ -47,7 +47,7 @@ export class Packing {
   ) {
     const { auth, keys } = request;
     keys.rewind();
-    this.#preludes = (auth === undefined ? 0 : 1) + (isSelected ? 0 : 1);
+    this.#setupCount = (auth === undefined ? 0 : 1) + (isSelected ? 0 : 1);
     if (auth !== undefined) {
       this.writer.begin(1 + auth.length);
       this.writer.text("AUTH");
@@ -60,14 +60,14 @@ export class Packing {
   }
 
   /** Writes on for a while. @returns all of it, once it is written. Throws OUT_OF_MEMORY: `close` it then. */
-  step(): Shipment | undefined {
+  step(): EncodedRequests | undefined {
     const { keys, replace } = this.request;
     this.parts.memory.database = this.database;
-    if (this.#dump !== undefined && !this.#packMore(this.#dump)) return undefined;
+    if (this.#dump !== undefined && !this.#continueDump(this.#dump)) return undefined;
     const packed = keys.pack(this.parts.clusterEnabled, replace);
     this.writer.raw(keys.packed);
     if (packed === "all")
-      return { blocks: this.writer.take(), preludes: this.#preludes, restores: keys.sentCount };
+      return { blocks: this.writer.take(), setupCount: this.#setupCount, restoreCount: keys.sentCount };
     if (packed === "long") this.#dump = this.parts.rdb.beginDump(keys.next);
     return undefined;
   }
@@ -79,14 +79,14 @@ export class Packing {
   }
 
   /** Writes on at a long value; false = it goes on still. */
-  #packMore(dump: SteppedDump): boolean {
+  #continueDump(dump: SteppedDump): boolean {
     for (let remaining = STEP_BYTES; remaining > 0 && dump.state === "open";) {
       const piece = dump.more(remaining);
       if (piece.length > 0) this.#pieces.push(piece);
       remaining -= Math.max(piece.length, STEP_BYTES >> 2); // compressing takes its time and writes nothing
     }
     if (dump.state === "open") return false;
-    if (dump.state === "complete") this.#carry(dump.length);
+    if (dump.state === "complete") this.#writeLargeRestore(dump.length);
     this.request.keys.skipNext();
     this.#pieces = [];
     this.close();
@@ -94,13 +94,13 @@ export class Packing {
   }
 
   /** Writes the request that carries a long value, unless its key has gone in the end. */
-  #carry(payloadBytes: number): void {
+  #writeLargeRestore(payloadBytes: number): void {
     const { keys, replace } = this.request;
-    const before = keys.packWithoutPayload(payloadBytes, this.parts.clusterEnabled, replace);
-    if (before === undefined) return;
+    const payloadOffset = keys.packWithoutPayload(payloadBytes, this.parts.clusterEnabled, replace);
+    if (payloadOffset === undefined) return;
     const { packed } = keys;
-    this.writer.raw(packed.subarray(0, before));
+    this.writer.raw(packed.subarray(0, payloadOffset));
     this.writer.pieces(this.#pieces);
-    this.writer.raw(packed.subarray(before));
+    this.writer.raw(packed.subarray(payloadOffset));
   }
 }

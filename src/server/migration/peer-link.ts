@@ -9,10 +9,10 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import type { Config } from "../config/config.ts";
 
 /** No answer to any request of ours is a longer line. */
-const LONGEST_LINE = 65_536;
+const MAX_LINE_BYTES = 65_536;
 const LF = 10;
 
-export interface PeerUser {
+export interface PeerListener {
   /** Requests may be sent. */
   connected(): void;
   /** A line came, without its end. */
@@ -31,15 +31,15 @@ export interface PeerAddress {
 export class PeerLink {
   #connection: Connection | undefined;
   #rest = new Uint8Array(0);
-  #awaitsWelcome = false;
-  #isOver = false;
+  #isAuthenticating = false;
+  #isClosed = false;
 
   /** Connects at once. */
   constructor(
     private readonly config: Config,
     { ip, port }: PeerAddress,
     timeoutMs: number,
-    private readonly user: PeerUser,
+    private readonly user: PeerListener,
   ) {
     const refused = contained((error: unknown) => this.#end(reasonOf(error)));
     const opened = contained((connection: Connection) => this.#open(connection));
@@ -47,7 +47,7 @@ export class PeerLink {
   }
 
   /** The socket would take more. */
-  get isFree(): boolean {
+  get isWritable(): boolean {
     return this.#connection?.queuedBytes === 0 && !this.#connection.isClosed;
   }
 
@@ -62,12 +62,12 @@ export class PeerLink {
 
   /** Nobody is told. */
   close(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#connection?.close();
   }
 
   #open(connection: Connection): void {
-    if (this.#isOver) return connection.close();
+    if (this.#isClosed) return connection.close();
     this.#connection = connection;
     connection.handler = {
       received: (chunk) => this.#received(chunk),
@@ -77,30 +77,30 @@ export class PeerLink {
     const password = this.config.text("masterauth");
     if (password === "") return this.user.connected();
     const user = this.config.text("masteruser");
-    this.#awaitsWelcome = true;
+    this.#isAuthenticating = true;
     this.request("AUTH", ...(user === "" ? [] : [user]), password);
   }
 
   #received(chunk: Uint8Array): void {
     const bytes = joinBytes([this.#rest, chunk]);
     let at = 0;
-    for (let end = bytes.indexOf(LF); end >= 0 && !this.#isOver; end = bytes.indexOf(LF, at)) {
+    for (let end = bytes.indexOf(LF); end >= 0 && !this.#isClosed; end = bytes.indexOf(LF, at)) {
       this.#handleLine(byteText(bytes, at, end).replace(/\r$/, ""));
       at = end + 1;
     }
     this.#rest = bytes.slice(at);
-    if (this.#rest.length > LONGEST_LINE) this.#end("protocol error: the reply line is too long");
+    if (this.#rest.length > MAX_LINE_BYTES) this.#end("protocol error: the reply line is too long");
   }
 
   #handleLine(line: string): void {
-    if (!this.#awaitsWelcome) return this.user.onLine(line);
-    this.#awaitsWelcome = false;
+    if (!this.#isAuthenticating) return this.user.onLine(line);
+    this.#isAuthenticating = false;
     if (line === "+OK") this.user.connected();
     else this.#end(`authentication with masterauth failed: ${line.slice(1)}`);
   }
 
   #end(reason: string): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.close();
     this.user.closed(reason);
   }

@@ -76,9 +76,9 @@ export class SlotDeletions {
    * @param endUs it may take until then
    * @returns whether nothing is left of them
    */
-  finish(concerned?: SlotBitmap, endUs = Infinity): boolean {
+  finish(slotFilter?: SlotBitmap, endUs = Infinity): boolean {
     for (const slot of this.#slots) {
-      if (concerned !== undefined && !hasSlot(concerned, slot)) continue;
+      if (slotFilter !== undefined && !hasSlot(slotFilter, slot)) continue;
       while (this.#slots.has(slot)) {
         if (monotonicUs() > endUs) return false;
         this.#deleteFrom(slot);
@@ -103,7 +103,7 @@ export class SlotDeletions {
     // The log of the next slots that leave has no use for these: their keys need not be looked at.
     if (!changes.log.wantsSlot(slot) && !hasListeners) {
       changes.sinceSave += keys.flushSlot(slot);
-      return this.#emptied(slot);
+      return this.#onSlotEmptied(slot);
     }
     const deleted: Uint8Array[] = [];
     keys.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
@@ -114,10 +114,10 @@ export class SlotDeletions {
     if (hasListeners) for (const key of deleted) feed.changed(0, byteText(key), 0);
     if (deleted.length > 0) changes.propagate(database, ["DEL", ...deleted]);
     changes.sinceSave += deleted.length;
-    if (deleted.length < STEP_KEYS) this.#emptied(slot);
+    if (deleted.length < STEP_KEYS) this.#onSlotEmptied(slot);
   }
 
-  #emptied(slot: number): void {
+  #onSlotEmptied(slot: number): void {
     const { keys } = this.parts;
     this.#slots.delete(slot);
     if (keys.size(this.database) === 0) keys.flush(this.database); // its tables take memory as long as there are any

@@ -11,7 +11,7 @@ const EXEC = encodeRequest(["EXEC"]);
 export interface SlotLogListener {
   onWritten(): void;
   /** All keys have changed at once, as by FLUSHALL: no stream of a few slots can say that. */
-  overtaken(): void;
+  onFlushed(): void;
 }
 
 export class SlotLog extends SharedBytes implements RecordReader {
@@ -22,14 +22,14 @@ export class SlotLog extends SharedBytes implements RecordReader {
 
   /** @param isMoved by slot: 1 = it is one of them */
   constructor(
-    private readonly isMoved: Uint8Array,
+    private readonly isMigrating: Uint8Array,
     private readonly listener: SlotLogListener,
   ) {
     super();
   }
 
   wantsSlot(slot: number): boolean {
-    return this.isMoved[slot] === 1;
+    return this.isMigrating[slot] === 1;
   }
 
   beginUnit(): void {
@@ -37,7 +37,7 @@ export class SlotLog extends SharedBytes implements RecordReader {
   }
 
   append(_database: number, slot: number, record: LogRecord): void {
-    if (slot === NO_SLOT) return this.listener.overtaken();
+    if (slot === NO_SLOT) return this.listener.onFlushed();
     if (!this.wantsSlot(slot)) return;
     if (this.#unit === "expected") {
       this.#unit = "begun";

@@ -46,12 +46,12 @@ import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
 
 const TICK_MS = 100;
 /** A source that is asked for slots has to answer within this: it waits for us itself, half as long. */
-const AGREEMENT_MS = 20_000;
+const START_TIMEOUT_MS = 20_000;
 const ID = /^[0-9a-f]{40}$/;
 /** A source waits as long as it hears something. */
-const STILL_CLEARING = Uint8Array.of(10);
+const KEEPALIVE_NEWLINE = Uint8Array.of(10);
 /** Between two parts of the keys that are deleted before slots arrive. */
-const CLEARING_REST_MS = 2;
+const CLEAR_INTERVAL_MS = 2;
 
 const EXPORT_PHASES: Readonly<Record<ExportPhase, SlotMigrationPhase>> = {
   connecting: "connecting",
@@ -81,7 +81,7 @@ export interface SlotMigrationsParts extends SlotSourceParts, SlotTargetParts {
 }
 
 /** What a client waits for: that the target of each of these moves agrees. */
-interface Agreement {
+interface StartRequest {
   readonly client: ClientConnection;
   /** Those that have not been heard yet. */
   readonly unconfirmed: Set<SlotSource>;
@@ -92,9 +92,9 @@ export class NodeSlotMigrations implements SlotMigrations {
   readonly #sources = new Set<SlotSource>();
   readonly #targets = new Set<SlotTarget>();
   readonly #finishedJobs: SlotMigrationJob[] = [];
-  readonly #agreements = new Set<Agreement>();
+  readonly #startRequests = new Set<StartRequest>();
   /** Slots that others have, and of which there are still keys here. */
-  readonly #emptying = new Set<readonly number[]>();
+  readonly #pendingCleanup = new Set<readonly number[]>();
   /** How often all keys were deleted here. */
   #flushes = 0;
   #timer: Timer | undefined;
@@ -102,14 +102,14 @@ export class NodeSlotMigrations implements SlotMigrations {
   constructor(private readonly parts: SlotMigrationsParts) {}
 
   get jobs(): readonly SlotMigrationJob[] {
-    const active = [...this.#sources, ...this.#targets].map((party) => this.#jobOf(party));
+    const active = [...this.#sources, ...this.#targets].map((migration) => this.#jobOf(migration));
     return [...this.#finishedJobs, ...active].toSorted((a, b) => a.createdAtMs - b.createdAtMs);
   }
 
-  migrate(client: Client, moves: readonly SlotMove[]): void {
+  migrate(client: Client, requests: readonly SlotMove[]): void {
     this.#begin(
       client,
-      moves.map(({ ranges, node }) => this.#source(randomHex(20), ranges, node)),
+      requests.map(({ ranges, node }) => this.#createExport(randomHex(20), ranges, node)),
       (reply) => reply.ok(),
     );
   }
@@ -119,7 +119,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const id = randomHex(20);
     const source = state.slots.owner(ranges[0]!.start)!;
     const connection = connectionOf(client);
-    this.parts.blockedClients.block(connection, AGREEMENT_MS, {
+    this.parts.blockedClients.block(connection, START_TIMEOUT_MS, {
       timedOut: () => {
         throw new ReplyError("ERR timed out waiting for the source node");
       },
@@ -146,7 +146,8 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   cancel(id: string | undefined): number {
-    const isMeant = (party: SlotSource | SlotTarget): boolean => id === undefined || party.spec.id === id;
+    const isMeant = (migration: SlotSource | SlotTarget): boolean =>
+      id === undefined || migration.spec.id === id;
     const targets = [...this.#targets].filter(isMeant);
     for (const target of targets) target.handleEvent({ type: "cancelled" });
     return this.#cancel([...this.#sources].filter(isMeant)) + targets.length;
@@ -172,7 +173,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       case "BEGIN":
         return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
       case "EXPORT": {
-        const source = this.#source(id, readRanges(words.slice(3)), words[2] ?? "");
+        const source = this.#createExport(id, readRanges(words.slice(3)), words[2] ?? "");
         return this.#begin(client, [source], (writeReply) => writeReply.ok());
       }
       case "OUTCOME":
@@ -203,13 +204,13 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** An epoch that a move waited for can be had, or a failover begins that ends moves. */
   wake(): void {
     soon(() => {
-      for (const party of [...this.#sources, ...this.#targets]) party.tick();
+      for (const migration of [...this.#sources, ...this.#targets]) migration.tick();
     });
   }
 
   /** The node ends. */
   stop(): void {
-    for (const party of [...this.#sources, ...this.#targets]) party.abandon();
+    for (const migration of [...this.#sources, ...this.#targets]) migration.abandon();
     this.#timer?.stop();
   }
 
@@ -218,22 +219,23 @@ export class NodeSlotMigrations implements SlotMigrations {
     return this.parts.cluster;
   }
 
-  #source(id: string, ranges: readonly SlotRange[], target: string): SlotSource {
+  #createExport(id: string, ranges: readonly SlotRange[], target: string): SlotSource {
     const slots = slotsIn(ranges);
     const refusal = checkCanExport(this.#cluster.state, slots, target);
     if (refusal !== undefined) throw new ReplyError(refusal.error);
-    const isBusy = new Set([...this.#sources].flatMap(({ spec }) => spec.slots));
-    const busy = slots.find((slot) => isBusy.has(slot));
-    if (busy !== undefined) throw new ReplyError(`ERR I am already migrating slot ${busy}.`);
-    return this.#open({ id, ranges, slots, target });
+    const migratingSlots = new Set([...this.#sources].flatMap(({ spec }) => spec.slots));
+    const migratingSlot = slots.find((slot) => migratingSlots.has(slot));
+    if (migratingSlot !== undefined)
+      throw new ReplyError(`ERR I am already migrating slot ${migratingSlot}.`);
+    return this.#createSource({ id, ranges, slots, target });
   }
 
-  #open(move: ExportSpec, phase?: ExportPhase): SlotSource {
+  #createSource(move: ExportSpec, phase?: ExportPhase): SlotSource {
     const source: SlotSource = new SlotSource(
       this.parts,
       this.#cluster,
       move,
-      () => this.#changed(source),
+      () => this.#onPhaseChanged(source),
       phase,
     );
     return source;
@@ -242,17 +244,17 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** They go on from here by themselves. */
   #launch(sources: readonly SlotSource[]): void {
     for (const source of sources) this.#sources.add(source);
-    this.#watch();
+    this.#ensureTimer();
     for (const source of sources) source.begin();
   }
 
   #begin(client: Client, sources: readonly SlotSource[], writeReply: (reply: Reply) => void): void {
     const connection = connectionOf(client);
-    const agreement = { client: connection, unconfirmed: new Set(sources), writeReply };
-    this.#agreements.add(agreement);
+    const startRequest = { client: connection, unconfirmed: new Set(sources), writeReply };
+    this.#startRequests.add(startRequest);
     this.parts.blockedClients.block(connection, 0, {
       // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
-      ended: () => void (this.#agreements.delete(agreement) && this.#cancel(sources)),
+      ended: () => void (this.#startRequests.delete(startRequest) && this.#cancel(sources)),
     });
     this.#launch(sources);
   }
@@ -275,9 +277,9 @@ export class NodeSlotMigrations implements SlotMigrations {
         type: "closed",
         reason: "the source started a new migration of these slots",
       });
-      if (!this.parts.importStaging.clear(slots)) {
-        connection.send(STILL_CLEARING);
-        return void after(CLEARING_REST_MS, begin);
+      if (!this.parts.importStaging.clearStep(slots)) {
+        connection.send(KEEPALIVE_NEWLINE);
+        return void after(CLEAR_INTERVAL_MS, begin);
       }
       this.parts.onClientClosed(client);
       const target: SlotTarget = new SlotTarget(
@@ -285,10 +287,10 @@ export class NodeSlotMigrations implements SlotMigrations {
         this.#cluster,
         { id, ranges, slots, source },
         connection,
-        () => this.#changed(target),
+        () => this.#onPhaseChanged(target),
       );
       this.#targets.add(target);
-      this.#watch();
+      this.#ensureTimer();
     };
     soon(begin); // behind the batch at hand: the connection has another user from then on
   }
@@ -303,9 +305,9 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   /** Ends whatever brings any of these slots here. */
   #abortImports(slots: readonly number[], event: ImportEvent): void {
-    const concerned = new Set(slots);
+    const affected = new Set(slots);
     for (const target of this.#targets)
-      if (target.spec.slots.some((slot) => concerned.has(slot))) target.handleEvent(event);
+      if (target.spec.slots.some((slot) => affected.has(slot))) target.handleEvent(event);
   }
 
   /**
@@ -313,37 +315,39 @@ export class NodeSlotMigrations implements SlotMigrations {
    * handing slots over, nobody is served them until whoever was to have them has said whether it does.
    * @param handedOver by slot, who was to have it
    */
-  settle(pendingTransfers: ReadonlyMap<number, NodeId>): void {
+  recover(pendingTransfers: ReadonlyMap<number, NodeId>): void {
     soon(() => {
       const { state } = this.#cluster;
-      const doubtful = new Map([...state.slots.leaving, ...pendingTransfers]);
-      for (const [target, slots] of slotsByTarget(doubtful)) this.#doubt(slots, target);
+      const unresolved = new Map([...state.slots.leaving, ...pendingTransfers]);
+      for (const [target, slots] of slotsByTarget(unresolved)) this.#resolveOwnership(slots, target);
     });
   }
 
-  #doubt(slots: readonly number[], target: NodeId): void {
+  #resolveOwnership(slots: readonly number[], target: NodeId): void {
     const isAlreadyLeaving = slots.every((slot) => this.#cluster.state.slots.leaving.has(slot));
     if (!isAlreadyLeaving && "error" in this.#cluster.ask({ type: "freezeSlots", slots, node: target }))
       return;
-    this.parts.exportTracker.leaving(slots, target);
+    this.parts.exportTracker.markLeaving(slots, target);
     const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
-    this.#launch([this.#open(move, "doubting")]);
+    this.#launch([this.#createSource(move, "doubting")]);
   }
 
-  #changed(party: SlotSource | SlotTarget): void {
-    if (party instanceof SlotSource) this.#settle(party);
-    if (!party.machine.isOver) return;
-    const isKnown = party instanceof SlotSource ? this.#sources.delete(party) : this.#targets.delete(party);
+  #onPhaseChanged(migration: SlotSource | SlotTarget): void {
+    if (migration instanceof SlotSource) this.#settle(migration);
+    if (!migration.machine.isOver) return;
+    const isKnown =
+      migration instanceof SlotSource ? this.#sources.delete(migration) : this.#targets.delete(migration);
     if (!isKnown) return;
-    if (party instanceof SlotSource && party.machine.phase === "done") this.#emptying.add(party.spec.slots);
-    const job = this.#jobOf(party);
+    if (migration instanceof SlotSource && migration.machine.phase === "done")
+      this.#pendingCleanup.add(migration.spec.slots);
+    const job = this.#jobOf(migration);
     this.#finishedJobs.push(job);
-    this.#report(job, party.spec.slots.length);
+    this.#logOutcome(job, migration.spec.slots.length);
     const maxLength = this.parts.config.number("cluster-slot-migration-log-max-len");
     this.#finishedJobs.splice(0, Math.max(0, this.#finishedJobs.length - maxLength));
   }
 
-  #report({ id, operation, source, target, phase, message }: SlotMigrationJob, slotCount: number): void {
+  #logOutcome({ id, operation, source, target, phase, message }: SlotMigrationJob, slotCount: number): void {
     const where = operation === "export" ? `to ${target}` : `from ${source}`;
     const text = `Slot migration ${id} of ${slotCount} slots ${where}: ${phase}${message && `, ${message}`}`;
     this.parts.log.write(phase === "failed" ? "warning" : "notice", text);
@@ -353,47 +357,47 @@ export class NodeSlotMigrations implements SlotMigrations {
   #settle(source: SlotSource): void {
     const { phase, message } = source.machine;
     if (phase === "connecting" || phase === "asking") return;
-    for (const agreement of this.#agreements) {
-      if (!agreement.unconfirmed.delete(source)) continue;
+    for (const startRequest of this.#startRequests) {
+      if (!startRequest.unconfirmed.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")
         this.parts.blockedClients.unblockWithError(
-          agreement.client,
+          startRequest.client,
           new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
         );
-      else if (agreement.unconfirmed.size === 0) {
-        this.#agreements.delete(agreement);
-        this.parts.blockedClients.unblockWithReply(agreement.client, agreement.writeReply);
+      else if (startRequest.unconfirmed.size === 0) {
+        this.#startRequests.delete(startRequest);
+        this.parts.blockedClients.unblockWithReply(startRequest.client, startRequest.writeReply);
       }
     }
   }
 
-  #jobOf(party: SlotSource | SlotTarget): SlotMigrationJob {
-    const { id, ranges } = party.spec;
+  #jobOf(migration: SlotSource | SlotTarget): SlotMigrationJob {
+    const { id, ranges } = migration.spec;
     const { id: self } = this.#cluster.state.myself;
-    const { times, machine } = party;
+    const { times, machine } = migration;
     const shared = { id, ranges, ...times, message: toUnicode(machine.message), retries: 0 };
     const endedAtMs = machine.isOver ? times.updatedAtMs : undefined;
-    if (party instanceof SlotSource) {
-      const { keysSent, backlogBytes } = party;
+    if (migration instanceof SlotSource) {
+      const { keysSent, backlogBytes } = migration;
       return {
         ...shared,
         operation: "export",
         source: self,
-        target: party.spec.target,
+        target: migration.spec.target,
         endedAtMs,
-        phase: EXPORT_PHASES[party.machine.phase],
+        phase: EXPORT_PHASES[migration.machine.phase],
         keysSent,
         backlogBytes,
-        pauseMs: party.machine.pauseMs,
+        pauseMs: migration.machine.pauseMs,
       };
     }
     return {
       ...shared,
       operation: "import",
-      source: party.spec.source,
+      source: migration.spec.source,
       target: self,
       endedAtMs,
-      phase: IMPORT_PHASES[party.machine.phase],
+      phase: IMPORT_PHASES[migration.machine.phase],
       keysSent: 0,
       backlogBytes: 0,
       pauseMs: 0,
@@ -406,16 +410,16 @@ export class NodeSlotMigrations implements SlotMigrations {
     if (pauses.areWritesPaused) return;
     const { isMaster } = this.#cluster;
     if (isMaster && slots.some((slot) => keys.countInSlot(slot, EXPORTED_DATABASE) > 0)) return;
-    this.#emptying.delete(slots);
-    exportTracker.staying(slots);
+    this.#pendingCleanup.delete(slots);
+    exportTracker.clearLeaving(slots);
   }
 
   /** Looks after what goes on, for as long as something does. */
-  #watch(): void {
+  #ensureTimer(): void {
     this.#timer ??= every(TICK_MS, () => {
-      for (const party of [...this.#sources, ...this.#targets]) party.tick();
-      for (const slots of this.#emptying) this.#checkCleanup(slots);
-      if (this.#sources.size + this.#targets.size + this.#emptying.size > 0) return;
+      for (const migration of [...this.#sources, ...this.#targets]) migration.tick();
+      for (const slots of this.#pendingCleanup) this.#checkCleanup(slots);
+      if (this.#sources.size + this.#targets.size + this.#pendingCleanup.size > 0) return;
       this.#timer?.stop();
       this.#timer = undefined;
     });

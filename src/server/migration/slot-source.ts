@@ -61,7 +61,7 @@ export class SlotSource {
   readonly machine: SlotExport;
   keysSent = 0;
   readonly times = new JobTimes();
-  readonly #isMoved = new Uint8Array(SLOT_COUNT);
+  readonly #isMigrating = new Uint8Array(SLOT_COUNT);
   #link: PeerLink | undefined;
   #snapshot: Snapshot | undefined;
   /** What the snapshot has written, and what has happened since its cut. */
@@ -70,10 +70,10 @@ export class SlotSource {
   readonly #log: SlotLog;
   #logReader: LogReader | undefined;
   /** Where the log ended when the target was asked last how far it is. */
-  #markedAt = 0;
+  #markOffset = 0;
   #isSnapshotSent = false;
   /** The target has keys that were deleted here. */
-  #isOvertaken = false;
+  #wasFlushed = false;
   /** Replicas have been told that the slots are leaving. */
   #isAnnounced: boolean;
   #isScheduled = false;
@@ -93,12 +93,12 @@ export class SlotSource {
   ) {
     const { id, ranges, slots } = spec;
     this.#isAnnounced = phase === "doubting";
-    for (const slot of slots) this.#isMoved[slot] = 1;
+    for (const slot of slots) this.#isMigrating[slot] = 1;
     this.machine = new SlotExport(id, cluster.state.myself.id, rangeWords(ranges), monotonicMs(), phase);
-    this.#log = new SlotLog(this.#isMoved, {
+    this.#log = new SlotLog(this.#isMigrating, {
       onWritten: () => this.#schedule(),
-      overtaken: () => {
-        this.#isOvertaken = true;
+      onFlushed: () => {
+        this.#wasFlushed = true;
         soon(() => this.stop("failed", FLUSHED)); // behind the request that did it
       },
     });
@@ -137,7 +137,7 @@ export class SlotSource {
 
   /** The node ends: nobody is told. */
   abandon(): void {
-    this.#drop();
+    this.#freeBuffers();
     this.#link?.close();
   }
 
@@ -169,13 +169,13 @@ export class SlotSource {
           break;
         case "copy":
           if (this.parts.scripting.hasPartialWrites) return this.stop("failed", WRITES_PAUSED);
-          this.#cut();
+          this.#startSnapshot();
           break;
         case "announce":
           if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
-          this.parts.exportTracker.leaving(this.spec.slots, this.spec.target);
+          this.parts.exportTracker.markLeaving(this.spec.slots, this.spec.target);
           this.#isAnnounced = true;
-          this.#rehearse();
+          this.#dryRunTransfer();
           break;
         case "hold":
           this.#pauseSlots(effect.epoch);
@@ -193,9 +193,9 @@ export class SlotSource {
           this.tick();
           break;
         case "ended":
-          this.#drop();
+          this.#freeBuffers();
           if (this.#isAnnounced && this.machine.phase !== "done")
-            this.parts.exportTracker.staying(this.spec.slots);
+            this.parts.exportTracker.clearLeaving(this.spec.slots);
           break;
         default:
           effect satisfies never;
@@ -211,7 +211,7 @@ export class SlotSource {
       connected: () => this.#feed({ type: "connected" }),
       onLine: (line) => {
         this.times.ackedAtMs = nowMs();
-        this.#feed({ type: "answered", line, lagBytes: this.#log.end - this.#markedAt });
+        this.#feed({ type: "answered", line, lagBytes: this.#log.end - this.#markOffset });
       },
       drained: () => this.#pump(),
       closed: (reason) => {
@@ -228,11 +228,11 @@ export class SlotSource {
       return void this.#link?.send(request);
     this.parts.changes.flush();
     this.#log.write(request);
-    this.#markedAt = this.#log.end;
+    this.#markOffset = this.#log.end;
     this.#pump();
   }
 
-  #cut(): void {
+  #startSnapshot(): void {
     const { changes, keys, snapshots } = this.parts;
     const { source } = snapshots;
     const keyCount = this.spec.slots.reduce((sum, slot) => sum + keys.countInSlot(slot, 0), 0);
@@ -242,7 +242,7 @@ export class SlotSource {
     const slotSource: SnapshotSource = {
       databases: () => [0],
       sizes: () => ({ keys: keyCount, expires: 0 }),
-      begin: (database, slot) => (this.#isMoved[slot] === 1 ? source.begin(database, slot) : undefined),
+      begin: (database, slot) => (this.#isMigrating[slot] === 1 ? source.begin(database, slot) : undefined),
     };
     const writer = new RdbWriter(undefined, (bytes) => this.#rdb.write(bytes));
     const snapshot = new Snapshot(slotSource, writer, {
@@ -258,7 +258,7 @@ export class SlotSource {
     this.#schedule();
   }
 
-  #rehearse(): void {
+  #dryRunTransfer(): void {
     const { slots, target: node } = this.spec;
     const epoch = this.cluster.state.currentEpoch + 1;
     this.cluster.rehearse([
@@ -268,7 +268,7 @@ export class SlotSource {
   }
 
   #pauseSlots(epoch: number): void {
-    if (this.#isOvertaken) return this.stop("failed", FLUSHED);
+    if (this.#wasFlushed) return this.stop("failed", FLUSHED);
     const { slots, target: node } = this.spec;
     if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
     const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
@@ -316,7 +316,7 @@ export class SlotSource {
   #pump(): void {
     const link = this.#link;
     if (link === undefined || this.#logReader === undefined || this.machine.phase === "doubting") return;
-    for (let remaining = BYTES_PER_ITERATION; link.isFree;) {
+    for (let remaining = BYTES_PER_ITERATION; link.isWritable;) {
       const isSnapshot = !this.#isSnapshotSent;
       const [bytes, reader] = isSnapshot ? [this.#rdb, this.#rdbReader] : [this.#log, this.#logReader];
       const run = bytes.peek(reader);
@@ -329,15 +329,15 @@ export class SlotSource {
       if (remaining <= 0) return this.#schedule();
       link.send(run);
       bytes.advance(reader, run.length);
-      if (isSnapshot || reader.position <= this.#markedAt) this.machine.onProgress(monotonicMs());
+      if (isSnapshot || reader.position <= this.#markOffset) this.machine.onProgress(monotonicMs());
       remaining -= run.length;
     }
     // A socket that takes no more says when it does.
-    if (this.#snapshot !== undefined && link.isFree) this.#schedule();
+    if (this.#snapshot !== undefined && link.isWritable) this.#schedule();
   }
 
   /** Lets go of what was kept for the target. */
-  #drop(): void {
+  #freeBuffers(): void {
     if (this.#snapshot !== undefined) this.parts.snapshots.remove(this.#snapshot);
     this.#snapshot = undefined;
     if (this.#logReader === undefined) return;

@@ -56,7 +56,7 @@ export class SlotTarget {
     const { importStaging, clients } = parts;
     // A source may be heard dead and replaced after half the node timeout at the earliest.
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
-    importStaging.empty(spec.slots);
+    importStaging.clearNow(spec.slots);
     this.client = adoptStream(clients, connection, {
       failed: () => {}, // as it did at the source
       stopped: (what) => this.#feed({ type: "closed", reason: `the source sent ${what}` }),
@@ -163,7 +163,7 @@ export class SlotTarget {
           break;
         }
         case "adopt":
-          importStaging.adopt(slots);
+          importStaging.commit(slots);
           break;
         case "discard":
           this.#loader.abandon();

@@ -4,9 +4,9 @@ import { every, nowMs, type Timer } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 
 /** So many are kept, whatever their targets. */
-const MOST_IDLE = 64;
+const MAX_IDLE_LINKS = 64;
 /** Milliseconds one is kept unused. */
-const IDLE_MS = 10_000;
+const IDLE_TIMEOUT_MS = 10_000;
 const IDLE_CHECK_INTERVAL_MS = 1000;
 
 /** SELECT has to be sent, unless this is what was asked for: redis-server sends none then either. */
@@ -20,7 +20,7 @@ export interface TargetLink {
   idleSinceMs: number;
 }
 
-const expectNothing = { received: (): void => {}, closed: (): void => {} };
+const ignoreEvents = { received: (): void => {}, closed: (): void => {} };
 
 export class TargetLinks {
   /** Unused ones, the one used last behind. */
@@ -58,14 +58,14 @@ export class TargetLinks {
     const discard = (): void => this.#discard(link);
     link.connection.handler = { received: discard, closed: discard };
     this.#idle.push(link);
-    if (this.#idle.length > MOST_IDLE) this.#discard(this.#idle[0]!);
+    if (this.#idle.length > MAX_IDLE_LINKS) this.#discard(this.#idle[0]!);
     this.#timer ??= every(IDLE_CHECK_INTERVAL_MS, () => this.#closeExpired());
   }
 
   /** It is of no more use. */
   close(link: TargetLink): void {
     this.#busy.delete(link);
-    link.connection.handler = expectNothing;
+    link.connection.handler = ignoreEvents;
     link.connection.close();
   }
 
@@ -83,7 +83,7 @@ export class TargetLinks {
   }
 
   #closeExpired(): void {
-    const limitMs = nowMs() - IDLE_MS;
+    const limitMs = nowMs() - IDLE_TIMEOUT_MS;
     for (const link of this.#idle.filter(({ idleSinceMs }) => idleSinceMs < limitMs)) this.#discard(link);
     if (this.#idle.length > 0) return;
     this.#timer?.stop();

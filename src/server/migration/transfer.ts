@@ -15,7 +15,7 @@ import {
   ReplyError,
 } from "../../resp/errors.ts";
 import type { Deadline, Deadlines } from "../../io/deadlines.ts";
-import type { Packing, Shipment } from "./packing.ts";
+import type { RestoreEncoder, EncodedRequests } from "./packing.ts";
 import { NO_DATABASE, type TargetLink, type TargetLinks } from "./target-links.ts";
 
 /** Bytes handed to the socket before everybody else has a turn: a target that reads as fast as we send takes all at once. */
@@ -30,11 +30,11 @@ export interface TransferHost {
   readonly links: TargetLinks;
   readonly deadlines: Deadlines;
   /** Begins to write the requests that carry the keys. */
-  pack(isSelected: boolean): Packing;
+  createEncoder(isSelected: boolean): RestoreEncoder;
   /** Goes on with that, and returns what it returns. Throws OUT_OF_MEMORY. */
-  encodeStep(packing: Packing): Shipment | undefined;
+  encodeStep(encoder: RestoreEncoder): EncodedRequests | undefined;
   /** It is given up, or all of it is sent. */
-  unpack(packing: Packing): void;
+  releaseEncoder(encoder: RestoreEncoder): void;
 }
 
 /** How it ended. */
@@ -49,11 +49,11 @@ export class Transfer implements Deadline {
   readonly #target: string;
   #link: TargetLink | undefined;
   /** What is being written and sent over it. */
-  #packing: Packing | undefined;
+  #encoder: RestoreEncoder | undefined;
   /** What of the requests the socket has not been given yet. */
   #unsent: Uint8Array[] = [];
   /** Its bytes for this turn are used up: it goes on in the next. */
-  #isResting = false;
+  #isYielding = false;
   #replies = new RestoreReplies();
   #mayRetry = true;
   /** When it has done nothing for too long, unless it does something before. */
@@ -61,7 +61,7 @@ export class Transfer implements Deadline {
   /** Whether the target has done anything since that was set, and what waited for it then. */
   #hasProgress = false;
   #queuedBytes = 0;
-  #isOver = false;
+  #isFinished = false;
 
   /** @param ended told once, never while `begin` runs */
   constructor(
@@ -80,7 +80,7 @@ export class Transfer implements Deadline {
 
   /** Gives up; nobody is told. */
   abort(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#dropLink();
   }
 
@@ -92,7 +92,7 @@ export class Transfer implements Deadline {
       this.#end({ acknowledged: [], error });
     });
     const opened = contained((connection: Connection) => {
-      if (this.#isOver) connection.close();
+      if (this.#isFinished) connection.close();
       else if (connection.isClosed) this.#end({ acknowledged: [], error: CANNOT_CONNECT_TO_TARGET });
       else this.#use(this.host.links.add(this.#target, connection));
     });
@@ -105,35 +105,35 @@ export class Transfer implements Deadline {
     connection.handler = {
       received: (chunk) => this.#received(chunk),
       drained: () => this.#send(connection),
-      closed: () => this.#broke(connection.unsentBytes > 0 || this.#unsent.length > 0),
+      closed: () => this.#onConnectionFailed(connection.unsentBytes > 0 || this.#unsent.length > 0),
     };
     this.#replies = new RestoreReplies();
-    this.#packing = this.host.pack(link.database === this.request.database);
-    this.#pack(this.#packing, connection);
+    this.#encoder = this.host.createEncoder(link.database === this.request.database);
+    this.#encode(this.#encoder, connection);
   }
 
   /** Goes on until all is packed, while others have their turns. */
-  #pack(packing: Packing, connection: Connection): void {
-    if (this.#packing !== packing) return;
-    let shipment: Shipment | undefined;
+  #encode(encoder: RestoreEncoder, connection: Connection): void {
+    if (this.#encoder !== encoder) return;
+    let encoded: EncodedRequests | undefined;
     try {
-      shipment = this.host.encodeStep(packing);
+      encoded = this.host.encodeStep(encoder);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       return soon(() => this.#end({ acknowledged: [], error }));
     }
-    if (shipment === undefined) return soon(() => this.#pack(packing, connection));
-    this.#unsent = shipment.blocks;
-    const areRepliesValid = this.#replies.expect(shipment.preludes, shipment.restores);
+    if (encoded === undefined) return soon(() => this.#encode(encoder, connection));
+    this.#unsent = encoded.blocks;
+    const areRepliesValid = this.#replies.expect(encoded.setupCount, encoded.restoreCount);
     this.#send(connection);
-    this.#watch(connection);
-    if (!areRepliesValid) this.#later(connection, () => this.#broke(false));
+    this.#resetDeadline(connection);
+    if (!areRepliesValid) this.#defer(connection, () => this.#onConnectionFailed(false));
     // Every key has expired meanwhile, or the target spoke before it was asked.
-    else if (this.#replies.isComplete) this.#later(connection, () => this.#onAllReplies());
+    else if (this.#replies.isComplete) this.#defer(connection, () => this.#onAllReplies());
   }
 
   /** In the next turn, if it is still this connection that is used. */
-  #later(connection: Connection, run: () => void): void {
+  #defer(connection: Connection, run: () => void): void {
     soon(() => {
       if (this.#link?.connection === connection) run();
     });
@@ -141,12 +141,12 @@ export class Transfer implements Deadline {
 
   /** Sends as much as the socket takes and one turn allows. */
   #send(connection: Connection): void {
-    if (this.#isResting) return;
+    if (this.#isYielding) return;
     this.#hasProgress = true;
     for (let remaining = BYTES_PER_ITERATION; connection.queuedBytes === 0 && !connection.isClosed;) {
       const block = this.#unsent[0];
-      if (block === undefined) return this.#unpack();
-      if (remaining <= 0) return this.#rest(connection);
+      if (block === undefined) return this.#releaseEncoder();
+      if (remaining <= 0) return this.#yield(connection);
       connection.send(block, 0, Math.min(block.length, CHUNK_BYTES));
       if (block.length > CHUNK_BYTES) this.#unsent[0] = block.subarray(CHUNK_BYTES);
       else this.#unsent.shift();
@@ -154,23 +154,23 @@ export class Transfer implements Deadline {
     }
   }
 
-  #rest(connection: Connection): void {
-    this.#isResting = true;
-    this.#later(connection, () => {
-      this.#isResting = false;
+  #yield(connection: Connection): void {
+    this.#isYielding = true;
+    this.#defer(connection, () => {
+      this.#isYielding = false;
       this.#send(connection);
     });
   }
 
-  #unpack(): void {
-    if (this.#packing !== undefined) this.host.unpack(this.#packing);
-    this.#packing = undefined;
+  #releaseEncoder(): void {
+    if (this.#encoder !== undefined) this.host.releaseEncoder(this.#encoder);
+    this.#encoder = undefined;
     this.#unsent = [];
   }
 
   #received(chunk: Uint8Array): void {
     this.#hasProgress = true;
-    if (!this.#replies.feed(chunk)) this.#broke(false);
+    if (!this.#replies.feed(chunk)) this.#onConnectionFailed(false);
     else if (this.#replies.isComplete) this.#onAllReplies();
   }
 
@@ -183,7 +183,7 @@ export class Transfer implements Deadline {
   }
 
   /** The connection is of no more use, before all was answered. */
-  #broke(isWriting: boolean, isTimeout = false): void {
+  #onConnectionFailed(isWriting: boolean, isTimeout = false): void {
     this.#dropLink();
     const { acknowledged, error } = this.#replies;
     if (acknowledged.length === 0 && this.#mayRetry && !isTimeout) {
@@ -195,7 +195,7 @@ export class Transfer implements Deadline {
   }
 
   /** Lets the target do nothing for as long as was asked for, and not longer. */
-  #watch(connection: Connection): void {
+  #resetDeadline(connection: Connection): void {
     this.#hasProgress = false;
     this.#queuedBytes = connection.queuedBytes;
     this.dueAtMs = nowMs() + this.request.timeoutMs;
@@ -205,29 +205,29 @@ export class Transfer implements Deadline {
   overdue(): void {
     const connection = this.#link?.connection;
     if (connection === undefined) return;
-    if (this.#hasProgress || connection.queuedBytes !== this.#queuedBytes) this.#watch(connection);
-    else this.#broke(connection.queuedBytes > 0, true);
+    if (this.#hasProgress || connection.queuedBytes !== this.#queuedBytes) this.#resetDeadline(connection);
+    else this.#onConnectionFailed(connection.queuedBytes > 0, true);
   }
 
   #dropLink(): void {
     this.host.deadlines.end(this);
-    this.#isResting = false;
-    this.#unpack();
+    this.#isYielding = false;
+    this.#releaseEncoder();
     if (this.#link !== undefined) this.host.links.close(this.#link);
     this.#link = undefined;
   }
 
   #end(outcome: Outcome): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.host.deadlines.end(this);
     const link = this.#link;
     this.#link = undefined;
     // Answered before it was all sent: what is left of a request would stand before the next one.
-    const isInStep = this.#packing === undefined && !this.#replies.hasSurplus;
-    if (link !== undefined && !isInStep) this.host.links.close(link);
+    const isReusable = this.#encoder === undefined && !this.#replies.hasSurplus;
+    if (link !== undefined && !isReusable) this.host.links.close(link);
     else if (link !== undefined) this.host.links.release(link);
-    this.#unpack();
+    this.#releaseEncoder();
     this.ended(outcome);
   }
 }

@@ -383,9 +383,9 @@ export class Node implements ClientHost, Server {
 
   /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
   #settleHandovers(): void {
-    this.importStaging.settle();
-    const transferred = this.exportTracker.settle();
-    if (this.cluster !== undefined) this.slotMigrations.settle(transferred);
+    this.importStaging.recover();
+    const transferred = this.exportTracker.recover();
+    if (this.cluster !== undefined) this.slotMigrations.recover(transferred);
     this.frame.run(() => this.slotDeletions.finish());
   }
 

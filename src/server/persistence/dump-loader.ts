@@ -26,7 +26,7 @@ export interface LoadOptions {
   readonly isMaster: boolean;
   readonly verifies: boolean;
   /** Whether a key is kept; each is that has not expired, unless told. */
-  keeps?(about: RdbKey): boolean;
+  keeps?(entry: RdbKey): boolean;
   /** The history the file says its data is part of, before the first key. */
   onHistory(history: NonNullable<RdbOrigin["replication"]>): void;
   /** Takes the text of a library of functions. Throws an RdbError. */
@@ -165,9 +165,9 @@ class DumpFacts implements KeyspaceSinkOptions {
   }
 
   /** One that has expired meanwhile is left out, which is told. */
-  shouldKeep(about: RdbKey): boolean {
-    const { expireAtMs, database, key } = about;
-    if (this.options.keeps?.(about) === false) return false;
+  shouldKeep(entry: RdbKey): boolean {
+    const { expireAtMs, database, key } = entry;
+    if (this.options.keeps?.(entry) === false) return false;
     if (!this.options.isMaster || expireAtMs === undefined || expireAtMs >= this.startedAtMs) return true;
     this.expired++;
     this.options.expired(database, key);

@@ -139,7 +139,7 @@ export class NodePersistence implements Persistence {
   #saveAtOnce(): boolean {
     const { host } = this;
     try {
-      this.#cut().writeAtOnce();
+      this.#startSnapshot().writeAtOnce();
     } catch (error) {
       host.log.warn(`Write error saving DB on disk: ${dataErrorText(error)}`);
       return false;
@@ -158,7 +158,7 @@ export class NodePersistence implements Persistence {
     this.#isScheduled = false;
     if (!isLast) this.saves++;
     try {
-      const running = this.#cut();
+      const running = this.#startSnapshot();
       this.#running = running;
       host.log.notice("Background saving started");
       running.write((problem) => this.#ended(running, problem, isLast));
@@ -201,7 +201,7 @@ export class NodePersistence implements Persistence {
         `Cannot save the data of the full sync, which is now only in memory: ${this.path}: ${dataErrorText(problem)}`,
       );
     try {
-      const file = this.#cut();
+      const file = this.#startSnapshot();
       this.#fullSyncSave = file;
       file.write((problem) => {
         this.#fullSyncSave = undefined;
@@ -361,7 +361,7 @@ export class NodePersistence implements Persistence {
   }
 
   /** Begins a file with the data as it is now. Throws what the disk or memory refuses. */
-  #cut(): SnapshotFile {
+  #startSnapshot(): SnapshotFile {
     const { host } = this;
     this.filesStarted++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");

@@ -51,7 +51,7 @@ export class SnapshotFile {
   readonly #keysTotal: number;
   readonly #file: NewFile;
   readonly #snapshot: Snapshot;
-  #isOver = false;
+  #isFinished = false;
 
   /** Begins with the data as they are now. Throws what the disk or memory refuses. */
   constructor(
@@ -102,7 +102,7 @@ export class SnapshotFile {
     try {
       this.#snapshot.complete();
       this.#file.finish();
-      this.#isOver = true;
+      this.#isFinished = true;
     } catch (error) {
       this.abandon();
       throw error;
@@ -112,7 +112,7 @@ export class SnapshotFile {
   /** Writes it in the background. `ended` is told what was wrong, if anything, unless it is abandoned before. */
   write(ended: (problem: unknown) => void): void {
     const fail = (problem: unknown): void => {
-      if (this.#isOver) return;
+      if (this.#isFinished) return;
       this.abandon();
       ended(problem);
     };
@@ -122,7 +122,7 @@ export class SnapshotFile {
     });
     const pacer = new StepPacer(this.host.stats, WORK_US);
     const step = (): void => {
-      if (this.#isOver) return;
+      if (this.#isFinished) return;
       const endUs = monotonicUs() + BUDGET_US;
       try {
         this.#snapshot.step(() => monotonicUs() < endUs);
@@ -134,9 +134,9 @@ export class SnapshotFile {
       if (!this.#snapshot.isDone) return pacer.next(step);
       this.host.snapshots.remove(this.#snapshot);
       this.#file.finishLater((problem) => {
-        if (this.#isOver) return;
+        if (this.#isFinished) return;
         if (problem !== undefined) return fail(problem);
-        this.#isOver = true;
+        this.#isFinished = true;
         ended(undefined);
       });
     };
@@ -151,8 +151,8 @@ export class SnapshotFile {
 
   /** Gives it up: what it was to replace stays, and nothing of this. */
   abandon(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.host.snapshots.remove(this.#snapshot);
     this.#file.abandon();
   }

@@ -46,7 +46,7 @@ export class ReplicationMaster {
   /** Bytes that may still be sent in this turn. */
   #allowance = BYTES_PER_ITERATION;
   /** They are used up: it goes on in the next. */
-  #isResting = false;
+  #isBudgetExhausted = false;
 
   constructor(
     private readonly host: ReplicationHost,
@@ -245,13 +245,13 @@ export class ReplicationMaster {
 
   /** What is new in the log, and in copies, goes to the replicas. */
   flush(): void {
-    if (this.#isResting) return;
+    if (this.#isBudgetExhausted) return;
     for (const link of this.#links.values()) if (!this.#pump(link)) return;
   }
 
   /** Sends a replica what there is for it; false = no more may be sent in this turn. */
   #pump(link: ReplicaLink): boolean {
-    if (this.#isResting) return false;
+    if (this.#isBudgetExhausted) return false;
     const { phase } = link;
     try {
       this.#allowance -= link.pump(this.host.backlog, this.#allowance);
@@ -264,9 +264,9 @@ export class ReplicationMaster {
       this.#fullSyncs.wake();
     }
     if (this.#allowance > 0) return true;
-    this.#isResting = true;
+    this.#isBudgetExhausted = true;
     soon(() => {
-      this.#isResting = false;
+      this.#isBudgetExhausted = false;
       this.#allowance = BYTES_PER_ITERATION;
       this.#flushAfter(link.client.id);
     });

@@ -56,7 +56,7 @@ export class FullSyncScheduler {
   request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
-    if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#cut(NO_KEYS)), [link]);
+    if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#captureOrigin(NO_KEYS)), [link]);
     for (const fullSync of this.#fullSyncs)
       if (this.#isShared(fullSync, link)) return this.#begin(fullSync, [link]);
     this.#beginIfDue();
@@ -116,12 +116,12 @@ export class FullSyncScheduler {
     for (const { sinceMs } of this.#waiting.values()) {
       const isDue = nowMs() - sinceMs >= delayMs || (enough > 0 && this.#waiting.size >= enough);
       if (!isDue) return;
-      const fullSync = new FullSync(this.host, this.#cut(this.host.snapshots.source));
+      const fullSync = new FullSync(this.host, this.#captureOrigin(this.host.snapshots.source));
       return this.#begin(fullSync, [...this.#waiting.keys()]);
     }
   }
 
-  #cut(source: SnapshotSource): FullSyncOrigin {
+  #captureOrigin(source: SnapshotSource): FullSyncOrigin {
     const { backlog } = this.host;
     const database = this.parts.streamDatabase();
     // A reader that begins here must be told the database; in our master's stream nothing can be inserted.

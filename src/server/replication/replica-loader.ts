@@ -136,7 +136,7 @@ export class ReplicaLoader {
   #onControlRecord(text: string): void {
     this.#inSyncReplicas ??= parseInSyncReplicas(text);
     const record = parseControlRecord(text);
-    if (record?.type === "leaving") this.host.exportTracker.leaving(record.slots, record.target);
+    if (record?.type === "leaving") this.host.exportTracker.markLeaving(record.slots, record.target);
   }
 
   #replace(): void {

@@ -211,7 +211,7 @@ export class NodeReplication implements Replication {
     this.host.config.recordMaster(undefined);
     this.master.dropReplicas("this node was promoted to master");
     this.host.replicationChanged();
-    this.host.importStaging.settle();
+    this.host.importStaging.recover();
   }
 
   /** The data was emptied behind the log's back: it is part of no history any more, and neither are copies of it. */

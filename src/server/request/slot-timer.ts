@@ -61,7 +61,7 @@ export class SlotTimer extends CallTimer {
     private readonly counters: SlotCounters,
   ) {
     super(parts.stats, parts.observer);
-    counters.settle = () => this.#settle();
+    counters.flushPending = () => this.#settle();
   }
 
   override restart(client: ClientConnection): void {

@@ -15,7 +15,7 @@ interface Channel {
   readonly queued: Uint8Array[];
 }
 
-const expectNothing = { received: (): void => {}, closed: (): void => {} };
+const ignoreEvents = { received: (): void => {}, closed: (): void => {} };
 
 export class Channels {
   readonly #channels = new Map<ChannelId, Channel>();
@@ -42,7 +42,7 @@ export class Channels {
     const channel = this.#channels.get(id);
     this.#channels.delete(id);
     if (channel?.connection === undefined) return;
-    channel.connection.handler = expectNothing;
+    channel.connection.handler = ignoreEvents;
     channel.connection.close();
   }
 
@@ -52,7 +52,7 @@ export class Channels {
 
   #opened(id: ChannelId, channel: Channel, connection: Connection): void {
     if (this.#channels.get(id) !== channel) {
-      connection.handler = expectNothing;
+      connection.handler = ignoreEvents;
       return connection.close();
     }
     const reader = new ReplyReader(byteText); // master names are bytes, and hello messages must match them

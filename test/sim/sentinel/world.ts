@@ -414,14 +414,14 @@ export class SentinelWorld {
 
   #send(from: SimSentinel, channel: number, request: readonly string[]): void {
     const wire = this.#wires.find((each) => each.from === from && each.channel === channel);
-    if (wire !== undefined) this.#carry(wire, () => this.#answer(wire, request));
+    if (wire !== undefined) this.#transmit(wire, () => this.#answer(wire, request));
   }
 
   /**
    * Runs `run` after a network delay, in order with the connection's earlier messages. Drops it if the
    * connection is broken or partitioned.
    */
-  #carry(wire: Wire, run: () => void): void {
+  #transmit(wire: Wire, run: () => void): void {
     wire.readyAtMs = Math.max(wire.readyAtMs, this.nowMs + this.#delay());
     this.#queue.add(wire.readyAtMs, () => {
       if (wire.channel === undefined || this.#isCut(wire.from, wire.to) || !this.#wires.includes(wire))
@@ -431,7 +431,7 @@ export class SentinelWorld {
   }
 
   #reply(wire: Wire, value: ReplyValue): void {
-    this.#carry(wire, () => {
+    this.#transmit(wire, () => {
       const { channel, from } = wire;
       if (channel !== undefined && from.isRunning) this.feed(from, { type: "replied", channel, value });
     });

@@ -44,7 +44,7 @@ export function* moveAround(
     const own = random.shuffle(slots.filter((slot) => state.slots.owner(slot) === state.myself));
     const target = random.pick(world.nodes);
     if (own.length === 0 || target === source) continue;
-    const move = source.moves.migrate(own.slice(0, random.between(1, own.length)), target.id);
+    const move = source.migrations.migrate(own.slice(0, random.between(1, own.length)), target.id);
     if (typeof move === "string") continue;
     begun();
     if (random.chance(0.1)) world.later(random.between(0, 100), () => move.stop("cancelled", ""));
@@ -83,7 +83,9 @@ export function accident(world: World, random: Random): void {
 function runUntilTaking(world: World, longestMs: number): void {
   const endAtMs = world.nowMs + longestMs;
   const isTaking = (): boolean =>
-    world.nodes.some(({ moves }) => [...moves.sources].some(({ machine }) => machine.phase === "taking"));
+    world.nodes.some(({ migrations }) =>
+      [...migrations.sources].some(({ machine }) => machine.phase === "taking"),
+    );
   while (world.nowMs < endAtMs && !isTaking()) world.run(1);
 }
 

@@ -75,7 +75,7 @@ export class NodeMoves {
    * Recovers interrupted migrations after a start or a promotion. Adopts or deletes staged keys, and resolves
    * exports whose outcome is unknown.
    */
-  settle(): void {
+  recover(): void {
     const { node, world } = this;
     const { slots, myself } = node.machine.state;
     if (!isMaster(myself)) return;
@@ -86,19 +86,19 @@ export class NodeMoves {
         for (const key of node.staged.in(slot))
           replication.write(node, { slot, key, version: undefined, staged: true });
     }
-    const doubtful = new Map(slots.leaving);
+    const inDoubt = new Map(slots.leaving);
     for (const [slot, target] of node.leaving) {
       const owner = slots.owner(slot);
-      if (owner === myself) doubtful.set(slot, target);
+      if (owner === myself) inDoubt.set(slot, target);
       else if (owner !== undefined)
         for (const key of node.keys.in(slot)) replication.write(node, { slot, key, version: undefined });
     }
     if (node.leaving.size > 0) replication.note(node, { note: "staying", slots: [...node.leaving.keys()] });
-    const byTarget = Map.groupBy(doubtful.keys(), (slot) => doubtful.get(slot)!);
+    const byTarget = Map.groupBy(inDoubt.keys(), (slot) => inDoubt.get(slot)!);
     const { incarnation } = node;
     // Wait until the current step of the cluster state machine has finished.
     world.later(0, () => {
-      if (node.incarnation === incarnation) for (const [id, some] of byTarget) this.#doubt(some, id);
+      if (node.incarnation === incarnation) for (const [id, some] of byTarget) this.#resolveInDoubt(some, id);
     });
   }
 
@@ -106,7 +106,7 @@ export class NodeMoves {
    * Resumes an export whose outcome is unknown because its source crashed. Freezes the slots and asks the
    * target.
    */
-  #doubt(slots: readonly number[], target: string): void {
+  #resolveInDoubt(slots: readonly number[], target: string): void {
     const { node, world } = this;
     const { leaving } = node.machine.state.slots;
     if (!slots.every((slot) => leaving.has(slot))) {

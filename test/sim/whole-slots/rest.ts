@@ -12,10 +12,10 @@ const END_MS = 11_000;
 const REST_MS = 30_000;
 
 function movesUnderWay(world: World): string | undefined {
-  for (const { name, moves } of world.nodes) {
-    for (const { machine } of moves.sources)
+  for (const { name, migrations } of world.nodes) {
+    for (const { machine } of migrations.sources)
       if (!machine.isOver) return `the export on ${name} is still in phase ${machine.phase}`;
-    for (const { machine } of moves.targets)
+    for (const { machine } of migrations.targets)
       if (!machine.isOver) return `the import on ${name} is still in phase ${machine.phase}`;
   }
   return undefined;

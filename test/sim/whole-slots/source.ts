@@ -104,7 +104,7 @@ export class MoveSource {
           this.#send({ type: "request", words: effect.words });
           break;
         case "copy":
-          this.#cut();
+          this.#takeSnapshot();
           break;
         case "announce":
           world.replication.note(node, { note: "leaving", slots, target });
@@ -175,7 +175,7 @@ export class MoveSource {
     this.#pump();
   }
 
-  #cut(): void {
+  #takeSnapshot(): void {
     this.#log = [];
     for (const slot of this.slots) {
       for (const key of this.node.keys.in(slot))

@@ -143,7 +143,7 @@ export const FAULTS: Readonly<Record<string, Strike>> = {
 };
 
 export function startMigration(world: World, from: string, to: string, slots = SLOTS): MoveSource {
-  const move = world.node(from).moves.migrate(slots, world.node(to).id);
+  const move = world.node(from).migrations.migrate(slots, world.node(to).id);
   return typeof move === "string" ? world.fail(move) : move;
 }
 

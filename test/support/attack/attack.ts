@@ -13,13 +13,13 @@ export interface Attack {
 }
 
 /** Frees all deleted values that are waiting for lazy freeing. */
-export function settle({ memory }: Pick<InProcess, "memory">): void {
+export function drainLazyFree({ memory }: Pick<InProcess, "memory">): void {
   while (memory.wasm.releaseWaiting(1e6) !== 0);
 }
 
 export function usedWhenEmpty(at: Pick<InProcess, "memory" | "keys">): number {
   at.keys.flushAll();
-  settle(at);
+  drainLazyFree(at);
   return at.memory.usedBytes;
 }
 

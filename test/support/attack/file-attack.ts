@@ -10,7 +10,7 @@ import { isDataError } from "../../../src/server/persistence/rdb-refusal.ts";
 import { InProcess } from "../inprocess.ts";
 import { Random } from "../random.ts";
 import { text } from "../rdbforms.ts";
-import { type Attack, settle, usedWhenEmpty } from "./attack.ts";
+import { type Attack, drainLazyFree, usedWhenEmpty } from "./attack.ts";
 import { mutated } from "./mutations.ts";
 import { checkValue } from "./probes.ts";
 import { Seeds } from "./seeds.ts";
@@ -49,7 +49,7 @@ export class FileAttack implements Attack {
 
   constructor(readonly seed: number) {
     this.#seeds = new Seeds(this.at, new Random(seed), () => {});
-    settle(this.at);
+    drainLazyFree(this.at);
   }
 
   /** Returns the file for case `index`. */
@@ -75,7 +75,7 @@ export class FileAttack implements Attack {
     if (isLoaded) this.#check();
     for (let database = 0; database < DATABASES; database++)
       if (this.at.keys.size(database) > 0) this.at.keys.flush(database);
-    settle(this.at);
+    drainLazyFree(this.at);
     return isLoaded;
   }
 

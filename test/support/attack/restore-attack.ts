@@ -6,7 +6,7 @@
 // - No memory has leaked after all keys are deleted.
 import * as abi from "../../../assembly/abi.ts";
 import { InProcess } from "../inprocess.ts";
-import { type Attack, settle, usedWhenEmpty } from "./attack.ts";
+import { type Attack, drainLazyFree, usedWhenEmpty } from "./attack.ts";
 import { Random } from "../random.ts";
 import { payload, string } from "../rdbforms.ts";
 import { mutated } from "./mutations.ts";
@@ -45,7 +45,7 @@ export class RestoreAttack implements Attack {
   constructor(readonly seed: number) {
     const random = new Random(seed);
     this.#seeds = new Seeds(this.at, random, () => this.#setLimits(random));
-    settle(this.at);
+    drainLazyFree(this.at);
   }
 
   #value(random: Random): Uint8Array {

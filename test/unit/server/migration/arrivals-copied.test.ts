@@ -174,7 +174,7 @@ class Moving {
       this.#behind.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
     }
     this.#source = source;
-    importStaging.empty([this.slot]);
+    importStaging.clearNow([this.slot]);
     this.#copy = importStaging.open(this.stream);
     this.state = "arriving";
   }
@@ -197,7 +197,7 @@ class Moving {
     if (next !== undefined) return importStaging.run(() => dispatcher.receive(this.stream, next));
     const held = this.#source!.keys.countInSlot(this.slot);
     expect(this.node.keys.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(held);
-    importStaging.adopt([this.slot]);
+    importStaging.commit([this.slot]);
     expect(this.node.keys.countInSlot(this.slot, 0)).toBe(held);
     this.adoptions++;
     this.#end("ours");
@@ -220,7 +220,7 @@ function arrive(node: Node, key: string): number {
   const source = bareNode(scope);
   new Peer(source).ask("SET", key, "theirs");
   const slot = source.keys.slotOf(Buffer.from(key));
-  node.importStaging.empty([slot]);
+  node.importStaging.clearNow([slot]);
   node.importStaging.open(streamTo(node)).feed(rdbOf(source));
   return slot;
 }
@@ -236,7 +236,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
   const slot = arrive(node, "key");
   copying.check();
-  node.importStaging.adopt([slot]);
+  node.importStaging.commit([slot]);
   expect(client.ask("GET", "key")).toBe("$6\r\ntheirs\r\n");
 });
 

@@ -19,7 +19,7 @@ const ALL = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 function ends(): { readonly source: Node; readonly target: Node; readonly follow: () => void } {
   const [source, target] = [0, 1].map(() => bareNode(scope, { "cluster-enabled": "yes" })) as [Node, Node];
   const stream = streamTo(target);
-  const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, overtaken: () => {} });
+  const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, onFlushed: () => {} });
   const reader = log.open("target")!;
   source.mutations.add(log);
   const follow = (): void => {
@@ -46,7 +46,7 @@ test("all that is written to slots that move is done at their target", async () 
       follow();
     }
     expect(target.keys.size(IMPORTING_DATABASE)).toBe(source.keys.size(0));
-    target.importStaging.adopt(ALL);
+    target.importStaging.commit(ALL);
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
   });
 }, 60_000);

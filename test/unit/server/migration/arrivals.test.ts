@@ -36,14 +36,14 @@ test("thirty thousand keys of all types arrive unseen, and are what they were on
     runAll(new Peer(source), mixedKeys(30_000, random));
     const target = bareNode(scope);
     const peer = new Peer(target);
-    target.importStaging.empty(ALL);
+    target.importStaging.clearNow(ALL);
     feed(target, rdbOf(source), random);
     expect(target.keys.size(IMPORTING_DATABASE)).toBe(30_003);
     expect(peer.ask("DBSIZE")).toBe(":0\r\n");
     expect(peer.ask("RANDOMKEY")).toBe("$-1\r\n");
     expect(peer.ask("KEYS", "*")).toBe("*0\r\n");
     expect(peer.ask("GET", "long")).toBe("$-1\r\n");
-    target.importStaging.adopt(ALL);
+    target.importStaging.commit(ALL);
     expect(target.keys.size(IMPORTING_DATABASE)).toBe(0);
     expect(peer.ask("DBSIZE")).toBe(":30003\r\n");
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
@@ -131,7 +131,7 @@ test("what has expired is there until the source says otherwise, or the slot is 
   node.memory.database = IMPORTING_DATABASE;
   const list = node.keys.copyIn(Buffer.from("list"));
   expect(node.importStaging.run(() => node.keys.collection(list).count)).toBe(2);
-  node.importStaging.adopt(ALL);
+  node.importStaging.commit(ALL);
   expect(peer.ask("EXISTS", "list")).toBe(":0\r\n");
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
@@ -185,7 +185,7 @@ test.each(["its own", "its master's"])(
     node.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
     stream.onControlRecord = (text) => node.importStaging.onControlRecord(stream, text);
-    if (whose === "its own") node.importStaging.adopt(ALL);
+    if (whose === "its own") node.importStaging.commit(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.takeOutput()).toContain("1-1");
     for (const watcher of watchers) watcher.ask("MULTI");
@@ -212,7 +212,7 @@ test("what clients cache is gone through, and not all that has arrived", () => {
   other.ask("SET", "own", 1);
   caching.ask("GET", "own");
   node.importStaging.open(streamTo(node)).feed(rdbOf(source));
-  node.importStaging.adopt(ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))));
+  node.importStaging.commit(ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))));
   expect(node.frame.run(() => node.importInvalidations.step())).toBe(false);
   expect(caching.takeOutput().match(/key:\d+|absent|own/g)).toEqual(["key:7", "key:42"]);
 });
@@ -258,7 +258,7 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
     expect(copy.done).toBe(true);
     expect(sizeOf(steps.map((length) => ({ length })))).toBeGreaterThan(1_000_000);
     expect(Math.max(...steps)).toBeLessThan(250_000);
-    node.importStaging.adopt(ALL);
+    node.importStaging.commit(ALL);
     expect(node.rdb.digest()).toEqual(source.rdb.digest());
     expect(new Peer(node).ask("PEXPIRETIME", "long")).toBe(":99999999999999\r\n");
   },
@@ -288,7 +288,7 @@ test("what is added to a long value waits for a snapshot that is still to write 
   copy.feed(rdb.subarray(half));
   expect(copy.mustWait).toBe(false);
   node.snapshots.remove(snapshot);
-  node.importStaging.adopt(ALL);
+  node.importStaging.commit(ALL);
   expect(node.rdb.digest()).toEqual(source.rdb.digest());
 });
 

@@ -17,8 +17,8 @@ test("a replica that is promoted deletes what its master had handed over, and no
   new Peer(master).ask("MSET", ...TAGS.flatMap((tag) => [tag, "1"]));
   const slots = TAGS.map((tag) => master.keys.slotOf(Buffer.from(tag)));
   const [a, b, c] = slots as [number, number, number];
-  master.exportTracker.leaving([a, b, c], TARGET);
-  master.exportTracker.staying([c]);
+  master.exportTracker.markLeaving([a, b, c], TARGET);
+  master.exportTracker.clearLeaving([c]);
   // Slot c is another's too, by other ways: it is not for us to judge.
   const cluster = { holderOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
   const departures = new ExportTracker({
@@ -37,7 +37,7 @@ test("a replica that is promoted deletes what its master had handed over, and no
   stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([1, 1, 1, 1]);
-  expect(departures.settle()).toEqual(new Map([[b, TARGET]]));
+  expect(departures.recover()).toEqual(new Map([[b, TARGET]]));
   while (replica.frame.run(() => replica.slotDeletions.step()));
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([0, 1, 1, 1]);
 });
@@ -45,18 +45,18 @@ test("a replica that is promoted deletes what its master had handed over, and no
 test("while writes are held the log stays as it is", () => {
   const master = bareNode(scope);
   master.backlog.open("replica");
-  master.exportTracker.leaving([1, 2], TARGET);
+  master.exportTracker.markLeaving([1, 2], TARGET);
   const { end } = master.backlog;
   master.pauses.begin("failover", "write", Date.now() + 60_000);
-  master.exportTracker.staying([1]);
+  master.exportTracker.clearLeaving([1]);
   expect(master.backlog.end).toBe(end);
   expect(master.exportTracker.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 2`]);
 });
 
 test("a replica that gets a copy knows which slots are leaving, and forgets what it knew", () => {
   const [master, replica] = [bareNode(scope), bareNode(scope)];
-  master.exportTracker.leaving([1, 2, 9], TARGET);
-  replica.exportTracker.leaving([5], TARGET);
+  master.exportTracker.markLeaving([1, 2, 9], TARGET);
+  replica.exportTracker.markLeaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
   const copy = new FullSync(master, { ...origin, inSyncReplicas: undefined });

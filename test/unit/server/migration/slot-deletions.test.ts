@@ -82,7 +82,7 @@ test("the log of other slots that leave does not keep them from going at once, a
     const { node, slot } = filled();
     const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1, slot + 1, slot + 2), {
       onWritten: () => {},
-      overtaken: () => {},
+      onFlushed: () => {},
     });
     log.open("target");
     node.mutations.add(log);
@@ -160,7 +160,7 @@ test("one that comes back deletes what a snapshot still held of them", () => {
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
   expect([next.keys.size(0), leftOf(next)]).toEqual([1, MANY]);
-  next.importStaging.settle();
+  next.importStaging.recover();
   next.frame.run(() => next.slotDeletions.finish());
   expect(next.keys.total()).toBe(1);
 });

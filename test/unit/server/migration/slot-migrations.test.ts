@@ -85,7 +85,7 @@ test("a node that still has keys of slots that are to come deletes them first, a
   const rdb = rdbOf(source);
   const held = (): number => node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
   node.importStaging.open(streamTo(node)).feed(rdb);
-  node.importStaging.adopt([0]); // and leaves
+  node.importStaging.commit([0]); // and leaves
   node.importStaging.open(streamTo(node)).feed(rdb); // comes again, in vain
   const from = new Peer(node);
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
 import type { Connection, ConnectionHandler } from "../../../../src/io/sockets.ts";
 import type { MigrateRequest } from "../../../../src/commands/generic/migrate.ts";
-import type { Packing } from "../../../../src/server/migration/packing.ts";
+import type { RestoreEncoder } from "../../../../src/server/migration/packing.ts";
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
 import { type Outcome, Transfer, BYTES_PER_ITERATION } from "../../../../src/server/migration/transfer.ts";
 
@@ -53,9 +53,9 @@ function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
   const host = {
     links: { take: () => link, keep: () => {}, close: () => {} } as unknown as TargetLinks,
     deadlines: new Deadlines(),
-    pack: () => ({}) as Packing,
-    encodeStep: () => ({ blocks, preludes: 0, restores: 1 }),
-    unpack: () => {},
+    createEncoder: () => ({}) as RestoreEncoder,
+    encodeStep: () => ({ blocks, setupCount: 0, restoreCount: 1 }),
+    releaseEncoder: () => {},
   };
   const request = { host: "host", port: 1, database: 0n, timeoutMs: 60_000 } as unknown as MigrateRequest;
   const outcomes: Outcome[] = [];
