@@ -18,7 +18,7 @@ const LAST_WORD: usize = 0xfffffffc;
  * Maximum number of lines to follow in a bucket. A longer chain is assumed to be a cycle caused by
  * corruption.
  */
-const MOST_LINES: u32 = 64;
+const MAX_LINES: u32 = 64;
 
 /** Always traps, with an out-of-bounds read (FAULT_ACCESS) or an `unreachable` instruction. */
 export function fault(kind: u32): u32 {
@@ -35,7 +35,7 @@ export function inspect(slot: u32, key: usize, length: u32): u32 {
   if (record == 0 || TableRecord.buckets(record) == 0) return 0;
   const hash = hashOf(key, length);
   let line = bucketOf(record, hash);
-  for (let lines: u32 = 0; line != 0 && lines < MOST_LINES; lines++) {
+  for (let lines: u32 = 0; line != 0 && lines < MAX_LINES; lines++) {
     for (let matches = Bucket.matches(line, Bucket.tagOf(hash)); matches != 0; matches &= matches - 1) {
       const entry = Cell.element(Cell.of(line, ctz(matches)));
       if (Element.hasKey(entry, key, length, ENTRIES))

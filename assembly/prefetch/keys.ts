@@ -13,7 +13,7 @@ import { TableRecord } from "../table/record";
 import { prefetchMembers } from "./members";
 
 /** A keyspace with fewer keys is assumed to fit in the CPU cache. */
-const FEW_KEYS: u32 = 32768;
+const MIN_KEYS: u32 = 32768;
 /** Members are prefetched for this many batches after a lookup in a large collection. */
 const MEMBER_PREFETCH_BATCHES: u32 = 16;
 /** The keys to prefetch: | ptr u32 | length u32 | per key. */
@@ -42,7 +42,7 @@ function wantsMembers(): bool {
  */
 export function isWorthPrefetching(): bool {
   const wants = wantsMembers();
-  return wants || Database.keys(Database.selected()) >= FEW_KEYS;
+  return wants || Database.keys(Database.selected()) >= MIN_KEYS;
 }
 
 /**

@@ -10,7 +10,7 @@ import { compact, type Findings, type Options } from "../report.ts";
 const SIZES = [6, 30, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;
 const IDLE_MS = 10_000;
-const LONGEST_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 /** Percentage of the masters killed in each successive round. SLOTMESH_STRIKES overrides the list. */
 const KILL_PERCENTAGES = (process.env["SLOTMESH_STRIKES"] ?? "1,10,33").split(",").map(Number);
 
@@ -29,8 +29,8 @@ function strike(cluster: LargeCluster, count: number): { detected: number; recov
   const survivors = cluster.running;
   const isKnown = (): boolean =>
     survivors.every(({ machine: { state } }) => ids.every((id) => hasFailed(state.nodes.get(id)!)));
-  const detected = cluster.runUntil(isKnown, LONGEST_MS);
-  return { detected, recovered: detected + cluster.runUntil(() => cluster.isConverged(), LONGEST_MS) };
+  const detected = cluster.runUntil(isKnown, TIMEOUT_MS);
+  return { detected, recovered: detected + cluster.runUntil(() => cluster.isConverged(), TIMEOUT_MS) };
 }
 
 export async function run({ isQuick }: Options): Promise<Findings> {
@@ -39,7 +39,7 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     const cluster = createUnjoined(size, NODE_TIMEOUT_MS);
     cluster.run(200);
     cluster.meet();
-    const agreed = cluster.runUntil(() => cluster.isConverged(), LONGEST_MS);
+    const agreed = cluster.runUntil(() => cluster.isConverged(), TIMEOUT_MS);
     const joinBytes = cluster.firstNodeSentBytes;
     for (const [i, node] of cluster.nodes.slice(size / 2).entries())
       cluster.ask(node, { type: "replicate", node: cluster.nodes[i]!.machine.state.myself.id });

@@ -44,7 +44,7 @@ export class EmbeddedNode {
     trackNode(node);
     await node.start();
     this.#files = new DataFiles(node); // a node that shares its directory chooses its file names at startup
-    node.crashed = (cause) => {
+    node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       queueMicrotask(() => onCrash(error, node.port)); // run outside the node's call stack, so an exception cannot affect it
     };

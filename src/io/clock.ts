@@ -114,7 +114,7 @@ export function every(periodMs: number, run: () => void): Timer {
 }
 
 /** Longest delay that `setTimeout` supports. A longer timeout would fire immediately. */
-const LONGEST_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** One function per pending `after` timer, which reschedules it for its remaining time. */
 const waits = new Set<() => void>();
@@ -132,7 +132,7 @@ export function after(delayMs: number, run: () => void): Timer {
   const wait = (): void => {
     timer?.cancel();
     const leftMs = Math.max(0, dueAtMs - monotonicMs());
-    timer = startTimeout(leftMs > LONGEST_MS ? wait : end, Math.min(leftMs, LONGEST_MS));
+    timer = startTimeout(leftMs > MAX_TIMEOUT_MS ? wait : end, Math.min(leftMs, MAX_TIMEOUT_MS));
   };
   wait();
   waits.add(wait);

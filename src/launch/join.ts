@@ -302,24 +302,24 @@ function checkNodeReady(
   ids: ReadonlySet<string>,
 ): string | undefined {
   const { myself, nodes } = view;
-  const who = `port ${myself.port}`;
+  const nodeName = `port ${myself.port}`;
   const problem = checkView(view, ids);
   if (problem !== undefined) return problem;
   if (signatureOf(view) !== signatureOf(first))
-    return `${who} disagrees with the others about roles or slots`;
+    return `${nodeName} disagrees with the others about roles or slots`;
   const unreachable = new Set(
     nodes.filter((node) => !ids.has(node.id) && isUnreachable(node)).map(({ id }) => id),
   );
   if (unreachable.size === 0 && !info.includes("cluster_state:ok"))
-    return `${who} reports cluster_state:fail`;
+    return `${nodeName} reports cluster_state:fail`;
   const replicas = nodes.filter(({ id, masterId }) => masterId !== undefined && !unreachable.has(id));
   if (myself.masterId === undefined) {
     const wanted = replicas.filter(({ masterId }) => masterId === myself.id).length;
     const online = replication.match(/^slave\d+:.*state=online/gm)?.length ?? 0;
-    if (online < wanted) return `${who} has ${online} of ${wanted} replicas online`;
+    if (online < wanted) return `${nodeName} has ${online} of ${wanted} replicas online`;
   } else if (!unreachable.has(myself.masterId) && !replication.includes("master_link_status:up")) {
-    return `${who} is not in sync with its master`;
+    return `${nodeName} is not in sync with its master`;
   }
   const unlisted = replicas.find(({ id, masterId }) => !unreachable.has(masterId!) && !slots.includes(id));
-  return unlisted && `${who} does not list port ${unlisted.port} in CLUSTER SLOTS`;
+  return unlisted && `${nodeName} does not list port ${unlisted.port} in CLUSTER SLOTS`;
 }

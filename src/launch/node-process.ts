@@ -60,7 +60,7 @@ export async function runNode(
   if (manager === "systemd") notifySystemdLoading();
   const node = await makeNode(config, engine);
   let removePidFile = (): void => {};
-  node.crashed = (cause) => {
+  node.onCrash = (cause) => {
     removePidFile();
     exit(exitCodeAfter(cause));
   };

@@ -103,18 +103,18 @@ export const isUnreachable = (node: NodeLine): boolean =>
  * @param ids the nodes that must be present and healthy; the view may contain others that were added later
  */
 export function checkView({ myself, nodes }: NodeView, ids: ReadonlySet<string>): string | undefined {
-  const who = `${myself.ip}:${myself.port}`;
+  const address = `${myself.ip}:${myself.port}`;
   const known = nodes.filter(({ id }) => ids.has(id));
-  if (known.length !== ids.size) return `${who} knows ${known.length} of ${ids.size} nodes`;
+  if (known.length !== ids.size) return `${address} knows ${known.length} of ${ids.size} nodes`;
   for (const node of nodes) {
     // A node in handshake has a temporary ID, so it could be any of the required nodes.
     if (!ids.has(node.id) && !node.flags.has("handshake")) continue;
     const flag = unhealthyFlagOf(node);
-    if (flag !== undefined) return `${who} sees ${node.ip}:${node.port} as ${flag}`;
-    if (!node.connected) return `${who} has no link to ${node.ip}:${node.port}`;
+    if (flag !== undefined) return `${address} sees ${node.ip}:${node.port} as ${flag}`;
+    if (!node.connected) return `${address} has no link to ${node.ip}:${node.port}`;
   }
   const slots = nodes.reduce((sum, node) => sum + countSlots(node.slots), 0);
-  return slots === SLOT_COUNT ? undefined : `${who} sees ${slots} of ${SLOT_COUNT} slots served`;
+  return slots === SLOT_COUNT ? undefined : `${address} sees ${slots} of ${SLOT_COUNT} slots served`;
 }
 
 /** Serializes the part of a view that all nodes must agree on: the node IDs, their roles and their slots. */

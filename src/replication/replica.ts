@@ -136,7 +136,7 @@ export class ReplicaMachine {
         this.#receive(event.bytes);
         break;
       case "loaded":
-        this.#loaded();
+        this.#onLoaded();
         break;
       case "loadFailed":
         // A load that was aborted because the link had already closed also sends this event. Ignore it then.
@@ -339,7 +339,7 @@ export class ReplicaMachine {
     return found.rest;
   }
 
-  #loaded(): void {
+  #onLoaded(): void {
     if (this.#phase.name !== "loading") return;
     this.#log("notice", "MASTER <-> REPLICA sync: Finished with success");
     if (this.#phase.switchesMaster) return this.#reconnect();

@@ -79,7 +79,7 @@ class Target {
       "enable-debug-command": "yes",
       "repl-diskless-sync-delay": "0",
     });
-    this.node.crashed = () => {};
+    this.node.onCrash = () => {};
     await this.node.start();
     scope.defer(() => {
       if (!this.node.domain.hasEnded) this.node.stop();
@@ -90,7 +90,7 @@ class Target {
 
   /** As kill -9, and a new start. */
   async restart(): Promise<void> {
-    this.node.vanish();
+    this.node.simulateCrash();
     await this.start();
   }
 }
@@ -344,7 +344,7 @@ test.each(["yes", "no"])(
     change(target);
     target.node.importStaging.commit(ARRIVING.slice(0, 5000));
     const digest = await target.client.ask("DEBUG", "DIGEST");
-    target.node.vanish();
+    target.node.simulateCrash();
     const dir = tempDir(scope);
     cpSync(`${target.dir}/appendonlydir`, `${dir}/appendonlydir`, { recursive: true });
     const redis = await (await startRedis(scope, { appendonly: "yes" }, { dir })).connect();

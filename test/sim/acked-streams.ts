@@ -131,7 +131,7 @@ export class AckedStreams extends Replication {
     this.sim.later(link.clearAtMs - nowMs, () => {
       const replica = link.replica;
       if (!link.isOpen || replica.incarnation !== incarnation) return;
-      if (!this.net.reaches(node, replica)) return this.#close(node, link);
+      if (!this.net.canReach(node, replica)) return this.#close(node, link);
       this.sim.dispatch(replica, () => this.#receive(replica, node, link, stream, length));
     });
   }
@@ -151,7 +151,7 @@ export class AckedStreams extends Replication {
   #acknowledge(replica: SimNode, master: SimNode, link: Link, offset: number): void {
     const { incarnation } = master;
     this.sim.later(this.net.delay(), () => {
-      if (!link.isOpen || master.incarnation !== incarnation || !this.net.reaches(replica, master)) return;
+      if (!link.isOpen || master.incarnation !== incarnation || !this.net.canReach(replica, master)) return;
       this.sim.dispatch(master, () => {
         link.ackOffset = Math.max(link.ackOffset, offset);
         this.#count(master);

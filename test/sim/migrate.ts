@@ -78,7 +78,7 @@ function* send(
   const errors = keys.map((key, n) => store(world, target, slot, key, versions[n]!, replace));
   yield world.wires.delay();
   const isReplyReceived =
-    target.incarnation === incarnation && target.running && world.wires.reaches(target, source);
+    target.incarnation === incarnation && target.running && world.wires.canReach(target, source);
   return isReplyReceived ? errors : undefined;
 }
 

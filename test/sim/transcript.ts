@@ -1,6 +1,6 @@
 // The event log that is printed when a simulation fails: injected faults, operator commands and the nodes'
 // log lines.
-const MOST_LINES = 250;
+const MAX_LINES = 250;
 const NODE_ID = /\b[0-9a-f]{40}\b/g;
 
 interface Line {
@@ -14,7 +14,7 @@ export class Transcript {
 
   note(atMs: number, who: string, what: string): void {
     this.#lines.push({ atMs, who, what });
-    if (this.#lines.length === 2 * MOST_LINES) this.#lines = this.#lines.slice(MOST_LINES);
+    if (this.#lines.length === 2 * MAX_LINES) this.#lines = this.#lines.slice(MAX_LINES);
   }
 
   /**
@@ -26,6 +26,6 @@ export class Transcript {
       const text = what.replaceAll(NODE_ID, (id) => nameOf(id) ?? id);
       return `${(atMs / 1000).toFixed(3).padStart(9)} s  ${who.padEnd(4)}  ${text}`;
     };
-    return this.#lines.slice(-MOST_LINES).map(show).join("\n");
+    return this.#lines.slice(-MAX_LINES).map(show).join("\n");
   }
 }

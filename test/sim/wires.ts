@@ -96,13 +96,13 @@ export class Wires {
     this.#delayed.clear();
   }
 
-  reaches(from: SimNode, to: SimNode): boolean {
+  canReach(from: SimNode, to: SimNode): boolean {
     return !this.#cut.has(`${from.name}>${to.name}`);
   }
 
   /** Returns true if neither direction between the nodes is blocked. */
   areConnected(a: SimNode, b: SimNode): boolean {
-    return this.reaches(a, b) && this.reaches(b, a);
+    return this.canReach(a, b) && this.canReach(b, a);
   }
 
   any(): SimConnection | undefined {
@@ -152,7 +152,7 @@ export class Wires {
 
   #send(from: SimConnection, parcel: Parcel): void {
     if (!from.isAlive) return;
-    if (this.reaches(from.node, from.peer.node)) return this.#deliver(from, parcel);
+    if (this.canReach(from.node, from.peer.node)) return this.#deliver(from, parcel);
     from.delayed.push(parcel);
     this.#delayed.add(from);
   }

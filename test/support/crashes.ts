@@ -32,10 +32,10 @@ const fs = { ...live };
 export async function withCrashes(
   scope: Scope,
   directory: string,
-  crashed: (crash: Crash) => void,
+  onCrash: (crash: Crash) => void,
   run: () => Promise<void>,
 ): Promise<void> {
-  const states = new States(scope, directory, crashed);
+  const states = new States(scope, directory, onCrash);
   const watched = watchedCalls(states);
   await mock.module("node:fs", () => ({ ...watched, default: watched }));
   try {
@@ -56,7 +56,7 @@ class States {
   constructor(
     private readonly scope: Scope,
     private readonly directory: string,
-    private readonly crashed: (crash: Crash) => void,
+    private readonly onCrash: (crash: Crash) => void,
   ) {
     for (const name of this.#files()) {
       const { ino, size } = fs.statSync(join(directory, name));
@@ -106,7 +106,7 @@ class States {
       fs.writeFileSync(join(directory, name), bytes);
       fs.utimesSync(join(directory, name), mtime, mtime);
     }
-    this.crashed({ ...crash, directory });
+    this.onCrash({ ...crash, directory });
   }
 }
 

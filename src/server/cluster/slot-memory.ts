@@ -8,7 +8,7 @@ import type { BlockedClients } from "../subscribe/waiting.ts";
 import type { Cron } from "../upkeep/cron.ts";
 
 /** Keys that are looked at while the request runs, about a millisecond. */
-const FEW_KEYS = 10_000;
+const MAX_IMMEDIATE_KEYS = 10_000;
 /** Buckets looked at in one step, of some ten keys each: some tens of microseconds. */
 const STEP_BUCKETS = 64;
 
@@ -60,7 +60,7 @@ export class SlotMemory {
     const { cron, keys, reply, blockedClients } = this.parts;
     const sum = new MemorySum(keys, slots);
     const keyCount = slots.reduce((count, slot) => count + keys.countInSlot(slot, 0), 0);
-    if (keyCount <= FEW_KEYS || client.cannotBlock) {
+    if (keyCount <= MAX_IMMEDIATE_KEYS || client.cannotBlock) {
       while (!sum.isDone) sum.step();
       return answer(reply, sum.bytes);
     }

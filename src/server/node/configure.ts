@@ -11,7 +11,7 @@ import type { Node } from "./node.ts";
 type Answer = Parameters<Administration["configure"]>[2];
 
 /** What is said when nobody could connect there. */
-const UNREACHABLE: Readonly<Record<string, string>> = {
+const LISTEN_ERRORS: Readonly<Record<string, string>> = {
   port: "Unable to listen on this port. Check server logs.",
   "metrics-port": "Unable to listen on this port. Check server logs.",
   bind: "Failed to bind to specified addresses.",
@@ -32,20 +32,20 @@ export function configure(node: Node, client: Client, pairs: ConfigPairs, answer
     port: config.number("port"),
     metricsPort: config.number("metrics-port"),
   };
-  const isFromHere = isLocal(connectionOf(client).connection);
+  const isLocalClient = isLocal(connectionOf(client).connection);
   const next: ListenAddresses = {
-    hosts: config.valueAfter("bind", pairs, isFromHere),
-    port: config.valueAfter("port", pairs, isFromHere),
-    metricsPort: config.valueAfter("metrics-port", pairs, isFromHere),
+    hosts: config.valueAfter("bind", pairs, isLocalClient),
+    port: config.valueAfter("port", pairs, isLocalClient),
+    metricsPort: config.valueAfter("metrics-port", pairs, isLocalClient),
   };
   const set = (): ConfigSetError | undefined => {
-    const refused = config.set(pairs, isFromHere);
+    const refused = config.set(pairs, isLocalClient);
     if (refused === undefined)
       for (const warning of config.ignoredDirectiveWarnings(pairs.map(([name]) => name))) log.warn(warning);
     return refused;
   };
   if (JSON.stringify(next) === JSON.stringify(before)) return answer(node.reply, set());
-  const argument = pairs.map(([name]) => name.toLowerCase()).find((name) => name in UNREACHABLE)!;
+  const argument = pairs.map(([name]) => name.toLowerCase()).find((name) => name in LISTEN_ERRORS)!;
   if (client.cannotBlock)
     return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
@@ -61,23 +61,23 @@ export function configure(node: Node, client: Client, pairs: ConfigPairs, answer
     const refused = set();
     if (refused === undefined) return respond();
     // Another of the directives cannot be set: the ports move back.
-    const returned = contained(() => respond(refused));
-    rebind(node, next, before).then(returned, failed(refused));
+    const onReverted = contained(() => respond(refused));
+    rebind(node, next, before).then(onReverted, failed(refused));
   });
-  rebind(node, before, next).then(onRebound, failed({ argument, reason: UNREACHABLE[argument] }));
+  rebind(node, before, next).then(onRebound, failed({ argument, reason: LISTEN_ERRORS[argument] }));
 }
 
 /** Listens in other places, or goes on where it did and rejects. */
 async function rebind({ metrics, ports }: Node, from: ListenAddresses, to: ListenAddresses): Promise<void> {
-  const isElsewhere = from.hosts.join(" ") !== to.hosts.join(" ");
-  const moveMetrics = async ({ hosts, metricsPort }: ListenAddresses): Promise<void> => {
-    if (isElsewhere || from.metricsPort !== to.metricsPort) await metrics.move(hosts, metricsPort);
+  const hostsChanged = from.hosts.join(" ") !== to.hosts.join(" ");
+  const rebindMetrics = async ({ hosts, metricsPort }: ListenAddresses): Promise<void> => {
+    if (hostsChanged || from.metricsPort !== to.metricsPort) await metrics.move(hosts, metricsPort);
   };
-  await moveMetrics(to);
+  await rebindMetrics(to);
   try {
-    if (isElsewhere || from.port !== to.port) await ports.rebind(to.hosts, to.port);
+    if (hostsChanged || from.port !== to.port) await ports.rebind(to.hosts, to.port);
   } catch (error) {
-    await moveMetrics(from);
+    await rebindMetrics(from);
     throw error;
   }
 }

@@ -18,10 +18,10 @@ import { VERSION } from "./version.ts";
 export const CRASH_EXIT_CODE = 70;
 
 /** Arguments whose sizes are told one by one. */
-const MOST_SIZES = 32;
+const MAX_ARGUMENT_SIZES = 32;
 /** Lines of a stack that are shown, and causes within causes. */
-const MOST_LINES = 40;
-const MOST_CAUSES = 4;
+const MAX_STACK_LINES = 40;
+const MAX_CAUSES = 4;
 
 export interface CrashedNode {
   readonly memory: Memory;
@@ -56,7 +56,7 @@ export function errorLine(cause: unknown): string {
 
 function causesOf(cause: unknown): readonly unknown[] {
   const causes: unknown[] = [cause];
-  for (let last = cause; last instanceof Error && last.cause !== undefined && causes.length < MOST_CAUSES;) {
+  for (let last = cause; last instanceof Error && last.cause !== undefined && causes.length < MAX_CAUSES;) {
     last = last.cause;
     causes.push(last);
   }
@@ -68,7 +68,7 @@ function stackLines(cause: unknown): string[] {
   for (const each of causesOf(cause)) {
     lines.push("Stack:");
     const frames = each instanceof Error ? framesOf(each) : [];
-    for (const frame of frames.slice(0, MOST_LINES)) lines.push(`  at ${frame}`);
+    for (const frame of frames.slice(0, MAX_STACK_LINES)) lines.push(`  at ${frame}`);
   }
   return lines;
 }
@@ -92,11 +92,11 @@ function requestLines({ memory, table, clients }: CrashedNode): readonly string[
   const id = count === 0 ? UNKNOWN : table.resolveAny(bytes, u32, memory.getU32(STATE_ARGV) >>> 2, count);
   const row = table.rows[id];
   const name = row === undefined ? "unknown command" : row.fullName;
-  const sizes = Array.from({ length: Math.min(count, MOST_SIZES) }, (_, i) => args.length(i));
-  const more = count > MOST_SIZES ? ` and ${count - MOST_SIZES} more` : "";
+  const sizes = Array.from({ length: Math.min(count, MAX_ARGUMENT_SIZES) }, (_, i) => args.length(i));
+  const more = count > MAX_ARGUMENT_SIZES ? ` and ${count - MAX_ARGUMENT_SIZES} more` : "";
   const within = client.isExecuting ? ", inside EXEC" : "";
-  const who = client.isMaster ? "the master" : `client ${client.id}`;
-  const head = `Request: ${name}${within}, from ${who}, RESP${client.protocol}, database ${memory.database}`;
+  const origin = client.isMaster ? "the master" : `client ${client.id}`;
+  const head = `Request: ${name}${within}, from ${origin}, RESP${client.protocol}, database ${memory.database}`;
   return [
     head,
     `Arguments: ${count}, sizes in bytes: ${sizes.join(" ")}${more}`,

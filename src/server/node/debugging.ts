@@ -11,7 +11,7 @@ import { StartError } from "../config/start-error.ts";
 import type { Node } from "./node.ts";
 
 /** Elements cannot be longer. */
-const MOST_LARGE = 2n ** 32n - 2n ** 20n;
+const MAX_PACKED_THRESHOLD_BYTES = 2n ** 32n - 2n ** 20n;
 
 export class NodeDebugging implements Debugging {
   constructor(private readonly node: Node) {}
@@ -63,7 +63,7 @@ export class NodeDebugging implements Debugging {
 
   setPackedThreshold(text: string): boolean {
     const bytes = parseMemory(text);
-    if (bytes === undefined || bytes > MOST_LARGE) return false;
+    if (bytes === undefined || bytes > MAX_PACKED_THRESHOLD_BYTES) return false;
     this.node.memory.setU32(STATE_LIST_PACKED_THRESHOLD, Number(bytes));
     return true;
   }

@@ -2,17 +2,17 @@
 // few kilobytes whatever happens. Buckets and so percentiles are those of Redis's LATENCYSTATS.
 
 /** Buckets of one size: times up to 2^8 ns are exact, each doubling after that adds this many buckets. */
-const HALF = 128;
+const BUCKETS_PER_DOUBLING = 128;
 /** Times above one second are counted as one second. */
-const LONGEST_NS = 1_000_000_000;
-const BUCKETS = 23 * HALF + HALF;
+const MAX_NS = 1_000_000_000;
+const BUCKETS = 23 * BUCKETS_PER_DOUBLING + BUCKETS_PER_DOUBLING;
 
 export class Histogram {
   count = 0;
   readonly #buckets = new Uint32Array(BUCKETS);
 
   record(ns: number, count = 1): void {
-    const value = ns < 1 ? 1 : ns > LONGEST_NS ? LONGEST_NS : ns | 0;
+    const value = ns < 1 ? 1 : ns > MAX_NS ? MAX_NS : ns | 0;
     this.#buckets[bucketOf(value)]! += count;
     this.count += count;
   }
@@ -45,11 +45,11 @@ export class Histogram {
 
 function bucketOf(ns: number): number {
   const shift = Math.max(0, 24 - Math.clz32(ns));
-  return shift * HALF + (ns >>> shift);
+  return shift * BUCKETS_PER_DOUBLING + (ns >>> shift);
 }
 
 /** The longest time that falls into this bucket. */
 function highestIn(index: number): number {
-  const shift = index < 2 * HALF ? 0 : Math.floor(index / HALF) - 1;
-  return (index - shift * HALF + 1) * 2 ** shift - 1;
+  const shift = index < 2 * BUCKETS_PER_DOUBLING ? 0 : Math.floor(index / BUCKETS_PER_DOUBLING) - 1;
+  return (index - shift * BUCKETS_PER_DOUBLING + 1) * 2 ** shift - 1;
 }

@@ -173,14 +173,14 @@ const SECTIONS: Readonly<Record<string, (facts: InfoFacts) => readonly Field[]>>
 };
 
 /** What a sentinel tells; the last of these is its alone. */
-const OF_SENTINELS = new Set(["Server", "Clients", "Stats", "CPU", "Sentinel"]);
+const SENTINEL_SECTIONS = new Set(["Server", "Clients", "Stats", "CPU", "Sentinel"]);
 
 /** Left out unless asked for. */
-const NOT_BY_DEFAULT = new Set(["Commandstats", "Latencystats"]);
+const NON_DEFAULT_SECTIONS = new Set(["Commandstats", "Latencystats"]);
 
 /** Whether the node has this section: a Sentinel has few, and a server lacks the Sentinel section. */
 export const hasSection = ({ config }: InfoFacts, name: string): boolean =>
-  config.isSentinel ? OF_SENTINELS.has(name) : name !== "Sentinel";
+  config.isSentinel ? SENTINEL_SECTIONS.has(name) : name !== "Sentinel";
 
 /** Reads the fields of the node's sections that `isWanted` accepts. */
 export const readSections = (facts: InfoFacts, isWanted: (name: string) => boolean): readonly Section[] =>
@@ -196,7 +196,7 @@ export function renderInfo(facts: InfoFacts, requested: ReadonlySet<string>): st
   const all = requested.has("all") || requested.has("everything");
   const byDefault = requested.size === 0 || requested.has("default");
   const isWanted = (name: string): boolean =>
-    all || (byDefault && !NOT_BY_DEFAULT.has(name)) || requested.has(name.toLowerCase());
+    all || (byDefault && !NON_DEFAULT_SECTIONS.has(name)) || requested.has(name.toLowerCase());
   return renderSections(readSections(facts, isWanted));
 }
 
@@ -347,12 +347,12 @@ function persistenceSection({ persistence, nowUs }: InfoFacts): readonly Field[]
     ["aof_last_cow_size", 0],
     ["module_fork_in_progress", 0],
     ["module_fork_last_cow_size", 0],
-    ...(aof.state === "off" ? [] : appendingLines(aof)),
+    ...(aof.state === "off" ? [] : aofLines(aof)),
     ...(loading === undefined ? [] : loadingLines(loading, nowUs())),
   ];
 }
 
-function appendingLines(aof: AofFacts): readonly Field[] {
+function aofLines(aof: AofFacts): readonly Field[] {
   return [
     ["aof_current_size", aof.sizeBytes],
     ["aof_base_size", aof.baseBytes],
@@ -415,8 +415,8 @@ function keyspaceLines({
 }: InfoFacts): readonly Field[] {
   return [
     ["expired_keys", lookups.expired],
-    ["expired_stale_perc", (totals.expiredShare * 100).toFixed(2)],
-    ["expired_time_cap_reached_count", totals.expireCyclesCutShort],
+    ["expired_stale_perc", (totals.expiredFraction * 100).toFixed(2)],
+    ["expired_time_cap_reached_count", totals.expireTimeCapCount],
     ["expire_cycle_cpu_milliseconds", Math.floor(totals.expireCycleMs)],
     ["evicted_keys", eviction.keys],
     ["evicted_clients", totals.evictedClients],

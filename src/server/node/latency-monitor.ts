@@ -3,7 +3,7 @@
 import type { LatencyEvent, LatencyEvents, LatencySeries } from "../../commands/administration.ts";
 import { nowMs } from "../../io/clock.ts";
 
-const SAMPLES = 160;
+const MAX_SAMPLES = 160;
 
 interface Series extends LatencySeries {
   readonly samples: { readonly atSeconds: number; ms: number }[];
@@ -31,7 +31,7 @@ export class LatencyMonitor implements LatencyEvents {
       return;
     }
     series.samples.push({ atSeconds, ms });
-    if (series.samples.length > SAMPLES) series.samples.shift();
+    if (series.samples.length > MAX_SAMPLES) series.samples.shift();
   }
 
   get all(): readonly LatencySeries[] {

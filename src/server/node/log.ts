@@ -79,17 +79,17 @@ export class Log {
 }
 
 /** Local time is ahead of UTC by the same all through a quarter of an hour, and asking for it takes long. */
-const STEADY_MS = 900_000;
-let steadySince = -Infinity;
-let aheadMs = 0;
+const OFFSET_CACHE_MS = 900_000;
+let offsetCachedAtMs = -Infinity;
+let utcOffsetMs = 0;
 
 /** `22 Nov 2026 13:07:14.123`, local time. */
 function timeOf(ms: number): string {
-  const since = ms - (ms % STEADY_MS);
-  if (since !== steadySince) {
-    steadySince = since;
-    aheadMs = new Date(ms).getTimezoneOffset() * -60_000;
+  const since = ms - (ms % OFFSET_CACHE_MS);
+  if (since !== offsetCachedAtMs) {
+    offsetCachedAtMs = since;
+    utcOffsetMs = new Date(ms).getTimezoneOffset() * -60_000;
   }
-  const [year, month, day, time] = new Date(ms + aheadMs).toISOString().split(/[-T]/);
+  const [year, month, day, time] = new Date(ms + utcOffsetMs).toISOString().split(/[-T]/);
   return `${day} ${MONTHS[Number(month) - 1]} ${year} ${time?.slice(0, -1)}`;
 }

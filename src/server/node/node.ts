@@ -184,7 +184,7 @@ export class Node implements ClientHost, Server {
   /** Whatever the node does by itself or is asked for over its sockets runs in it. */
   readonly domain = new FaultDomain((cause) => this.#crash(cause));
   /** A fault of our own has ended the node, which is closed: whoever runs it need not stop it. */
-  crashed: (cause: unknown) => void = () => {};
+  onCrash: (cause: unknown) => void = () => {};
   /** SHUTDOWN was said; whoever runs the node may have more to do than stopping it. */
   onShutdown: () => void = () => this.stop();
   /** Started, and the data of the last run is not in memory yet. */
@@ -199,7 +199,7 @@ export class Node implements ClientHost, Server {
     /** With the configuration of a sentinel: it holds no data and knows other commands. */
     role?: typeof SentinelRole,
   ) {
-    const table = role?.sentinelTable(() => this.#knownSentinel()) ?? commandTable;
+    const table = role?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
     this.table = renameCommands(table, config.renames);
     this.stats = new Stats(this.table.rows.length);
     this.busPort = config.busPort;
@@ -292,7 +292,7 @@ export class Node implements ClientHost, Server {
     return new Dispatcher(this, timer);
   }
 
-  #knownSentinel(): Sentinel {
+  #requireSentinel(): Sentinel {
     if (this.sentinel === undefined)
       throw new Error("a Sentinel command ran on a node that is not a sentinel");
     return this.sentinel;
@@ -311,20 +311,20 @@ export class Node implements ClientHost, Server {
    * port cannot be had or the data cannot be loaded.
    * @param serving called when clients are answered; a small data set is in memory by then
    */
-  async start(serving: () => void = () => {}): Promise<void> {
+  async start(onServing: () => void = () => {}): Promise<void> {
     this.#isStarting = true;
     try {
       await this.domain.within(() => this.#listen());
       if (this.domain.hasEnded) throw new Error("the node stopped during startup");
       let isLoaded = this.domain.within(() => this.#begin());
-      serving();
+      onServing();
       const pacer = new StepPacer(this.stats, WORK_US);
       while (!isLoaded) {
         await new Promise<void>((resolve) => pacer.next(resolve));
         if (this.domain.hasEnded) throw new Error("the node crashed while loading its data");
         if (this.#isStopped) throw new StartError("shutdown requested before the data was loaded");
         isLoaded = this.domain.within(() => this.#load());
-        if (isLoaded) this.domain.within(() => this.#loaded());
+        if (isLoaded) this.domain.within(() => this.#onLoaded());
       }
     } catch (error) {
       if (error instanceof StartError) {
@@ -377,12 +377,12 @@ export class Node implements ClientHost, Server {
       this.aof.begin();
       this.admin.resetStatistics(); // nobody has asked for what was done again
     }
-    if (isMaster) this.#settleHandovers();
+    if (isMaster) this.#recoverSlotMigrations();
     return true;
   }
 
   /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
-  #settleHandovers(): void {
+  #recoverSlotMigrations(): void {
     this.importStaging.recover();
     const transferred = this.exportTracker.recover();
     if (this.cluster !== undefined) this.slotMigrations.recover(transferred);
@@ -390,7 +390,7 @@ export class Node implements ClientHost, Server {
   }
 
   /** It took long, and others were served meanwhile. */
-  #loaded(): void {
+  #onLoaded(): void {
     this.#isStarting = false;
     this.replication.loaded();
     this.cluster?.loaded();
@@ -426,20 +426,20 @@ export class Node implements ClientHost, Server {
     try {
       this.domain.abort();
     } finally {
-      this.crashed(cause);
+      this.onCrash(cause);
     }
   }
 
   /** As `kill -9` would have it, for a failure that is simulated. */
-  vanish(): void {
+  simulateCrash(): void {
     this.domain.abort();
-    this.crashed(new SimulatedFailure("simulated failure"));
+    this.onCrash(new SimulatedFailure("simulated failure"));
   }
 
   exitOnDiskError(reason: string): void {
     this.log.warn(`${reason}. Exiting...`);
     this.domain.abort();
-    this.crashed(new DiskFailure(reason));
+    this.onCrash(new DiskFailure(reason));
   }
 
   onClientClosed(client: ClientConnection): void {

@@ -8,10 +8,10 @@ import type { NodeReplication } from "../replication/replication.ts";
 import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../client/gates.ts";
 
 export type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
-export type PauseReach = "all" | "write";
+export type PauseMode = "all" | "write";
 
 interface Pause {
-  readonly mode: PauseReach;
+  readonly mode: PauseMode;
   readonly untilMs: number;
   readonly timer: Timer;
 }
@@ -43,7 +43,7 @@ export class Pauses {
   }
 
   /** Holds requests until then; a pause never makes one of its purpose that lasts already shorter or weaker. */
-  begin(purpose: PausePurpose, mode: PauseReach, untilMs: number): void {
+  begin(purpose: PausePurpose, mode: PauseMode, untilMs: number): void {
     const before = this.#active.get(purpose);
     before?.timer.stop();
     const latestMs = Math.max(untilMs, before?.untilMs ?? 0);
@@ -72,10 +72,10 @@ export class Pauses {
   }
 
   #setGates(): void {
-    const reaches = new Set([...this.#active.values()].map((pause) => pause.mode));
+    const modes = new Set([...this.#active.values()].map((pause) => pause.mode));
     const { gates, memory, replication } = this.parts;
-    gates.set(NEEDS_UNPAUSED, reaches.has("all"));
-    gates.set(NEEDS_WRITES_UNPAUSED, reaches.has("write"));
+    gates.set(NEEDS_UNPAUSED, modes.has("all"));
+    gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write"));
     // Nothing may reach the log, the death of keys included: they are hidden until then. A replica hides them anyway.
     if (!replication.isReplicating)
       memory.setU32(STATE_KEEP_EXPIRED, this.areWritesPaused ? EXPIRED_HIDDEN : EXPIRED_DELETED);

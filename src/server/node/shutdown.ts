@@ -11,11 +11,11 @@ import { ShutdownFailover } from "./succession.ts";
 const SHUTDOWN_ERROR = "Errors trying to SHUTDOWN. Check logs.";
 const SAVING = "Saving the final RDB snapshot before exiting.";
 /** How long nothing runs any more until the process is gone. */
-const LAST_MS = 60_000;
+const FINAL_PAUSE_MS = 60_000;
 /** Longer than any save takes. */
-const SAVE_MS = 86_400_000;
+const SAVE_PAUSE_MS = 86_400_000;
 /** So many keys are saved in some milliseconds, while everything waits. */
-const FEW_KEYS = 10_000;
+const MAX_BLOCKING_SAVE_KEYS = 10_000;
 const POLL_INTERVAL_MS = 10;
 
 /** What `shutdown-on-sigterm` and `shutdown-on-sigint` ask for. */
@@ -48,9 +48,9 @@ export class Shutdown {
    */
   request(request: ShutdownRequest, callback: ShutdownCallback): void {
     const { scripting } = this.node;
-    const isUnsaved = request.save === false;
+    const isNoSave = request.save === false;
     // While a script holds the end that a signal asked for, SHUTDOWN NOSAVE is the way out.
-    if (this.#wait !== undefined && !(scripting.hasPartialWrites && isUnsaved))
+    if (this.#wait !== undefined && !(scripting.hasPartialWrites && isNoSave))
       return void this.#wait.callbacks.push(callback);
     const callbacks = [...(this.#wait?.callbacks ?? []), callback];
     this.stop();
@@ -81,14 +81,14 @@ export class Shutdown {
     const { node } = this;
     const untilMs = nowMs() + node.config.number("shutdown-timeout") * 1000;
     const failover = request.now ? undefined : ShutdownFailover.begin(node);
-    if (failover === undefined) return this.#awaitOthers(request, callbacks, untilMs);
+    if (failover === undefined) return this.#awaitReplicas(request, callbacks, untilMs);
     const isOver = (): boolean => failover.isOver || nowMs() >= untilMs;
     this.#await({ untilMs, callbacks, failover }, isOver, () =>
-      this.#awaitOthers(request, callbacks, untilMs),
+      this.#awaitReplicas(request, callbacks, untilMs),
     );
   }
 
-  #awaitOthers(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
+  #awaitReplicas(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
     const { node } = this;
     node.frame.flushLog();
     // Nothing is added to the stream to hurry them: a replica that ends at the same time shall have all of it.
@@ -120,9 +120,9 @@ export class Shutdown {
   #saveAndExit(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     if (this.#awaitsScript(request, callbacks)) return; // it may have started to write while replicas were awaited
     const { changes, isLoading, keys, log, pauses, persistence } = this.node;
-    if (!this.#mustSave(request) || isLoading || keys.total() <= FEW_KEYS)
+    if (!this.#mustSave(request) || isLoading || keys.total() <= MAX_BLOCKING_SAVE_KEYS)
       return this.#exit(request, callbacks);
-    const untilMs = nowMs() + SAVE_MS;
+    const untilMs = nowMs() + SAVE_PAUSE_MS;
     pauses.begin("shutdown", "all", untilMs);
     persistence.abandon();
     log.write("notice", SAVING);
@@ -171,7 +171,7 @@ export class Shutdown {
     node.persistence.abandon();
     const isSaved = node.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;
-    node.pauses.begin("shutdown", "all", nowMs() + LAST_MS);
+    node.pauses.begin("shutdown", "all", nowMs() + FINAL_PAUSE_MS);
     node.log.write("warning", "slotmesh is now ready to exit, bye bye...");
     return undefined;
   }

@@ -19,17 +19,17 @@ export interface Totals {
   /** Times bytes came from clients, and went to them. */
   reads: number;
   writes: number;
-  expireCyclesCutShort: number;
+  expireTimeCapCount: number;
   expireCycleMs: number;
   /** Of the keys that are to expire, how many are past their time by the latest looks at them: no sum, and a share of 1. */
-  expiredShare: number;
+  expiredFraction: number;
   fullSyncs: number;
   partialSyncs: number;
   partialSyncsRefused: number;
   errorReplies: number;
 }
 
-const noTotals = (): Totals => ({
+const zeroTotals = (): Totals => ({
   connections: 0,
   commands: 0,
   rejectedConnections: 0,
@@ -40,9 +40,9 @@ const noTotals = (): Totals => ({
   replicationOutputBytes: 0,
   reads: 0,
   writes: 0,
-  expireCyclesCutShort: 0,
+  expireTimeCapCount: 0,
   expireCycleMs: 0,
-  expiredShare: 0,
+  expiredFraction: 0,
   fullSyncs: 0,
   partialSyncs: 0,
   partialSyncsRefused: 0,
@@ -59,12 +59,12 @@ const RATES = [
 export type Rate = (typeof RATES)[number];
 
 /** Error codes told apart; what comes after the last is counted in all only, so that a client cannot make codes up. */
-const ERROR_CODES = 128;
+const MAX_ERROR_CODES = 128;
 /** Redis looks for the space in the first 32 bytes of the reply, which begins with `-`. */
-const LONGEST_CODE = 30;
+const MAX_CODE_LENGTH = 30;
 
 export class Stats {
-  readonly totals: Totals = noTotals();
+  readonly totals: Totals = zeroTotals();
   /** By command id, as the command table numbers rows. */
   readonly calls: Float64Array;
   readonly us: Float64Array;
@@ -106,22 +106,22 @@ export class Stats {
   /** A command was refused before it ran. */
   recordRejection(id: number, text: string): void {
     this.rejected[id]! += 1;
-    this.errorReply(text);
+    this.recordErrorReply(text);
   }
 
   /** A command that ran replied with an error. */
-  failedWith(id: number, text: string): void {
+  recordFailure(id: number, text: string): void {
     this.failed[id]! += 1;
-    this.errorReply(text);
+    this.recordErrorReply(text);
   }
 
   /** Counts an error reply under its first word, or under ERR if there is no space near its start. */
-  errorReply(text: string): void {
+  recordErrorReply(text: string): void {
     this.totals.errorReplies++;
     const space = text.search(/[ \r\n]/); // the reply has spaces in place of CR and LF
-    const code = space < 0 || space > LONGEST_CODE ? "ERR" : text.slice(0, space);
+    const code = space < 0 || space > MAX_CODE_LENGTH ? "ERR" : text.slice(0, space);
     const seen = this.errors.get(code);
-    if (seen === undefined && this.errors.size >= ERROR_CODES) return;
+    if (seen === undefined && this.errors.size >= MAX_ERROR_CODES) return;
     this.errors.set(code, (seen ?? 0) + 1);
   }
 
@@ -151,7 +151,7 @@ export class Stats {
 
   /** CONFIG RESETSTAT. */
   reset(usedBytes: number): void {
-    Object.assign(this.totals, noTotals());
+    Object.assign(this.totals, zeroTotals());
     for (const counts of [this.calls, this.us, this.rejected, this.failed]) counts.fill(0);
     this.latency.fill(undefined);
     this.errors.clear();

@@ -9,7 +9,7 @@ import type { ReplicaLink } from "../replication/replica-link.ts";
 import type { Node } from "./node.ts";
 
 /** A replica gives up after so long. */
-const LONGEST_MS = 5000;
+const ATTEMPT_TIMEOUT_MS = 5000;
 
 /**
  * The replicas that may take over from this master; none if it has no slots. Those with a bus link come first, then those that receive the
@@ -78,11 +78,11 @@ export class ShutdownFailover {
       this.end();
       this.#askNext();
     };
-    const link: PeerLink = new PeerLink(config, candidate, LONGEST_MS, {
+    const link: PeerLink = new PeerLink(config, candidate, ATTEMPT_TIMEOUT_MS, {
       connected: () => link.request("CLUSTER", "FAILOVER"),
       onLine: (line) => line.startsWith("-") && fail(line.slice(1)),
       closed: fail,
     });
-    this.#attempt = { link, timer: after(LONGEST_MS, () => fail("timeout")) };
+    this.#attempt = { link, timer: after(ATTEMPT_TIMEOUT_MS, () => fail("timeout")) };
   }
 }

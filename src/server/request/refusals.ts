@@ -42,7 +42,7 @@ export class RequestErrors {
     if (tracking.isOn) tracking.onRejected(client, undefined);
     const refusal = notFound(table, args);
     client.onError?.(refusal.message);
-    stats.errorReply(refusal.message);
+    stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;
     this.replyOutput.error(refusal.message);
     if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
@@ -74,13 +74,13 @@ export class RequestErrors {
     client.onError?.(error.message);
     replies.truncate(replyAt);
     this.replyOutput.error(error.message);
-    stats.failedWith(id, error.message);
+    stats.recordFailure(id, error.message);
   }
 
   /** What the client sends is no request: nothing behind it can be read. */
   malformed(client: ClientConnection): void {
     const text = `ERR ${client.decoder.error}`;
-    this.parts.stats.errorReply(text);
+    this.parts.stats.recordErrorReply(text);
     this.replyOutput.error(text);
     client.finish();
   }

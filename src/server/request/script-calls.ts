@@ -188,7 +188,7 @@ export class ScriptCalls {
     const argc = requests.memory.u32[ARGC]!;
     const id = this.runner.prepareRequest(client, argc);
     if (id === UNKNOWN) {
-      stats.errorReply(UNKNOWN_COMMAND);
+      stats.recordErrorReply(UNKNOWN_COMMAND);
       return UNKNOWN_COMMAND;
     }
     const closedGates = gates.needs[id]! & (client.closedGates | gates.closed);

@@ -72,7 +72,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       limitBytes: () => node.config.number("lua-memory-limit"),
       lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
       onErrorReturned: (text, isCounted, isWhole) => {
-        if (!isCounted) node.stats.errorReply(text);
+        if (!isCounted) node.stats.recordErrorReply(text);
         if (isWhole) this.#countFailure();
       },
     };

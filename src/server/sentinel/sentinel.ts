@@ -33,7 +33,7 @@ export interface SentinelParts {
   /** False = nothing in its directory needs to survive a crash. */
   readonly isDurable: boolean;
   /** Ends the node as a crash would. */
-  vanish(): void;
+  simulateCrash(): void;
 }
 
 export class Sentinel implements SentinelApi {
@@ -118,7 +118,7 @@ export class Sentinel implements SentinelApi {
         return this.#scripts.get(effect.job)?.kill();
       case "crash":
         log.write("warning", "Sentinel CRASH because of SENTINEL simulate-failure");
-        return this.parts.vanish();
+        return this.parts.simulateCrash();
       default:
         effect satisfies never;
     }

@@ -131,7 +131,7 @@ export class BlockedClients {
       if (!(error instanceof ReplyError)) throw error;
       replies.truncate(from);
       reply.error(error);
-      stats.failedWith(client.lastCommand, error.message);
+      stats.recordFailure(client.lastCommand, error.message);
     }
     reply.protocol = protocol;
   }

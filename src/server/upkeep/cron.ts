@@ -158,7 +158,7 @@ export class Cron {
       parts.replicaExpiries.expireCycle();
     parts.persistence.tick();
     parts.aof.tick();
-    if (this.#sweepUs > 0) stats.totals.expireCyclesCutShort++;
+    if (this.#sweepUs > 0) stats.totals.expireTimeCapCount++;
     this.#sweepUs = this.#periodMs * 1000 * (SWEEP_SHARE + this.#effort * SHARE_STEP);
     const rate = parts.config.number("hz");
     this.idleMemory.round(rate);
@@ -204,10 +204,10 @@ export class Cron {
     stats.totals.expireCycleMs += us / 1000;
     latencyMonitor.record("expire-cycle", us / 1000);
     if (examined > 0)
-      stats.totals.expiredShare += (expired / examined - stats.totals.expiredShare) * SAMPLE_WEIGHT;
+      stats.totals.expiredFraction += (expired / examined - stats.totals.expiredFraction) * SAMPLE_WEIGHT;
     const isWorthwhile = examined > 0 && expired >= examined * (WORTHWHILE - this.#effort * WORTHWHILE_STEP);
     this.#sweepUs = isWorthwhile ? this.#sweepUs - us : 0;
-    if (isWorthwhile && this.#sweepUs <= 0) stats.totals.expireCyclesCutShort++;
+    if (isWorthwhile && this.#sweepUs <= 0) stats.totals.expireTimeCapCount++;
     return this.#sweepUs > 0;
   }
 

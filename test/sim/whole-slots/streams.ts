@@ -130,7 +130,8 @@ export class Streams<T> {
     const { peer } = from;
     const [first] = from.sent;
     if (first === undefined || this.#dead.has(from)) return;
-    if (!this.wires.reaches(from.node, peer.node)) return this.#await(from, this.world.nowMs + RETRANSMIT_MS);
+    if (!this.wires.canReach(from.node, peer.node))
+      return this.#await(from, this.world.nowMs + RETRANSMIT_MS);
     from.sent.shift();
     const { item } = first;
     // An end that has closed discards items. The close itself reaches the peer after all earlier items.

@@ -12,7 +12,7 @@
 /** How much the last sync counts in the average. */
 const WEIGHT = 1 / 8;
 /** Nobody is waited for any longer, however slow the disk. */
-const LONGEST_MS = 10;
+const MAX_WAIT_MS = 10;
 /** A sync that takes longer is a slow one, */
 const SLOW_MS = 2;
 /** and one that takes longer than this is enough to say that the disk is slow. */
@@ -35,7 +35,7 @@ export class GroupCommit {
   /** A sync has ended. @param replies how many waited then, for this one or the next */
   synced(replies: number, beganAtMs: number, nowMs: number): void {
     const tookMs = nowMs - beganAtMs;
-    this.#averageMs += (Math.min(tookMs, LONGEST_MS) - this.#averageMs) * WEIGHT;
+    this.#averageMs += (Math.min(tookMs, MAX_WAIT_MS) - this.#averageMs) * WEIGHT;
     this.#syncedAtMs = nowMs;
     this.#expected = replies;
     const isSlow = tookMs > SLOW_MS;

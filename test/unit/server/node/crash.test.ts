@@ -37,7 +37,7 @@ async function serving(directives: Readonly<Record<string, string>> = {}): Promi
   applyLines(config, lines, { read: () => "", expand: () => [] });
   const node = new Node(config, false);
   const crashes: unknown[] = [];
-  node.crashed = (cause) => crashes.push(cause);
+  node.onCrash = (cause) => crashes.push(cause);
   await node.start();
   scope.defer(() => {
     if (!node.domain.hasEnded) node.stop();

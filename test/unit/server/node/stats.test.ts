@@ -44,8 +44,8 @@ describe("stats", () => {
     stats.recordCall(1, 30, 3);
     stats.recordCall(1, 10);
     stats.recordRejection(2, "NOAUTH Authentication required.");
-    stats.failedWith(1, "WRONGTYPE Operation against a key");
-    stats.errorReply("ERR unknown");
+    stats.recordFailure(1, "WRONGTYPE Operation against a key");
+    stats.recordErrorReply("ERR unknown");
     expect([...stats.calls]).toEqual([0, 4, 0]);
     expect([...stats.us]).toEqual([0, 40, 0]);
     expect([...stats.rejected]).toEqual([0, 0, 1]);
@@ -74,7 +74,7 @@ describe("stats", () => {
 
   test("codes made up without end are counted in all only", () => {
     const stats = new Stats(1);
-    for (let i = 0; i < 1000; i++) stats.errorReply(`E${i} text`);
+    for (let i = 0; i < 1000; i++) stats.recordErrorReply(`E${i} text`);
     expect(stats.errors.size).toBe(128);
     expect(stats.totals.errorReplies).toBe(1000);
   });
@@ -82,7 +82,7 @@ describe("stats", () => {
   test("a reset forgets all but memory in use", () => {
     const stats = new Stats(1);
     stats.recordCall(0, 5);
-    stats.errorReply("ERR x");
+    stats.recordErrorReply("ERR x");
     stats.observeMemory(1000);
     stats.reset(500);
     expect([stats.calls[0], stats.us[0], stats.errors.size, stats.totals.commands]).toEqual([0, 0, 0, 0]);
