@@ -14,7 +14,7 @@ export class DataFiles {
   constructor({ config, directory, isDurable, persistence }: Node) {
     this.snapshotPath = persistence.path;
     this.#isTemporary = !isDurable;
-    this.#hasSavePoints = persistence.isWanted;
+    this.#hasSavePoints = persistence.hasSavePoints;
     this.#aof = config.flag("appendonly")
       ? { dir: absolute(config.path("appenddirname"), directory), prefix: config.path("appendfilename") }
       : undefined;

@@ -201,7 +201,7 @@ export class RdbReader {
     private readonly sink: RdbSink,
     private readonly codec: RdbCodec,
     /** True to verify the checksum at the end of the input. */
-    private readonly verifies = true,
+    private readonly verifiesChecksum = true,
     /**
      * Receives the bytes after the end of the RDB, as a temporary view. If undefined, such bytes are an
      * error.
@@ -443,14 +443,15 @@ export class RdbReader {
       const found = this.#view.getBigUint64(this.#take(8), true);
       this.#updateChecksum(end);
       // A checksum of 0 means that the file was written with checksums disabled.
-      if (this.verifies && found !== 0n && found !== this.#crc) throw new RdbError("Wrong RDB checksum");
+      if (this.verifiesChecksum && found !== 0n && found !== this.#crc)
+        throw new RdbError("Wrong RDB checksum");
     }
     this.done = true;
   }
 
   /** Adds the current chunk, up to `end`, to the checksum. */
   #updateChecksum(end: number): void {
-    if (this.verifies) this.#crc = this.codec.crc64(this.#crc, this.#bytes.subarray(0, end));
+    if (this.verifiesChecksum) this.#crc = this.codec.crc64(this.#crc, this.#bytes.subarray(0, end));
   }
 
   #byte(): number {

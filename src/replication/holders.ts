@@ -113,7 +113,7 @@ export class CommitTracker {
   /** The most recent offset range that contains no writes. */
   #idle = { from: 0, to: 0 };
   #inSyncReplicas = EMPTY_SET;
-  #former: PreviousSet[] = [];
+  #previousSets: PreviousSet[] = [];
   /** Replicas that a control record has listed since they connected. */
   readonly #announced = new WeakSet<ConnectedReplica>();
 
@@ -134,7 +134,7 @@ export class CommitTracker {
    */
   onPromoted(inSyncReplicas: InSyncReplicas | undefined, offset: number): void {
     this.#inSyncReplicas = inSyncReplicas ?? EMPTY_SET;
-    this.#former = [];
+    this.#previousSets = [];
     // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
     // is 1.
     this.committedOffset = this.#inSyncReplicas.requiredAcks > 1 ? 0 : offset;
@@ -175,7 +175,7 @@ export class CommitTracker {
    */
   onAnnounced(inSyncReplicas: InSyncReplicas, replicas: readonly ConnectedReplica[], end: number): void {
     if (this.#inSyncReplicas.requiredAcks > 0)
-      this.#former.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
+      this.#previousSets.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
     this.#inSyncReplicas = inSyncReplicas;
     for (const replica of replicas) this.#announced.add(replica);
   }
@@ -197,8 +197,8 @@ export class CommitTracker {
 
   /** Recomputes the committed offset. Returns true if it advanced. */
   updateCommittedOffset(replicas: readonly ConnectedReplica[]): boolean {
-    this.#former = this.#former.filter((former) => !this.#isObsolete(former, replicas));
-    if (this.#former.length > 0) return false;
+    this.#previousSets = this.#previousSets.filter((previous) => !this.#isObsolete(previous, replicas));
+    if (this.#previousSets.length > 0) return false;
     const { requiredAcks } = this.#inSyncReplicas;
     const offsets = replicas
       .filter(({ member }) => isInSync(this.#inSyncReplicas, member))
@@ -219,7 +219,9 @@ export class CommitTracker {
     const announced = replicas.filter((replica) => this.#announced.has(replica));
     return (
       announced.length >= requiredAcks &&
-      this.#former.every(({ inSyncReplicas }) => this.#isObsolete({ inSyncReplicas, until: 0 }, announced))
+      this.#previousSets.every(({ inSyncReplicas }) =>
+        this.#isObsolete({ inSyncReplicas, until: 0 }, announced),
+      )
     );
   }
 

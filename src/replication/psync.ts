@@ -29,8 +29,8 @@ export function answerPsync(
 ): PsyncAnswer {
   const id = request.replId.toLowerCase();
   const isCurrentId = id === history.replId;
-  const former = id === history.replId2 && request.offset <= history.secondOffset;
-  if (!isCurrentId && !former) {
+  const isPreviousId = id === history.replId2 && request.offset <= history.secondOffset;
+  if (!isCurrentId && !isPreviousId) {
     if (id === "?") return full("the replica has no replication ID to resume from");
     if (id !== history.replId2)
       return full(

@@ -13,7 +13,7 @@ const MEGABYTES = 96;
 export class FragileDisk {
   #image: string;
   /** The image that stays mounted between `losePower` and `restart`. */
-  #former: string | undefined;
+  #mountedImage: string | undefined;
   #copies = 0;
 
   private constructor(
@@ -45,7 +45,7 @@ export class FragileDisk {
   async losePower(): Promise<void> {
     const left = join(this.images, `disk${++this.#copies}`);
     await command("cp", "--sparse=always", this.#image, left);
-    this.#former = this.#image;
+    this.#mountedImage = this.#image;
     this.#image = left;
   }
 
@@ -55,7 +55,7 @@ export class FragileDisk {
    */
   async restart(): Promise<void> {
     await command("umount", this.directory);
-    if (this.#former !== undefined) rmSync(this.#former);
+    if (this.#mountedImage !== undefined) rmSync(this.#mountedImage);
     await this.#mount();
     for (const name of readdirSync(this.directory, { recursive: true, encoding: "utf8" })) {
       const path = join(this.directory, name);

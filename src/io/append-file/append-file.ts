@@ -19,7 +19,7 @@ export class AppendFile implements Resource {
   /** Bytes known to be durable, in this file or in the journal. */
   syncedBytes: number;
   /** Bytes known to be durable in this file itself. */
-  #settledBytes: number;
+  #mainSyncedBytes: number;
   readonly #domain = FaultDomain.current;
   #file: number;
   /** Number of fsyncs in progress on other threads. The file must stay open until they finish. */
@@ -44,7 +44,10 @@ export class AppendFile implements Resource {
       if (isNew) closeSync(openSync(path, "w", 0o644)); // Deno cannot truncate and open for appending in one call
       return openSync(path, "a+", 0o644);
     });
-    this.sizeBytes = this.syncedBytes = this.#settledBytes = attempt(path, () => fstatSync(this.#file).size);
+    this.sizeBytes =
+      this.syncedBytes =
+      this.#mainSyncedBytes =
+        attempt(path, () => fstatSync(this.#file).size);
     this.#domain?.own(this);
   }
 
@@ -75,8 +78,9 @@ export class AppendFile implements Resource {
 
   /** Blocks until all data is on disk. Throws DiskError. */
   syncNow(): void {
-    if (this.isDurable && this.#settledBytes < this.sizeBytes) attempt(this.path, () => syncData(this.#file));
-    this.syncedBytes = this.#settledBytes = this.sizeBytes;
+    if (this.isDurable && this.#mainSyncedBytes < this.sizeBytes)
+      attempt(this.path, () => syncData(this.#file));
+    this.syncedBytes = this.#mainSyncedBytes = this.sizeBytes;
   }
 
   /** Syncs in the background, then calls `done` with the error, if any. */
@@ -121,7 +125,7 @@ export class AppendFile implements Resource {
     if (this.isSyncing || this.#journal?.isDeleted !== true) return;
     this.#journal.close();
     this.#journal = undefined;
-    this.syncedBytes = this.#settledBytes;
+    this.syncedBytes = this.#mainSyncedBytes;
   }
 
   /**
@@ -135,7 +139,9 @@ export class AppendFile implements Resource {
         this.#journal.remove(); // a broken journal has no records
         this.#journal = null;
       }
-      return this.#journal?.write(this.#file, this.syncedBytes, this.sizeBytes, this.#settledBytes) === true;
+      return (
+        this.#journal?.write(this.#file, this.syncedBytes, this.sizeBytes, this.#mainSyncedBytes) === true
+      );
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#journal?.close();
@@ -159,7 +165,7 @@ export class AppendFile implements Resource {
       this.#syncCount--;
       if (error === null) {
         this.syncedBytes = Math.max(this.syncedBytes, size);
-        if (isMainFile) this.#settledBytes = Math.max(this.#settledBytes, size);
+        if (isMainFile) this.#mainSyncedBytes = Math.max(this.#mainSyncedBytes, size);
       }
       if (this.#isClosed && !this.isSyncing) this.#closeLater(); // even if the fault domain has failed
       notify(error);
@@ -194,7 +200,7 @@ export class AppendFile implements Resource {
 
   /** Removes the journal, unless the file has data that is not yet durable without it. */
   #removeJournal(): void {
-    if (this.#settledBytes < this.sizeBytes) return;
+    if (this.#mainSyncedBytes < this.sizeBytes) return;
     this.#journal?.remove();
     this.#journal = null;
   }

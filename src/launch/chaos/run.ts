@@ -14,7 +14,7 @@ import { RESTART_WITH_DATA, type ClusterShape } from "./faults.ts";
  * enough to cause a failover, and others do not.
  */
 const MAX_FAULT_NODE_TIMEOUTS = 2;
-const LONGEST_DELAY_MS = 500;
+const MAX_DELAY_MS = 500;
 
 /** @param args the arguments after `chaos`, as byte strings (one character per byte) */
 export async function runChaos(args: readonly string[]): Promise<void> {
@@ -89,6 +89,6 @@ async function injectRandomFaults(ask: Ask, lengthMs: number, seed: number): Pro
 function randomFault(random: () => number, ports: readonly number[]): readonly string[] {
   const pick = <T>(from: readonly T[]): T => from[Math.floor(random() * from.length)]!;
   const fault = pick(["kill", "stop", "pause", "partition", "delay", "drop"]);
-  if (fault === "delay") return [fault, "all", "all", String(Math.floor(random() * LONGEST_DELAY_MS))];
+  if (fault === "delay") return [fault, "all", "all", String(Math.floor(random() * MAX_DELAY_MS))];
   return [fault, fault === "drop" ? (random() / 2).toFixed(3) : String(pick(ports))];
 }

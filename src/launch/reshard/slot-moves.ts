@@ -139,12 +139,12 @@ export class SlotMoves {
         ({ name, target }) => !before.has(name) && target === batch.target,
       );
       if (job?.state === "success") return;
-      if (job?.state !== "active") throw this.#failed(batch, job);
+      if (job?.state !== "active") throw this.#failureError(batch, job);
       this.#showProgress(job.keysSent ?? 0, startedAtMs);
     }
   }
 
-  #failed(batch: SlotMove, job: Job | undefined): OperatorError {
+  #failureError(batch: SlotMove, job: Job | undefined): OperatorError {
     const { nameOf } = this.survey;
     const reason =
       job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;

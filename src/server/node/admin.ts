@@ -139,7 +139,7 @@ export class Admin implements Administration {
     changes.expiredKeys = 0;
     changes.evictedKeys = 0;
     eviction.exceededMs = 0;
-    this.node.aof.forgetCounts();
+    this.node.aof.resetStatistics();
     this.node.slotStats.reset();
   }
 

@@ -139,7 +139,7 @@ export class Shutdown {
   }
 
   #mustSave({ save }: ShutdownRequest): boolean {
-    return save ?? this.node.persistence.isWanted;
+    return save ?? this.node.persistence.hasSavePoints;
   }
 
   /** The node is about to end: it waits for others, or saves. */

@@ -24,7 +24,7 @@ const PROGRESS_INTERVAL_MS = 2000;
 export interface LoadOptions {
   /** Keys that have expired are left out. */
   readonly isMaster: boolean;
-  readonly verifies: boolean;
+  readonly verifiesChecksum: boolean;
   /** Whether a key is kept; each is that has not expired, unless told. */
   keeps?(entry: RdbKey): boolean;
   /** The history the file says its data is part of, before the first key. */
@@ -43,7 +43,7 @@ export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
 /** The load of one file. */
 export class DumpLoad implements DataLoad {
   readonly #startedAtMs = nowMs();
-  readonly #facts: DumpFacts;
+  readonly #listener: DumpLoadListener;
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;
   #progressLoggedAtMs = this.#startedAtMs;
@@ -54,10 +54,10 @@ export class DumpLoad implements DataLoad {
     parts: KeyspaceParts,
     private readonly options: LoadOptions,
   ) {
-    this.#facts = new DumpFacts(parts, options, this.#startedAtMs);
-    this.#sink = new KeyspaceSink(parts, this.#facts);
+    this.#listener = new DumpLoadListener(parts, options, this.#startedAtMs);
+    this.#sink = new KeyspaceSink(parts, this.#listener);
     // A backup that `redis-cli --rdb -` wrote has the mark of the replication stream after its end.
-    const reader = new RdbReader(this.#sink, codecOf(parts.rdb), options.verifies, () => {});
+    const reader = new RdbReader(this.#sink, codecOf(parts.rdb), options.verifiesChecksum, () => {});
     this.#load = new SteppedLoad([{ source: new InputFile(path), reader }]);
   }
 
@@ -67,7 +67,7 @@ export class DumpLoad implements DataLoad {
   }
 
   get loaded(): Loaded {
-    return { keys: this.#sink.keys, expired: this.#facts.expired };
+    return { keys: this.#sink.keys, expired: this.#listener.expired };
   }
 
   /** Goes on for a while; true = all is loaded. Throws StartError when it cannot be. */
@@ -114,7 +114,7 @@ export function openDump(path: string, parts: KeyspaceParts, options: LoadOption
 const HEAD_BYTES = 4096;
 
 /** The mark of the append-only file that a dump says it is newer than; undefined = none, or it cannot be read. */
-export function markInDump(path: string): string | undefined {
+export function readAofFingerprint(path: string): string | undefined {
   let mark: string | undefined;
   const stop = (): never => {
     throw new RdbError("end of the RDB header");
@@ -137,9 +137,9 @@ export function markInDump(path: string): string | undefined {
   return mark;
 }
 
-class DumpFacts implements KeyspaceSinkOptions {
+class DumpLoadListener implements KeyspaceSinkOptions {
   expired = 0;
-  readonly #about = new Map<string, string>();
+  readonly #auxFields = new Map<string, string>();
   #isHistoryReported = false;
 
   constructor(
@@ -155,7 +155,7 @@ class DumpFacts implements KeyspaceSinkOptions {
   }
 
   aux(name: string, value: string): void {
-    this.#about.set(name, value);
+    this.#auxFields.set(name, value);
     if (name === "redis-ver") this.options.notice(`Loading RDB produced by version ${value}`);
     this.#reportHistory();
   }
@@ -176,13 +176,13 @@ class DumpFacts implements KeyspaceSinkOptions {
 
   /** As soon as all of it is known: the history. */
   #reportHistory(): void {
-    const replId = this.#about.get("repl-id");
-    const offset = Number(this.#about.get("repl-offset") ?? NaN);
-    const database = Number(this.#about.get("repl-stream-db") ?? NaN);
+    const replId = this.#auxFields.get("repl-id");
+    const offset = Number(this.#auxFields.get("repl-offset") ?? NaN);
+    const database = Number(this.#auxFields.get("repl-stream-db") ?? NaN);
     if (this.#isHistoryReported || replId === undefined || !isReplId(replId)) return;
     if (!isOffset(offset) || !isDatabase(this.parts, database)) return;
     this.#isHistoryReported = true;
-    const staging = stagingDatabase(this.#about.get(STAGING_STREAM_FIELD));
+    const staging = stagingDatabase(this.#auxFields.get(STAGING_STREAM_FIELD));
     this.options.onHistory({ replId, offset, database: staging ?? database });
   }
 }

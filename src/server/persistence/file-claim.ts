@@ -3,7 +3,7 @@ import { DiskError } from "../../io/disk.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
 import { type FileLock, lockFile } from "../../io/lock.ts";
 
-export class FileClaim {
+export class DataFileLock {
   #lock: { readonly path: string; release(): void } | undefined;
   readonly #inUse: string;
 

@@ -16,8 +16,8 @@ import type { NodeDatabases } from "../writes/databases.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import { AofLoad } from "./aof/aof-loader.ts";
 import { DataFileName, type DataFileNameHost } from "./data-file-name.ts";
-import { type LoadOptions, markInDump, openDump, verifiesRdb } from "./dump-loader.ts";
-import { FileClaim } from "./file-claim.ts";
+import { type LoadOptions, readAofFingerprint, openDump, verifiesRdb } from "./dump-loader.ts";
+import { DataFileLock } from "./file-claim.ts";
 import { cannotLoad } from "./rdb-refusal.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
 import type { PersistenceFacts } from "../node/info.ts";
@@ -62,14 +62,14 @@ export class NodePersistence implements Persistence {
   /** A database was flushed that it had not written yet: it begins again. */
   #isFullSyncSaveDue = false;
 
-  readonly #claim: FileClaim;
+  readonly #fileLock: DataFileLock;
   readonly #name: DataFileName;
   /** Where the file is kept, absolute: `dir`, which may change. */
   directory: string;
 
   constructor(private readonly host: PersistenceHost) {
     this.directory = host.directory;
-    this.#claim = new FileClaim(host, "dbfilename");
+    this.#fileLock = new DataFileLock(host, "dbfilename");
     this.#name = new DataFileName(host, "dbfilename", (name) => exists(absolute(name, this.directory)));
     host.config.onChange("dir", () => this.#changeDirectory());
   }
@@ -85,7 +85,7 @@ export class NodePersistence implements Persistence {
   }
 
   /** Whether there are save points: without them nothing is written unless somebody asks. */
-  get isWanted(): boolean {
+  get hasSavePoints(): boolean {
     return this.host.config.value("save").length > 0;
   }
 
@@ -95,7 +95,7 @@ export class NodePersistence implements Persistence {
 
   /** Writes are refused: what they changed might never be on disk. */
   get stopsWrites(): boolean {
-    return !this.lastSucceeded && this.isWanted && this.host.config.flag("stop-writes-on-bgsave-error");
+    return !this.lastSucceeded && this.hasSavePoints && this.host.config.flag("stop-writes-on-bgsave-error");
   }
 
   /** Of the save under way, if one is. */
@@ -127,19 +127,19 @@ export class NodePersistence implements Persistence {
     if (error !== undefined) throw new ConfigError(error);
     this.directory = directory;
     config.recordPath("dir", directory);
-    if (this.#running === undefined && this.#fullSyncSave === undefined) this.#claim.release(); // another node may use it
+    if (this.#running === undefined && this.#fullSyncSave === undefined) this.#fileLock.release(); // another node may use it
   }
 
   /** Writes the file while everything waits; false = it could not be, and the log says why. */
   save(isRequested = true): boolean {
     if (isRequested) this.saves++;
-    return this.#saveAtOnce();
+    return this.#saveBlocking();
   }
 
-  #saveAtOnce(): boolean {
+  #saveBlocking(): boolean {
     const { host } = this;
     try {
-      this.#startSnapshot().writeAtOnce();
+      this.#startSnapshot().writeBlocking();
     } catch (error) {
       host.log.warn(`Write error saving DB on disk: ${dataErrorText(error)}`);
       return false;
@@ -151,19 +151,19 @@ export class NodePersistence implements Persistence {
   }
 
   /** @param isLast for the end of the node, uncounted. As with `save`, a failure leaves writes alone if the node goes on */
-  saveInBackground(isLast = false): boolean {
+  saveInBackground(isFinal = false): boolean {
     if (this.#running !== undefined) return false;
     const { host } = this;
     this.#triedAtMs = monotonicMs();
     this.#isScheduled = false;
-    if (!isLast) this.saves++;
+    if (!isFinal) this.saves++;
     try {
       const running = this.#startSnapshot();
       this.#running = running;
       host.log.notice("Background saving started");
-      running.write((problem) => this.#ended(running, problem, isLast));
+      running.write((problem) => this.#onSaveEnded(running, problem, isFinal));
     } catch (error) {
-      this.#failed(error, isLast);
+      this.#failed(error, isFinal);
     }
     return true;
   }
@@ -184,7 +184,7 @@ export class NodePersistence implements Persistence {
     const keepsFile = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
     // The append-only file begins anew with the copy, and is what a start reads; nobody starts again with what need not last.
     if (!keepsFile || config.flag("appendonly") || !this.host.isDurable || this.path === "") return;
-    if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
+    if (this.hasSavePoints || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
     try {
       this.#lockFile();
       if (!exists(this.path)) return;
@@ -240,7 +240,7 @@ export class NodePersistence implements Persistence {
    * @param changes of FLUSHALL, which are counted when it has been answered
    */
   saveFlushed(changes: number): void {
-    if (this.isWanted && this.#saveAtOnce()) this.host.changes.sinceSave -= changes;
+    if (this.hasSavePoints && this.#saveBlocking()) this.host.changes.sinceSave -= changes;
   }
 
   /** Saves when a save point says so, but no half of what a script changes. To be called now and then. */
@@ -268,24 +268,24 @@ export class NodePersistence implements Persistence {
    */
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config } = this.host;
-    this.#name.resolve(this.isWanted);
+    this.#name.resolve(this.hasSavePoints);
     aof.resolveName();
-    if (this.isWanted && this.path !== "") this.#claimAtStart();
+    if (this.hasSavePoints && this.path !== "") this.#lockAtStartup();
     // Without an append-only file yet, the data of a dump begin one.
     this.#load =
-      (config.flag("appendonly") ? aof.openLoad(markInDump(this.path)) : undefined) ??
+      (config.flag("appendonly") ? aof.openLoad(readAofFingerprint(this.path)) : undefined) ??
       openDump(this.path, this.host, { ...this.#loadOptions(isMaster), onHistory });
   }
 
   /** Reserves the file for this node, which may change `path`. Throws DiskError. */
   #lockFile(): void {
     this.#name.resolve(true);
-    this.#claim.acquire(this.path);
+    this.#fileLock.acquire(this.path);
   }
 
-  #claimAtStart(): void {
+  #lockAtStartup(): void {
     try {
-      this.#claim.acquireForReading(this.path);
+      this.#fileLock.acquireForReading(this.path);
     } catch (error) {
       throw error instanceof DiskError ? new StartError(`cannot use ${this.path}: ${error.reason}`) : error;
     }
@@ -309,7 +309,7 @@ export class NodePersistence implements Persistence {
   stop(): void {
     this.#load?.close();
     this.#abandonFullSyncSave();
-    this.#claim.release();
+    this.#fileLock.release();
   }
 
   /** DEBUG RELOAD: the file is looked through first, so that damage costs no data. */
@@ -326,7 +326,7 @@ export class NodePersistence implements Persistence {
       library: (code: Uint8Array): void => host.functions.check(code, adds),
     };
     try {
-      if (this.#loadAtOnce(validation) === undefined) throw new StartError(`${this.path} does not exist`);
+      if (this.#loadBlocking(validation) === undefined) throw new StartError(`${this.path} does not exist`);
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
       host.log.warn(`DEBUG RELOAD failed, the data in memory is unchanged: ${error.message}`);
@@ -334,14 +334,14 @@ export class NodePersistence implements Persistence {
     }
     if (flushFirst) host.databases.discard(true);
     const library = (code: Uint8Array): void => host.functions.loadFromRdb(code, overwriteKeys);
-    this.#loaded = this.#loadAtOnce({ library }) ?? this.#loaded;
+    this.#loaded = this.#loadBlocking({ library }) ?? this.#loaded;
     if (flushFirst) host.databases.settled();
     host.log.warn("DB reloaded by DEBUG RELOAD");
     return true;
   }
 
   /** @param how differs from a load at the start. @returns undefined when there is no file. Throws StartError */
-  #loadAtOnce(how: Partial<LoadOptions>): Loaded | undefined {
+  #loadBlocking(how: Partial<LoadOptions>): Loaded | undefined {
     const { host } = this;
     const options = this.#loadOptions(!host.replication.isReplicating);
     const load = openDump(this.path, host, { ...options, onHistory: () => {}, ...how });
@@ -353,7 +353,7 @@ export class NodePersistence implements Persistence {
     const { changes, config, functions, log, rdb } = this.host;
     return {
       isMaster,
-      verifies: verifiesRdb(config, rdb),
+      verifiesChecksum: verifiesRdb(config, rdb),
       expired: (database, key) => changes.propagate(database, ["DEL", key]),
       library: (code) => functions.loadFromRdb(code),
       notice: (text) => log.notice(text),
@@ -370,12 +370,12 @@ export class NodePersistence implements Persistence {
     return new SnapshotFile(host, this.path, {
       isAofBase: false,
       history: () => host.replication.present(),
-      newerThan: host.aof.staleMark,
-      syncsAhead: host.config.flag("rdb-save-incremental-fsync"),
+      newerThan: host.aof.staleFingerprint,
+      syncsIncrementally: host.config.flag("rdb-save-incremental-fsync"),
     });
   }
 
-  #ended(running: SnapshotFile, problem: unknown, isLast: boolean): void {
+  #onSaveEnded(running: SnapshotFile, problem: unknown, isFinal: boolean): void {
     const { host } = this;
     this.#running = undefined;
     if (problem === SNAPSHOT_ABORTED) {
@@ -384,7 +384,7 @@ export class NodePersistence implements Persistence {
       return this.scheduleSave();
     }
     this.lastSeconds = running.seconds;
-    if (problem !== undefined) return this.#failed(problem, isLast);
+    if (problem !== undefined) return this.#failed(problem, isFinal);
     host.log.notice("Background saving terminated with success: DB saved on disk");
     host.changes.sinceSave -= running.changes;
     this.#succeeded();
@@ -397,9 +397,9 @@ export class NodePersistence implements Persistence {
     this.host.gates.refresh();
   }
 
-  #failed(error: unknown, isLast: boolean): void {
+  #failed(error: unknown, isFinal: boolean): void {
     this.host.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
-    if (isLast) return;
+    if (isFinal) return;
     this.lastSucceeded = false;
     this.host.gates.refresh();
   }

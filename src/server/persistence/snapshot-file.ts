@@ -41,7 +41,7 @@ export interface SnapshotFileOptions {
   history?(): RdbOrigin["replication"];
   readonly newerThan?: string | undefined;
   /** The disk begins with the file while it is being written. */
-  readonly syncsAhead: boolean;
+  readonly syncsIncrementally: boolean;
 }
 
 export class SnapshotFile {
@@ -98,7 +98,7 @@ export class SnapshotFile {
   }
 
   /** Writes all of it while everything waits. Throws what the disk or memory refuses, and nothing is left of it then. */
-  writeAtOnce(): void {
+  writeBlocking(): void {
     try {
       this.#snapshot.complete();
       this.#file.finish();
@@ -129,7 +129,7 @@ export class SnapshotFile {
       } catch (error) {
         return fail(error);
       }
-      if (this.options.syncsAhead) this.#file.syncAhead();
+      if (this.options.syncsIncrementally) this.#file.syncAhead();
       if (this.#isDelayed) return pacer.rest(step);
       if (!this.#snapshot.isDone) return pacer.next(step);
       this.host.snapshots.remove(this.#snapshot);

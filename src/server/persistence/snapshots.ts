@@ -16,7 +16,7 @@ import type { ExecutionFrame } from "../request/frame.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { Router } from "../request/router.ts";
 
-const PATIENCE_US = 10_000;
+const FLUSH_BUDGET_US = 10_000;
 
 export interface SnapshotsParts {
   readonly memory: Memory;
@@ -41,7 +41,7 @@ export class Snapshots {
    * How long FLUSHALL and FLUSHDB may take to have snapshots write what they delete, microseconds. It doubles with each
    * snapshot given up, until one is completed: a database flushed over and over must not keep all of them from their end.
    */
-  patienceUs = PATIENCE_US;
+  patienceUs = FLUSH_BUDGET_US;
   /** The keyspace, as snapshots read it. */
   readonly source: SnapshotSource;
   readonly #active = new Map<Snapshot, SnapshotOwner>();
@@ -74,7 +74,7 @@ export class Snapshots {
     const { isDone } = snapshot;
     snapshot.close();
     if (!this.#active.delete(snapshot)) return;
-    if (isDone) this.patienceUs = PATIENCE_US;
+    if (isDone) this.patienceUs = FLUSH_BUDGET_US;
     this.#updateGate();
     this.#release();
   }
@@ -133,7 +133,7 @@ export class Snapshots {
   }
 
   /** A key is about to change; false = it must not yet, and blocked clients are served when that may have changed. */
-  prepare(key: Slice | Uint8Array, atOnce = false): boolean {
+  prepare(key: Slice | Uint8Array, isBlocking = false): boolean {
     if (this.isEmpty) return true;
     const slot = this.parts.keys.slotOf(key);
     let mayChange = true;
@@ -141,7 +141,7 @@ export class Snapshots {
     for (const [snapshot, owner] of this.#active) {
       if (snapshot.isComplete(slot)) continue;
       try {
-        if (atOnce) snapshot.prepareSync(slot, key);
+        if (isBlocking) snapshot.prepareSync(slot, key);
         else if (!snapshot.prepare(slot, key)) {
           mayChange = false;
           owner.isWaitedFor();

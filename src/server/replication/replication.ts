@@ -45,7 +45,7 @@ export class NodeReplication implements Replication {
         return failover.isOffered;
       },
     });
-    host.aof.synced = () => {
+    host.aof.onSynced = () => {
       this.replica.fileSynced();
       this.master.checkWaiters();
     };

@@ -37,8 +37,8 @@ export class WriteAcks implements OutputBuffer {
   /** How many replicas must have a write; 0 = its reply waits for none. */
   #requiredAcks = 0;
   readonly #writes: CommitTracker;
-  readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
-  #isWoken = false;
+  readonly #bufferedReplies = new BufferedReplies(() => this.#scheduleRelease());
+  #isScheduled = false;
   /** Since when there have been too few replicas; undefined = there are enough. */
   #shortSinceMs: number | undefined;
   /** Where the log ended when it was first seen with so many writes. */
@@ -129,11 +129,11 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** The batch at hand has ended by then, and all that it wrote is logged. */
-  #wake(): void {
-    if (this.#isWoken) return;
-    this.#isWoken = true;
+  #scheduleRelease(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
     soon(() => {
-      this.#isWoken = false;
+      this.#isScheduled = false;
       this.host.changes.flush();
       this.#bufferedReplies.seal(this.host.backlog.end);
       this.#isAllAcknowledged();

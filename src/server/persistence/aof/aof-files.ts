@@ -35,7 +35,7 @@ import { syncDirectory } from "../../../io/files/fsync.ts";
 import { journalOf } from "../../../io/journal.ts";
 import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
 import { DataFileName, type DataFileNameHost } from "../data-file-name.ts";
-import { FileClaim } from "../file-claim.ts";
+import { DataFileLock } from "../file-claim.ts";
 import { cannotLoad } from "../rdb-refusal.ts";
 
 /** What follows `appendfilename` in the name of a base that is still being written. */
@@ -46,16 +46,16 @@ export type AofFilesHost = DataFileNameHost;
 export class AofFiles {
   #manifest = NO_FILES;
   /** Where that file lies. */
-  #knownIn: string | undefined;
+  #manifestDirectory: string | undefined;
 
   /** The base is the single file of a server before Redis 7, and is still in its old place. */
   #isLegacy = false;
 
-  readonly #claim: FileClaim;
+  readonly #fileLock: DataFileLock;
   readonly #fileName: DataFileName;
 
   constructor(private readonly host: AofFilesHost) {
-    this.#claim = new FileClaim(host, "appendfilename");
+    this.#fileLock = new DataFileLock(host, "appendfilename");
     this.#fileName = new DataFileName(
       host,
       "appendfilename",
@@ -85,17 +85,19 @@ export class AofFiles {
   }
 
   pathOf({ name }: Pick<AofPart, "name">): string {
-    return this.#isLegacy && name === this.name ? this.#oldPath : absolute(toUnicode(name), this.directory);
+    return this.#isLegacy && name === this.name
+      ? this.#legacyPath
+      : absolute(toUnicode(name), this.directory);
   }
 
   /** Reads the manifest, if there is one, unless that was done. Throws DiskError, also when it cannot be understood. */
-  know(): void {
-    if (this.#knownIn === this.directory) return;
+  loadManifest(): void {
+    if (this.#manifestDirectory === this.directory) return;
     this.#isLegacy = false;
     this.resolveName(true);
-    this.#claim.acquireForReading(this.#oldPath);
+    this.#fileLock.acquireForReading(this.#legacyPath);
     this.#manifest = this.#read();
-    this.#knownIn = this.directory;
+    this.#manifestDirectory = this.directory;
   }
 
   #read(): AofManifest {
@@ -124,9 +126,9 @@ export class AofFiles {
 
   /** Reads the manifest again, or uses an old single file as the base where that is all there is. Throws StartError. */
   open(): void {
-    this.#knownIn = undefined;
+    this.#manifestDirectory = undefined;
     try {
-      this.know();
+      this.loadManifest();
       this.#findLegacyFile();
       if (!this.#isLegacy && !exists(this.#manifestPath)) this.#rejectOrphanedFiles();
       for (const part of this.#manifest.increments) recoverFromJournal(this.pathOf(part));
@@ -145,7 +147,7 @@ export class AofFiles {
    */
   prepare(isOn: boolean): void {
     this.#makeDirectory();
-    this.know();
+    this.loadManifest();
     if (exists(this.#manifestPath)) return;
     if (!isOn) {
       this.#rejectOrphanedFiles();
@@ -158,7 +160,7 @@ export class AofFiles {
   save(manifest: AofManifest): void {
     replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.host.isDurable);
     this.#manifest = manifest;
-    this.#knownIn = this.directory;
+    this.#manifestDirectory = this.directory;
   }
 
   /** Whether the manifest on disk may list the file. After `save` has failed, the old or the new manifest may be there. */
@@ -184,7 +186,7 @@ export class AofFiles {
 
   /** The data are to be kept elsewhere from now on. */
   get hasDirectoryChanged(): boolean {
-    return this.#knownIn !== undefined && this.#knownIn !== this.directory;
+    return this.#manifestDirectory !== undefined && this.#manifestDirectory !== this.directory;
   }
 
   /** Whether somebody has removed the file that is written last. */
@@ -216,8 +218,8 @@ export class AofFiles {
 
   /** The node ends: another may use them. */
   release(): void {
-    this.#claim.release();
-    this.#knownIn = undefined;
+    this.#fileLock.release();
+    this.#manifestDirectory = undefined;
   }
 
   /** Bytes of all files that make up the data. Throws DiskError. */
@@ -226,7 +228,7 @@ export class AofFiles {
   }
 
   /** Where servers before Redis 7 kept the one file they had; who holds it, holds ours. */
-  get #oldPath(): string {
+  get #legacyPath(): string {
     return absolute(toUnicode(this.name), this.host.persistence.directory);
   }
 
@@ -259,7 +261,7 @@ export class AofFiles {
   #findLegacyFile(): void {
     const { base, increments } = this.#manifest;
     const isHalfMigrated = base?.name === this.name && !exists(this.pathOf(base));
-    if (increments.length > 0 || (base !== undefined && !isHalfMigrated) || !isFile(this.#oldPath)) return;
+    if (increments.length > 0 || (base !== undefined && !isHalfMigrated) || !isFile(this.#legacyPath)) return;
     this.#isLegacy = true;
     this.#manifest = { ...NO_FILES, base: { name: this.name, seq: 1 }, baseSeq: 1 };
   }
@@ -270,7 +272,7 @@ export class AofFiles {
    */
   migrateLegacyFile(): void {
     if (!this.#isLegacy) return;
-    const old = this.#oldPath;
+    const old = this.#legacyPath;
     this.#makeDirectory();
     this.save(this.#manifest);
     rename(old, absolute(toUnicode(this.name), this.directory));

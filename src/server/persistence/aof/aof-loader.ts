@@ -99,7 +99,7 @@ class FileReader implements DataReader {
   ) {
     this.replay = new AofReplay(host, {
       verifiesRdb: verifiesRdb(host.config, host.rdb),
-      cutShort: (validBytes) => this.#cutShort(validBytes),
+      onTruncated: (validBytes) => this.#onTruncated(validBytes),
     });
   }
 
@@ -122,7 +122,7 @@ class FileReader implements DataReader {
     this.replay.abandon();
   }
 
-  #cutShort(validBytes: number): void {
+  #onTruncated(validBytes: number): void {
     const { config, log } = this.host;
     const location = `${this.path}, at byte ${validBytes}`;
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);

@@ -35,7 +35,7 @@ export interface AofReplayOptions {
    * The file ends within a request, or within a transaction.
    * @param wholeTo where it would end without that
    */
-  cutShort(validBytes: number): void;
+  onTruncated(validBytes: number): void;
 }
 
 /** A well-formed AOF that contains a command that this node cannot run. */
@@ -50,7 +50,7 @@ export class AofReplay implements DataReader {
   #scanner: AofScanner | undefined;
   #client: ClientConnection | undefined;
   /** What the requests hold that cannot be run here, and how far before their end. */
-  #unsupported: { readonly what: string; readonly beforeEnd: number } | undefined;
+  #unsupported: { readonly what: string; readonly bytesBeforeEnd: number } | undefined;
 
   constructor(
     private readonly host: AofReplayHost,
@@ -88,7 +88,7 @@ export class AofReplay implements DataReader {
     const scanner = this.#scanner;
     if (scanner === undefined || scanner.isComplete) return;
     if (scanner.isInTransaction) this.host.log.warn("Revert incomplete MULTI/EXEC transaction in AOF file");
-    this.options.cutShort(scanner.completeOffset);
+    this.options.onTruncated(scanner.completeOffset);
   }
 
   /** It is given up, or done. */
@@ -125,7 +125,7 @@ export class AofReplay implements DataReader {
 
   #run(requests: Uint8Array, endsAt: number): void {
     const { dispatcher, memory, mutations } = this.host;
-    const client = (this.#client ??= this.#adopt());
+    const client = (this.#client ??= this.#createClient());
     mutations.isMuted = true;
     // They see what they saw when they ran first: a key that has expired since was there.
     memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
@@ -133,16 +133,16 @@ export class AofReplay implements DataReader {
     if (this.#unsupported !== undefined)
       throw new AofCommandError(
         `the file contains ${this.#unsupported.what}`,
-        endsAt - this.#unsupported.beforeEnd,
+        endsAt - this.#unsupported.bytesBeforeEnd,
       );
     if (client.isFinishing) throw new AofError("a command cannot be parsed", endsAt);
   }
 
-  #adopt(): ClientConnection {
+  #createClient(): ClientConnection {
     const client = adoptStream(this.host.clients, unconnected(), {
       failed: (text) => this.host.log.warn(`A command from the append only file failed: ${text}`),
       stopped: (what) => {
-        this.#unsupported ??= { what, beforeEnd: client.input.end - client.decoder.start };
+        this.#unsupported ??= { what, bytesBeforeEnd: client.input.end - client.decoder.start };
       },
     });
     client.onControlRecord = (text) => this.host.importStaging.onControlRecord(client, text);

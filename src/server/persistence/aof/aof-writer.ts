@@ -17,7 +17,7 @@ import { GroupCommit } from "./group-commit.ts";
 export type SyncPolicy = "always" | "everysec" | "no";
 
 const SYNC_EVERY_MS = 1000;
-const LONGEST_DELAY_MS = 2000;
+const MAX_WRITE_DELAY_MS = 2000;
 /** A disk that fails is told of in the log as often as this. */
 const ERROR_LOG_INTERVAL_MS = 30_000;
 /** Where others count on it the event loop waits no longer for a sync. */
@@ -47,7 +47,7 @@ export interface AofWriterHost {
   /** Clients may have waited so long for the disk. */
   recordLatency(event: "aof-write" | "aof-fsync-always", ms: number): void;
   /** The disk may lack some of what it was given, and will not tell again: only a new base is sure to hold it. */
-  needsBase(): void;
+  requestRewrite(): void;
   /** Whether writing works, has changed. */
   onErrorChanged(): void;
   /** Nothing can be promised any more: the node ends. */
@@ -66,20 +66,20 @@ export class AofWriter {
   #policy: SyncPolicy = "everysec";
   #file: AppendFile | undefined;
   /** Files before it that may not be on disk yet, and where the log went on in the next one. */
-  readonly #former = new Map<AppendFile, number>();
-  #isWoken = false;
+  readonly #previousFiles = new Map<AppendFile, number>();
+  #isScheduled = false;
   /** `always`: replies wait for a sync that is under way. */
   #isCommitting = false;
   readonly #group = new GroupCommit();
   /** Ends the wait for others who may share the next sync. */
-  #gathering: Timer | undefined;
+  #batchTimer: Timer | undefined;
   /** When a write was put off first; undefined = none is. */
   #delayedAtMs: number | undefined;
   #syncedAtMs: number;
   #errorLoggedAtMs = -Infinity;
   /** What failed last was a sync: only one that works puts an end to that. */
   #isSyncError = false;
-  readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
+  readonly #bufferedReplies = new BufferedReplies(() => this.#scheduleFlush());
   /** Ends that writes are made before replies go out. */
   #removeFlushHook: (() => void) | undefined;
 
@@ -88,7 +88,7 @@ export class AofWriter {
     private readonly host: AofWriterHost,
   ) {
     this.#syncedAtMs = host.nowMs();
-    stream.onAppend = () => this.#wake();
+    stream.onAppend = () => this.#scheduleFlush();
   }
 
   get isSyncing(): boolean {
@@ -103,14 +103,14 @@ export class AofWriter {
   get syncedTo(): number {
     const { stream } = this;
     let end = stream.end - stream.length - unsyncedBytes(this.#file);
-    for (const [file, fileEnd] of this.#former) end = Math.min(end, fileEnd - unsyncedBytes(file));
+    for (const [file, fileEnd] of this.#previousFiles) end = Math.min(end, fileEnd - unsyncedBytes(file));
     return end;
   }
 
   set policy(policy: SyncPolicy) {
     if (this.#policy === "always")
       this.finish(); // replies that wait were made under that promise
-    else if (policy === "always" && this.#isFormerSyncing) this.finish(); // a commit syncs only the current file
+    else if (policy === "always" && this.#isPreviousSyncing) this.finish(); // a commit syncs only the current file
     this.#policy = policy;
     this.#chooseOutput();
   }
@@ -121,7 +121,7 @@ export class AofWriter {
   }
 
   /** Drops the records that were not written yet. */
-  skip(): void {
+  discardPending(): void {
     this.stream.markWritten(this.stream.length);
   }
 
@@ -140,7 +140,7 @@ export class AofWriter {
   #closePrevious(file: AppendFile): void {
     this.#append(file);
     if (this.#policy === "always") this.#syncOrFail(file);
-    else this.#syncFormer(file);
+    else this.#syncPrevious(file);
     file.close();
   }
 
@@ -148,22 +148,22 @@ export class AofWriter {
   #syncOrFail(file: AppendFile): void {
     const problem = problemOf(() => file.syncNow());
     if (problem === undefined) return;
-    this.#failed(problem);
+    this.#onError(problem);
     throw problem;
   }
 
-  #syncFormer(file: AppendFile): void {
-    this.#former.set(file, this.stream.end);
+  #syncPrevious(file: AppendFile): void {
+    this.#previousFiles.set(file, this.stream.end);
     file.sync((problem) => {
-      if (problem !== undefined && this.#former.has(file)) this.host.needsBase();
-      if (problem === undefined && this.#former.delete(file)) this.host.synced();
+      if (problem !== undefined && this.#previousFiles.has(file)) this.host.requestRewrite();
+      if (problem === undefined && this.#previousFiles.delete(file)) this.host.synced();
       this.write();
     });
   }
 
   /** A base on disk holds all that the files before this one do. */
   rewritten(): void {
-    this.#former.clear();
+    this.#previousFiles.clear();
     this.host.synced();
   }
 
@@ -172,7 +172,7 @@ export class AofWriter {
     this.finish();
     this.#file?.close();
     this.#file = undefined;
-    this.#former.clear();
+    this.#previousFiles.clear();
     this.host.mutations.remove(this.stream);
     this.stream.stop();
     this.#chooseOutput();
@@ -187,11 +187,11 @@ export class AofWriter {
     this.#stopBatching();
     try {
       if (this.#file !== undefined) this.#append(this.#file);
-      for (const former of this.#former.keys()) if (former.isSyncing) former.syncNow();
+      for (const previous of this.#previousFiles.keys()) if (previous.isSyncing) previous.syncNow();
       this.#file?.syncNow();
-      this.#recovered();
+      this.#clearError();
     } catch (error) {
-      this.#failed(error);
+      this.#onError(error);
     }
     this.#release();
   }
@@ -203,7 +203,7 @@ export class AofWriter {
       file === undefined ||
       this.stream.length === 0 ||
       this.writeError !== undefined ||
-      this.#isPutOff(file)
+      this.#shouldPostponeWrite(file)
     )
       return;
     this.#tryToWrite(file);
@@ -218,15 +218,15 @@ export class AofWriter {
     if (this.#policy === "everysec") this.#syncEachSecond(file);
     file.checkJournal();
     // A sync that was skipped during a rewrite is made up for, also when nothing more is written.
-    if (this.#policy === "always" && unsyncedBytes(file) > 0 && !this.host.skipsSync) this.#wake();
+    if (this.#policy === "always" && unsyncedBytes(file) > 0 && !this.host.skipsSync) this.#scheduleFlush();
   }
 
   #tryToWrite(file: AppendFile): void {
     try {
       this.#append(file);
-      if (!this.#isSyncError) this.#recovered();
+      if (!this.#isSyncError) this.#clearError();
     } catch (error) {
-      this.#failed(error);
+      this.#onError(error);
     }
   }
 
@@ -248,13 +248,13 @@ export class AofWriter {
    * While the disk is at a sync it takes no writes, and would hold us; and what follows in this file must not be on disk before
    * what the one before it ends with. But not for ever.
    */
-  #isPutOff(file: AppendFile): boolean {
-    if (this.#policy !== "everysec" || !(file.isSyncing || this.#isFormerSyncing)) {
+  #shouldPostponeWrite(file: AppendFile): boolean {
+    if (this.#policy !== "everysec" || !(file.isSyncing || this.#isPreviousSyncing)) {
       this.#delayedAtMs = undefined;
       return false;
     }
     this.#delayedAtMs ??= this.host.nowMs();
-    if (this.host.nowMs() - this.#delayedAtMs < LONGEST_DELAY_MS) return true;
+    if (this.host.nowMs() - this.#delayedAtMs < MAX_WRITE_DELAY_MS) return true;
     this.#delayedAtMs = undefined;
     this.delayedSyncs++;
     this.host.notice(
@@ -263,8 +263,8 @@ export class AofWriter {
     return false;
   }
 
-  get #isFormerSyncing(): boolean {
-    for (const former of this.#former.keys()) if (former.isSyncing) return true;
+  get #isPreviousSyncing(): boolean {
+    for (const previous of this.#previousFiles.keys()) if (previous.isSyncing) return true;
     return false;
   }
 
@@ -275,8 +275,8 @@ export class AofWriter {
     this.#syncedAtMs = this.host.nowMs();
     this.#sync(file, (problem) => {
       if (file !== this.#file) return;
-      if (problem !== undefined) return this.#failed(problem, true);
-      if (this.#isSyncError) this.#recovered();
+      if (problem !== undefined) return this.#onError(problem, true);
+      if (this.#isSyncError) this.#clearError();
       this.write();
     });
   }
@@ -293,15 +293,15 @@ export class AofWriter {
   }
 
   /** Once all that is ready now has been dealt with, and no others are waited for. */
-  #wake(): void {
+  #scheduleFlush(): void {
     if (
-      this.#isWoken ||
-      (this.#gathering !== undefined && !this.#group.isComplete(this.#bufferedReplies.count))
+      this.#isScheduled ||
+      (this.#batchTimer !== undefined && !this.#group.isComplete(this.#bufferedReplies.count))
     )
       return;
-    this.#isWoken = true;
+    this.#isScheduled = true;
     soon(() => {
-      this.#isWoken = false;
+      this.#isScheduled = false;
       if (this.#policy === "always") this.#commit();
       else this.write();
     });
@@ -326,16 +326,16 @@ export class AofWriter {
     if ((this.stream.length === 0 && unsyncedBytes(file) === 0) || this.host.skipsSync) return false;
     const leftMs = this.#group.remainingMs(this.#bufferedReplies.count, this.host.nowMs());
     if (leftMs === 0) return false;
-    this.#gathering ??= after(Math.ceil(leftMs), () => {
-      this.#gathering = undefined;
-      this.#wake();
+    this.#batchTimer ??= after(Math.ceil(leftMs), () => {
+      this.#batchTimer = undefined;
+      this.#scheduleFlush();
     });
     return true;
   }
 
   #stopBatching(): void {
-    this.#gathering?.stop();
-    this.#gathering = undefined;
+    this.#batchTimer?.stop();
+    this.#batchTimer = undefined;
   }
 
   /** False = the disk has everything, or need not. */
@@ -343,27 +343,27 @@ export class AofWriter {
     try {
       this.#append(file);
     } catch (error) {
-      this.#failed(error);
+      this.#onError(error);
       return true;
     }
     if (unsyncedBytes(file) === 0 || this.host.skipsSync) return false;
     const beganAtMs = this.host.nowMs();
     this.#bufferedReplies.seal();
     this.#isCommitting = true;
-    const blocks = this.#group.isQuick && !this.host.isSaving;
-    this.#sync(file, (problem) => this.#synced(problem, beganAtMs), blocks);
+    const blocks = this.#group.isFastDisk && !this.host.isSaving;
+    this.#sync(file, (problem) => this.#onCommitted(problem, beganAtMs), blocks);
     return true;
   }
 
   /** The disk has what the replies that were covered tell of. */
-  #synced(problem: DiskError | undefined, beganAtMs: number): void {
+  #onCommitted(problem: DiskError | undefined, beganAtMs: number): void {
     this.#isCommitting = false;
-    if (problem !== undefined) return this.#failed(problem);
+    if (problem !== undefined) return this.#onError(problem);
     const endedAtMs = this.host.nowMs();
     this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
-    this.#group.synced(this.#bufferedReplies.count, beganAtMs, endedAtMs);
+    this.#group.recordSync(this.#bufferedReplies.count, beganAtMs, endedAtMs);
     this.#bufferedReplies.write(this.#bufferedReplies.takeDurable());
-    if (this.stream.length > 0 || !this.#bufferedReplies.isEmpty) this.#wake(); // for what has come meanwhile
+    if (this.stream.length > 0 || !this.#bufferedReplies.isEmpty) this.#scheduleFlush(); // for what has come meanwhile
   }
 
   #release(): void {
@@ -376,11 +376,11 @@ export class AofWriter {
     this.host.setOutput(buffersReplies ? this.#bufferedReplies : undefined);
     if (!buffersReplies) this.#release();
     this.#removeFlushHook?.();
-    const isPreparing = this.#file !== undefined && !buffersReplies;
-    this.#removeFlushHook = isPreparing ? writeBatch.beforeWrite(() => this.write()) : undefined;
+    const writesBeforeReplies = this.#file !== undefined && !buffersReplies;
+    this.#removeFlushHook = writesBeforeReplies ? writeBatch.beforeWrite(() => this.write()) : undefined;
   }
 
-  #failed(error: unknown, isSyncError = false): void {
+  #onError(error: unknown, isSyncError = false): void {
     if (!(error instanceof DiskError)) throw error;
     this.#isSyncError = isSyncError;
     const { host } = this;
@@ -395,13 +395,13 @@ export class AofWriter {
       this.#errorLoggedAtMs = this.host.nowMs();
       host.warn(`Error writing to the AOF file: ${error.reason}`);
     }
-    if (isSyncError) host.needsBase();
+    if (isSyncError) host.requestRewrite();
     const isNew = this.writeError !== error.reason;
     this.writeError = error.reason;
     if (isNew) host.onErrorChanged();
   }
 
-  #recovered(): void {
+  #clearError(): void {
     if (this.writeError === undefined) return;
     this.writeError = undefined;
     this.#isSyncError = false;

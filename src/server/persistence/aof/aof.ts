@@ -80,13 +80,13 @@ export class NodeAof implements AppendOnly {
   baseBytes = 0;
   /** Told when a sync begins, and when more of the log is on disk. */
   onSyncStart: () => void = () => {};
-  synced: () => void = () => {};
+  onSynced: () => void = () => {};
   readonly #limit = new RetryLimit();
   readonly #files: AofFiles;
   readonly #writer: AofWriter;
   readonly #barrier: WriteBarrier;
   /** Bytes of all files but the increment at hand. */
-  #settledBytes = 0;
+  #closedFilesBytes = 0;
   #rewrite: Rewrite | undefined;
   /** What the files hold is older than what was loaded. */
   #isStale = false;
@@ -111,11 +111,11 @@ export class NodeAof implements AppendOnly {
       get skipsSync() {
         return config.flag("no-appendfsync-on-rewrite") && isSaving();
       },
-      beforeCommit: () => this.#savePassedWrites(),
+      beforeCommit: () => this.#persistBypassedWrites(),
       onSyncStart: () => this.onSyncStart(),
-      synced: () => this.synced(),
+      synced: () => this.onSynced(),
       recordLatency: (event, ms) => host.latencyMonitor.record(event, ms),
-      needsBase: () => (this.isScheduled = true),
+      requestRewrite: () => (this.isScheduled = true),
       onErrorChanged: () => host.gates.refresh(),
       exitOnDiskError: (reason) => host.exitOnDiskError(reason),
       notice: (text) => log.notice(text),
@@ -141,7 +141,7 @@ export class NodeAof implements AppendOnly {
       // Its base lies where the data were kept, and the manifest that is to name it is another one now.
       this.#abandonRewrite();
       log.warn("Background AOF rewrite terminated with error: dir was changed");
-      this.#failed("dir was changed");
+      this.#onRewriteFailed("dir was changed");
     });
     config.onChange("aof-disable-auto-gc", () => {
       // Until there is a base a dump may know the files by their manifest: see `staleMark`.
@@ -186,7 +186,7 @@ export class NodeAof implements AppendOnly {
   }
 
   get sizeBytes(): number {
-    return this.#settledBytes + this.#writer.sizeBytes;
+    return this.#closedFilesBytes + this.#writer.sizeBytes;
   }
 
   /** Where the log of this file ends; it stands still while there is none. */
@@ -212,7 +212,7 @@ export class NodeAof implements AppendOnly {
   }
 
   /** CONFIG RESETSTAT. */
-  forgetCounts(): void {
+  resetStatistics(): void {
     this.rewrites = this.#writer.delayedSyncs = 0;
     this.#limit.reset();
   }
@@ -235,7 +235,7 @@ export class NodeAof implements AppendOnly {
   }
 
   /** Of files that are there, but lack what changes now, since nothing is logged to them. */
-  get staleMark(): string | undefined {
+  get staleFingerprint(): string | undefined {
     return this.state === "on" ? undefined : this.#files.fingerprint;
   }
 
@@ -243,10 +243,10 @@ export class NodeAof implements AppendOnly {
    * What brings back the data that the files hold; undefined = there are none, or newer ones. Throws StartError.
    * @param staleMark of the files that a dump is newer than
    */
-  openLoad(staleMark?: string): DataLoad | undefined {
+  openLoad(staleFingerprint?: string): DataLoad | undefined {
     this.#files.open();
     const { manifest, fingerprint } = this.#files;
-    this.#isStale = fingerprint !== undefined && fingerprint === staleMark;
+    this.#isStale = fingerprint !== undefined && fingerprint === staleFingerprint;
     if (this.#isStale)
       this.host.log.warn(
         "Loading the RDB file instead of the AOF: the RDB file was saved after the AOF was turned off",
@@ -262,7 +262,7 @@ export class NodeAof implements AppendOnly {
   /** Goes on in the files that are there, or begins with what is in memory. Throws StartError when the disk refuses. */
   begin(): void {
     try {
-      this.#files.know();
+      this.#files.loadManifest();
       this.#files.removeTemporaryFiles();
       const { manifest } = this.#files;
       const isNew = this.#isStale || partsOf(manifest).length === 0;
@@ -325,11 +325,11 @@ export class NodeAof implements AppendOnly {
       };
       this.#rewrite = rewrite;
       log.notice("Background append only file rewriting started");
-      rewrite.file.write((problem) => this.#ended(rewrite, problem));
+      rewrite.file.write((problem) => this.#onRewriteEnded(rewrite, problem));
       return true;
     } catch (error) {
       log.warn(`Can't rewrite append only file in background: ${dataErrorText(error)}`);
-      this.#failed(dataErrorText(error));
+      this.#onRewriteFailed(dataErrorText(error));
       return false;
     }
   }
@@ -342,7 +342,7 @@ export class NodeAof implements AppendOnly {
 
   /** To be called now and then. */
   tick(): void {
-    if (!this.#savePassedWrites()) return;
+    if (!this.#persistBypassedWrites()) return;
     this.#writer.tick();
     if (this.state === "on" && this.#files.isLastFileMissing) this.#recreate();
     if (this.isRewriting || this.host.isLoading || !this.#limit.allows(monotonicMs())) return;
@@ -375,9 +375,9 @@ export class NodeAof implements AppendOnly {
   /**
    * Blocks until the first base is on disk, if a reply is waiting for it. Returns false if the disk failed and the node has stopped.
    */
-  #savePassedWrites(): boolean {
+  #persistBypassedWrites(): boolean {
     const { host } = this;
-    if (!this.#barrier.wasPassed || host.replication.isReplicating || host.scripting.hasPartialWrites)
+    if (!this.#barrier.wasBypassed || host.replication.isReplicating || host.scripting.hasPartialWrites)
       return true;
     try {
       this.#writeFirstBase();
@@ -395,7 +395,7 @@ export class NodeAof implements AppendOnly {
     this.#abandonRewrite();
     this.isScheduled = true; // until it has succeeded
     const manifest = this.#withNewBase();
-    this.#writer.skip(); // the base has these records
+    this.#writer.discardPending(); // the base has these records
     this.#openIncrement(manifest);
     this.isScheduled = false;
     this.lastSucceeded = true;
@@ -407,7 +407,7 @@ export class NodeAof implements AppendOnly {
     this.#files.prepare(false);
     const { manifest, name } = this.#files;
     const base = nextBase(manifest, name, this.host.config.flag("aof-use-rdb-preamble"));
-    this.#baseFile(base).writeAtOnce();
+    this.#baseFile(base).writeBlocking();
     this.host.log.notice(`Creating AOF base file ${toUnicode(base.name)}`);
     return withBase(manifest, base, undefined);
   }
@@ -425,7 +425,7 @@ export class NodeAof implements AppendOnly {
     const file = new AppendFile(this.#files.pathOf(increment), last === undefined, this.host.isDurable);
     try {
       if (last === undefined) this.#files.save(withIncrement(manifest, increment));
-      this.#settledBytes = this.#files.sizeBytes() - file.sizeBytes;
+      this.#closedFilesBytes = this.#files.sizeBytes() - file.sizeBytes;
       const { base } = manifest;
       this.baseBytes = base === undefined ? 0 : sizeOf(this.#files.pathOf(base));
       this.#writer.switchTo(file);
@@ -442,7 +442,7 @@ export class NodeAof implements AppendOnly {
     return new SnapshotFile(this.host, this.#files.pathOf(base), {
       isAofBase: true,
       asRequests: !this.host.config.flag("aof-use-rdb-preamble"),
-      syncsAhead: this.host.config.flag("aof-rewrite-incremental-fsync"),
+      syncsIncrementally: this.host.config.flag("aof-rewrite-incremental-fsync"),
     });
   }
 
@@ -453,7 +453,7 @@ export class NodeAof implements AppendOnly {
     this.#writer.drain(); // before the manifest names another: only the last may end too early
     const part = nextIncrement(this.#files.manifest, this.#files.name);
     const file = new AppendFile(this.#files.pathOf(part), true, this.host.isDurable);
-    const settledBytes = this.sizeBytes;
+    const closedFilesBytes = this.sizeBytes;
     try {
       // Without a base before it, it counts once there is one.
       if (this.state === "on") this.#files.save(withIncrement(this.#files.manifest, part));
@@ -462,12 +462,12 @@ export class NodeAof implements AppendOnly {
       file.close();
       throw error;
     }
-    this.#settledBytes = settledBytes;
+    this.#closedFilesBytes = closedFilesBytes;
     this.host.log.notice(`Creating AOF incr file ${toUnicode(part.name)} on background rewrite`);
     return part;
   }
 
-  #ended(rewrite: Rewrite, problem: unknown): void {
+  #onRewriteEnded(rewrite: Rewrite, problem: unknown): void {
     const { log } = this.host;
     this.#rewrite = undefined;
     this.lastSeconds = rewrite.file.seconds;
@@ -488,7 +488,7 @@ export class NodeAof implements AppendOnly {
       this.#replaceBase(rewrite);
     } catch (error) {
       log.warn(`Background AOF rewrite terminated with error: ${dataErrorText(error)}`);
-      return this.#failed(dataErrorText(error));
+      return this.#onRewriteFailed(dataErrorText(error));
     }
     this.lastSucceeded = true;
     this.#limit.reset();
@@ -505,14 +505,14 @@ export class NodeAof implements AppendOnly {
     }
     if (this.state !== "off") {
       this.#setState("on");
-      this.#settledBytes = this.#files.sizeBytes() - this.#writer.sizeBytes;
+      this.#closedFilesBytes = this.#files.sizeBytes() - this.#writer.sizeBytes;
       this.baseBytes = this.sizeBytes;
       this.#writer.rewritten();
     }
     this.#files.removeHistory();
   }
 
-  #failed(reason: string): void {
+  #onRewriteFailed(reason: string): void {
     this.#barrier.failed(reason);
     this.lastSucceeded = false;
     this.#limit.failed(monotonicMs());
@@ -553,7 +553,7 @@ export class NodeAof implements AppendOnly {
     this.isScheduled = false;
     this.#abandonRewrite();
     this.#writer.stop();
-    this.#settledBytes = 0;
+    this.#closedFilesBytes = 0;
   }
 
   /** The data are about to be replaced or dropped, which no record tells: the files stay as they are. */

@@ -18,7 +18,7 @@ const SLOW_MS = 2;
 /** and one that takes longer than this is enough to say that the disk is slow. */
 const STALL_MS = 20;
 /** Times as long as a slow one took, others are made in the background: slow ones hold the event loop for a small share of the time. */
-const BACKGROUND_TIMES = 10;
+const BACKGROUND_FACTOR = 10;
 
 export class GroupCommit {
   #averageMs = 0;
@@ -26,22 +26,23 @@ export class GroupCommit {
   /** Replies that may wait for the next sync: those that the last one let go, and those that came too late for it. */
   #expected = 0;
   /** Whether the event loop may wait for the next sync: the disk has shown that it is quick. */
-  isQuick = false;
+  isFastDisk = false;
   /** Of a disk that nobody knows yet the worst is believed. */
   #wasSlow = true;
   /** A sync that ends before this does not count as quick. */
   #slowUntilMs = -Infinity;
 
   /** A sync has ended. @param replies how many waited then, for this one or the next */
-  synced(replies: number, beganAtMs: number, nowMs: number): void {
+  recordSync(replies: number, beganAtMs: number, nowMs: number): void {
     const tookMs = nowMs - beganAtMs;
     this.#averageMs += (Math.min(tookMs, MAX_WAIT_MS) - this.#averageMs) * WEIGHT;
     this.#syncedAtMs = nowMs;
     this.#expected = replies;
     const isSlow = tookMs > SLOW_MS;
-    if (isSlow && (this.#wasSlow || tookMs > STALL_MS)) this.#slowUntilMs = nowMs + tookMs * BACKGROUND_TIMES;
+    if (isSlow && (this.#wasSlow || tookMs > STALL_MS))
+      this.#slowUntilMs = nowMs + tookMs * BACKGROUND_FACTOR;
     this.#wasSlow = isSlow;
-    this.isQuick = nowMs >= this.#slowUntilMs;
+    this.isFastDisk = nowMs >= this.#slowUntilMs;
   }
 
   /** Whether nobody else is waited for. @param replies how many wait for the next sync */
@@ -51,7 +52,7 @@ export class GroupCommit {
 
   /** For how long the next sync is to be put off; 0 = it is not. @param replies how many wait for it */
   remainingMs(replies: number, nowMs: number): number {
-    if (this.isComplete(replies) || this.isQuick) return 0;
+    if (this.isComplete(replies) || this.isFastDisk) return 0;
     return Math.max(0, this.#syncedAtMs + this.#averageMs - nowMs);
   }
 }

@@ -1,9 +1,9 @@
 // How soon a rewrite that failed is tried again by itself: at once for the first times, then after one minute, two, four
 // and so on, at most an hour. Each attempt leaves an increment behind, and nobody wants thousands of them.
 
-const FREE_FAILURES = 3;
+const FAILURES_BEFORE_BACKOFF = 3;
 const MINUTE_MS = 60_000;
-const MOST_MINUTES = 60;
+const MAX_BACKOFF_MINUTES = 60;
 
 export class RetryLimit {
   failures = 0;
@@ -12,8 +12,8 @@ export class RetryLimit {
 
   failed(nowMs: number): void {
     this.failures++;
-    if (this.failures < FREE_FAILURES) return;
-    this.#minutes = Math.min(MOST_MINUTES, Math.max(1, this.#minutes * 2));
+    if (this.failures < FAILURES_BEFORE_BACKOFF) return;
+    this.#minutes = Math.min(MAX_BACKOFF_MINUTES, Math.max(1, this.#minutes * 2));
     this.#notBeforeMs = nowMs + this.#minutes * MINUTE_MS;
   }
 

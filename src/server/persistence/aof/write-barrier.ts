@@ -19,7 +19,7 @@ export class WriteBarrier {
   constructor(private readonly parts: WriteBarrierParts) {}
 
   /** True if a write has passed: the rest of a transaction or script that was already running. */
-  get wasPassed(): boolean {
+  get wasBypassed(): boolean {
     return this.isRaised && this.parts.changes.loggedWrites !== this.#loggedWrites;
   }
 

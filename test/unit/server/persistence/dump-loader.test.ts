@@ -18,7 +18,7 @@ function load(body: readonly number[], expired: (database: number) => void = () 
   file.writeBigUInt64LE(plainCrc64(0n, file.subarray(0, -8)), file.length - 8);
   writeFileSync(path, file);
   const { memory, keys, rdb } = new InProcess();
-  const options = { isMaster: true, verifies: true, onHistory: () => {}, expired, notice: () => {} };
+  const options = { isMaster: true, verifiesChecksum: true, onHistory: () => {}, expired, notice: () => {} };
   const opened = openDump(path, { memory, keys, rdb, loadedDatabases: 16 }, options);
   while (opened?.step() === false);
   return opened?.loaded;

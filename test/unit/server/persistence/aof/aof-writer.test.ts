@@ -122,7 +122,7 @@ class World implements AofWriterHost {
   onSyncStart(): void {
     this.syncsBegun++;
   }
-  needsBase(): void {
+  requestRewrite(): void {
     this.basesNeeded++;
   }
   recordLatency(): void {}
