@@ -122,7 +122,7 @@ export { spop } from "./set/pop";
 export { sscan } from "./set/scan";
 export { xadd, xdel, xsetid, xtrim } from "./stream/change";
 export { xlen, xrange, xrevrange } from "./stream/range";
-export { hasNews, lastIdOf, xread, xreadwaited } from "./stream/read";
+export { hasNewEntries, lastIdOf, xread, xreadwaited } from "./stream/read";
 export { hasEntriesForGroup, xreadgroup, xreadgroupwaited } from "./stream/readgroup";
 export {
   xack,

@@ -23,7 +23,7 @@ let origin: u32 = 0;
  * The hash table in use. An incremental compression has its own, because other inputs are compressed between
  * its steps.
  */
-let seen: usize = SHARED;
+let currentTable: usize = SHARED;
 /** Size of a hash table in bytes. */
 export const LZF_TABLE: u32 = SLOTS << 2;
 
@@ -62,7 +62,7 @@ function matchLength(from: usize, at: usize, left: usize): usize {
  * Compressor state: the next input byte, the length byte of the current literal run, and the end of the
  * output.
  */
-let reached: usize = 0;
+let inputAt: usize = 0;
 let openRun: usize = 0;
 let written: usize = 0;
 
@@ -78,7 +78,7 @@ export function lzfCompress(source: usize, length: u32, target: usize, capacity:
   }
   const base = origin;
   origin += length;
-  seen = SHARED;
+  currentTable = SHARED;
   const end = source + length;
   begin(source, target);
   const fits = compressUntil(source, end, end, base, target + capacity);
@@ -86,7 +86,7 @@ export function lzfCompress(source: usize, length: u32, target: usize, capacity:
 }
 
 function begin(source: usize, target: usize): void {
-  reached = source;
+  inputAt = source;
   openRun = target; // reserve the length byte of the first literal run
   written = target + 1;
 }
@@ -96,10 +96,10 @@ function begin(source: usize, target: usize): void {
  * fit.
  */
 function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit: usize): bool {
-  const table = seen;
+  const table = currentTable;
   const lastThree = end - 2;
   const to = min(stop, lastThree);
-  let at = reached;
+  let at = inputAt;
   let run = openRun;
   let out = written;
   while (at < to) {
@@ -139,7 +139,7 @@ function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit:
       }
     }
   }
-  reached = at;
+  inputAt = at;
   openRun = run;
   written = out;
   return true;
@@ -147,7 +147,7 @@ function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit:
 
 /** Writes the remaining input as literals. Returns the total output size, or 0 if it does not fit. */
 function finish(end: usize, target: usize, limit: usize): u32 {
-  let at = reached;
+  let at = inputAt;
   let run = openRun;
   let out = written;
   if (out + 3 > limit) return 0;
@@ -189,14 +189,14 @@ export abstract class LzfSteps {
     const length = load<u32>(steps, 12);
     const limit = target + load<u32>(steps, 16);
     const end = source + length;
-    reached = source + load<u32>(steps);
+    inputAt = source + load<u32>(steps);
     openRun = target + load<u32>(steps, 4);
     written = target + load<u32>(steps, 8);
-    seen = table;
-    const stop = min(<u64>reached + budget, <u64>end);
+    currentTable = table;
+    const stop = min(<u64>inputAt + budget, <u64>end);
     if (!compressUntil(source, end, <usize>stop, 0, limit)) return 0;
-    if (reached >= end - 2) return finish(end, target, limit);
-    store<u32>(steps, <u32>(reached - source));
+    if (inputAt >= end - 2) return finish(end, target, limit);
+    store<u32>(steps, <u32>(inputAt - source));
     store<u32>(steps, <u32>(openRun - target), 4);
     store<u32>(steps, <u32>(written - target), 8);
     return LZF_UNFINISHED;

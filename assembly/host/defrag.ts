@@ -20,7 +20,7 @@ let slot: u32 = 0;
 let bucket: u32 = 0;
 /** The entry whose value is partly defragmented (0 if none), and the cursor within that value. */
 let currentEntry: usize = 0;
-let reached: u32 = 0;
+let valueCursor: u32 = 0;
 
 export function beginDefrag(): void {
   database = 0;
@@ -79,8 +79,8 @@ function defragEntries(first: usize): bool {
       Cell.setElement(cell, entry);
       DefragBudget.left--;
       if (isInlineValue(entry)) continue;
-      reached = relocateRecord(entry, currentEntry == 0 ? 0 : reached);
-      currentEntry = reached == RELOCATED ? 0 : entry;
+      valueCursor = relocateRecord(entry, currentEntry == 0 ? 0 : valueCursor);
+      currentEntry = valueCursor == RELOCATED ? 0 : entry;
       if (currentEntry != 0) return false;
     }
   }

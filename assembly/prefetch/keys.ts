@@ -53,38 +53,38 @@ export function isWorthPrefetching(): bool {
 export function prefetchKeys(count: u32): u32 {
   const directory: u32 = <u32>Database.directory(Database.selected());
   if (directory == 0) return 0;
-  let seen: u32 = 0;
+  let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const ptr = load<u32>(KEYS + (i << 3));
     const length = load<u32>(KEYS + (i << 3), 4);
     const record = directory + (slotOf(ptr, length) << 4);
     store<u32>(RECORDS + (i << 2), record);
     store<u64>(HASHES + (i << 3), hashOf(ptr, length));
-    seen ^= load<u32>(record);
+    sink ^= load<u32>(record);
   }
-  seen ^= prefetchLines(count);
-  return batchesLeft == 0 ? seen : seen ^ prefetchMembers(ENTRIES, count);
+  sink ^= prefetchLines(count);
+  return batchesLeft == 0 ? sink : sink ^ prefetchMembers(ENTRIES, count);
 }
 
 function prefetchLines(count: u32): u32 {
-  let seen: u32 = 0;
+  let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const record: usize = load<u32>(RECORDS + (i << 2));
     const line: u32 =
       TableRecord.buckets(record) == 0 ? 0 : <u32>bucketOf(record, load<u64>(HASHES + (i << 3)));
     store<u32>(LINES + (i << 2), line);
-    if (line != 0) seen ^= load<u32>(line);
+    if (line != 0) sink ^= load<u32>(line);
   }
   for (let i: u32 = 0; i < count; i++) {
     const line: usize = load<u32>(LINES + (i << 2));
     const matches = line == 0 ? 0 : Bucket.matches(line, Bucket.tagOf(load<u64>(HASHES + (i << 3))));
     const entry: usize = matches == 0 ? <usize>0 : Bucket.entry(line, ctz(matches));
     store<u32>(ENTRIES + (i << 2), <u32>entry);
-    if (entry != 0) seen ^= load<u32>(entry) ^ load<u8>(secondLine(entry));
+    if (entry != 0) sink ^= load<u32>(entry) ^ load<u8>(secondLine(entry));
     // No match in this line, so prefetch the bucket's next overflow line.
-    else if (line != 0 && Bucket.next(line) != 0) seen ^= load<u32>(Bucket.next(line));
+    else if (line != 0 && Bucket.next(line) != 0) sink ^= load<u32>(Bucket.next(line));
   }
-  return seen;
+  return sink;
 }
 
 /**

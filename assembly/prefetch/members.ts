@@ -26,14 +26,14 @@ const BATCH: u32 = 16;
  * @returns a meaningless value that keeps the compiler from removing the reads
  */
 export function prefetchMembers(entries: usize, count: u32): u32 {
-  let seen: u32 = 0;
+  let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const entry: usize = load<u32>(entries + (i << 2));
     const memberArgs: usize = entry == 0 ? <usize>0 : memberOf(entry, MEMBER_ARGS + (i << 4));
     if (memberArgs == 0) store<u32>(LINES + (i << 2), 0);
-    else seen ^= readLine(i, Entry.value(entry), load<u32>(memberArgs), load<u32>(memberArgs, 4));
+    else sink ^= readLine(i, Entry.value(entry), load<u32>(memberArgs), load<u32>(memberArgs, 4));
   }
-  return seen ^ readItems(count);
+  return sink ^ readItems(count);
 }
 
 /** Prefetching for commands that look up many members of one key. */
@@ -54,11 +54,11 @@ export abstract class Members {
 }
 
 function prefetchArguments(record: usize, index: u32, step: u32): void {
-  let seen: u32 = 0;
+  let sink: u32 = 0;
   let count: u32 = 0;
   for (let i = index; i < Args.count() && count < BATCH; i += step)
-    seen ^= readLine(count++, record, Args.ptr(i), Args.length(i));
-  store<u32>(SINK, seen ^ readItems(count));
+    sink ^= readLine(count++, record, Args.ptr(i), Args.length(i));
+  store<u32>(SINK, sink ^ readItems(count));
 }
 
 function readLine(i: u32, record: usize, member: usize, length: u32): u32 {
@@ -71,12 +71,12 @@ function readLine(i: u32, record: usize, member: usize, length: u32): u32 {
 
 /** Loads the items with matching tags from the first `count` buckets in LINES. */
 function readItems(count: u32): u32 {
-  let seen: u32 = 0;
+  let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const line: usize = load<u32>(LINES + (i << 2));
-    if (line != 0) seen ^= readMatches(line, Bucket.tagOf(load<u64>(HASHES + (i << 3))));
+    if (line != 0) sink ^= readMatches(line, Bucket.tagOf(load<u64>(HASHES + (i << 3))));
   }
-  return seen;
+  return sink;
 }
 
 function hasBigTable(entry: usize): bool {
@@ -101,7 +101,7 @@ function memberOf(entry: usize, memberArgs: usize): usize {
 function readMatches(line: usize, tag: u8): u32 {
   let matches = Bucket.matches(line, tag);
   if (matches == 0) return Bucket.next(line) == 0 ? 0 : load<u32>(Bucket.next(line));
-  let seen: u32 = 0;
-  for (; matches != 0; matches &= matches - 1) seen ^= load<u32>(Bucket.entry(line, ctz(matches)));
-  return seen;
+  let sink: u32 = 0;
+  for (; matches != 0; matches &= matches - 1) sink ^= load<u32>(Bucket.entry(line, ctz(matches)));
+  return sink;
 }

@@ -103,10 +103,10 @@ function readOptions(isCreate: bool): i32 {
 }
 
 /** Opens the stream at the key in argument 2 for an XGROUP subcommand. Returns 0 or a REFUSED_ code. */
-function openGroups(mayMiss: bool): i32 {
+function openGroups(allowsMissingKey: bool): i32 {
   const refused = open(lookupWrite(Args.slot(), Args.ptr(2), Args.length(2)));
   if (refused < 0) return refused;
-  if (stream == 0 && !mayMiss) return REFUSED_GROUP_NEEDS_KEY;
+  if (stream == 0 && !allowsMissingKey) return REFUSED_GROUP_NEEDS_KEY;
   return Reply.reserve(MAX_LINE_BYTES) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 

@@ -202,7 +202,7 @@ export function lastIdOf(key: usize, length: u32): i32 {
  * Engine export for the blocking handler: returns true if the stream's last ID is greater than `id`, which
  * must be valid. Does not update the key's access time or the hit statistics.
  */
-export function hasNews(key: usize, length: u32, id: usize, idLength: u32): bool {
+export function hasNewEntries(key: usize, length: u32, id: usize, idLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
   assert(readIdText(id, idLength), "a stream ID that was already validated failed to parse");
   return isIdBefore(idMs, idSeq, Stream.lastMs(stream), Stream.lastSeq(stream));

@@ -88,13 +88,13 @@ const SINK: usize = memory.data(8);
 
 /** Prefetches a chain's elements by reading one word of each, so that their cache misses overlap. */
 function touchElements(first: usize): void {
-  let seen: u32 = 0;
+  let sink: u32 = 0;
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
-      seen ^= load<u32>(Bucket.entry(line, ctz(taken)));
+      sink ^= load<u32>(Bucket.entry(line, ctz(taken)));
     }
   }
-  store<u32>(SINK, seen);
+  store<u32>(SINK, sink);
 }
 
 /** Merges the last bucket into the bucket it was split from. If memory is full, the table stays unchanged. */

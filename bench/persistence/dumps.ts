@@ -37,7 +37,7 @@ const SUBJECTS: readonly Subject[] = [
   { name: "slotmesh", command: [process.execPath, MAIN, "server"], start: startSlotmesh },
 ];
 
-const ALONE = { "cluster-enabled": "no" };
+const STANDALONE = { "cluster-enabled": "no" };
 
 interface Costs {
   /** Duration of SAVE, which blocks all clients. */
@@ -68,7 +68,7 @@ function* everything(keys: number): Generator<ReturnType<typeof write>> {
 async function costsOf({ command, start }: Subject, keys: number): Promise<Costs> {
   const scope = new Scope();
   try {
-    const server = await start(scope, ALONE);
+    const server = await start(scope, STANDALONE);
     await feed(server.port, everything(keys));
     const client = await server.connect();
     const startedAtMs = performance.now();
@@ -156,7 +156,7 @@ const loadSecondsOf = ({ output }: Child): number => Number(LOADED.exec(output)?
 
 /** Starts a server process that loads the dump.rdb in `dir`. */
 function startLoading(scope: Scope, command: readonly string[], dir: string, port: number): Child {
-  const flags = { port, dir, save: "", ...ALONE };
+  const flags = { port, dir, save: "", ...STANDALONE };
   const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
   return spawn(scope, [...command, ...args]);
 }

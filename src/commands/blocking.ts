@@ -45,7 +45,7 @@ export interface WaitCondition {
 
 export interface Blocking {
   /** Blocks the client until one of the keys can serve it. On timeout the client receives a null reply. */
-  wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void;
+  wait(client: Client, keys: readonly Uint8Array[], condition: WaitCondition, timeoutMs: number): void;
 }
 
 /**
@@ -64,18 +64,18 @@ export function timeoutSecondsAt(args: Args, index: number): number {
 export function serveOrBlock(
   ctx: Context,
   keys: readonly Uint8Array[],
-  want: WaitCondition,
+  condition: WaitCondition,
   timeoutMs: number,
   reply: Reply,
 ): void {
   for (const key of keys) {
     const type = ctx.keys.type(key);
     if (type === TYPE_NONE) continue;
-    if (type !== want.type) throw WRONG_TYPE;
-    return want.take(ctx, key, reply);
+    if (type !== condition.type) throw WRONG_TYPE;
+    return condition.take(ctx, key, reply);
   }
   if (ctx.client.cannotBlock) reply.nullArray();
-  else ctx.server.blocking.wait(ctx.client, keys, want, timeoutMs);
+  else ctx.server.blocking.wait(ctx.client, keys, condition, timeoutMs);
 }
 
 /**
@@ -83,7 +83,7 @@ export function serveOrBlock(
  * the key and the element.
  */
 export function blockingPopHandler(type: TypeCode, name: string, { command, parts, head }: Pop): Handler {
-  const want: WaitCondition = {
+  const condition: WaitCondition = {
     type,
     take: (ctx, key, reply) => {
       reply.array(1 + parts);
@@ -94,7 +94,7 @@ export function blockingPopHandler(type: TypeCode, name: string, { command, part
   return (ctx, args, reply) => {
     const last = args.count - 1;
     const timeoutMs = timeoutSecondsAt(args, last);
-    serveOrBlock(ctx, copyArguments(args, 1, last), want, timeoutMs, reply);
+    serveOrBlock(ctx, copyArguments(args, 1, last), condition, timeoutMs, reply);
   };
 }
 

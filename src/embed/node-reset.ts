@@ -93,7 +93,7 @@ export async function finishRequests(node: Node): Promise<void> {
 
 /** Returns true if the node is running a script, shutting down, or in a manual failover. */
 export function isBusy({ scripting, shutdown, cluster }: Node): boolean {
-  return scripting.busy !== undefined || shutdown.isUnderWay || cluster!.state.manual.phase !== "idle";
+  return scripting.busy !== undefined || shutdown.isInProgress || cluster!.state.manual.phase !== "idle";
 }
 
 /** Undoes CONFIG SET. Returns false if that requires a restart. */

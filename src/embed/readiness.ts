@@ -30,17 +30,17 @@ export async function pollUntilMet(
 ): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
   let unmet: UnmetCondition = "the first check did not finish";
-  const late = (): Error => new Error(`${failure}: ${unmet}`);
+  const timeoutError = (): Error => new Error(`${failure}: ${unmet}`);
   const poll = async (): Promise<void> => {
     while ((unmet = await check()) !== undefined) {
-      if (processMs() >= deadlineMs) throw late();
+      if (processMs() >= deadlineMs) throw timeoutError();
       await pause(POLL_MS);
     }
   };
   await new Promise<void>((resolve, reject) => {
     const end = (): void => {
       const leftMs = deadlineMs - processMs();
-      if (leftMs <= 0) reject(late());
+      if (leftMs <= 0) reject(timeoutError());
       else timer = after(leftMs, end);
     };
     let timer = after(timeoutMs, end);
@@ -68,7 +68,9 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
   const { state } = running.cluster!;
   const { myself, replication } = state;
   if (!state.ok) return `port ${port} reports cluster_state:fail`;
-  const unhealthy = state.peers().find((node) => (stopped.has(node.id) ? node.slotCount > 0 : !isWell(node)));
+  const unhealthy = state
+    .peers()
+    .find((node) => (stopped.has(node.id) ? node.slotCount > 0 : !isHealthyPeer(node)));
   if (unhealthy !== undefined) {
     const problem = stopped.has(unhealthy.id)
       ? "still assigns slots to the stopped node on"
@@ -88,7 +90,7 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
  * Returns true if the node is reachable and, if it is a replica, has a nonzero replication offset, so that
  * CLUSTER SLOTS lists it.
  */
-const isWell = (node: ClusterNode): boolean =>
+const isHealthyPeer = (node: ClusterNode): boolean =>
   node.linkUp &&
   !isInHandshake(node) &&
   !isSuspectedOrFailed(node) &&

@@ -174,10 +174,10 @@ export class Keys {
    * Returns true if the key is a stream whose last generated ID is greater than `id`. Does not count as an
    * access.
    */
-  hasNews(key: Bytes, id: Bytes): boolean {
+  hasNewEntries(key: Bytes, id: Bytes): boolean {
     const at = this.#keys.copyIn(key);
     const seen = this.#values.copyIn(id);
-    return this.memory.wasm.hasNews(at.ptr, at.length, seen.ptr, seen.length) !== 0;
+    return this.memory.wasm.hasNewEntries(at.ptr, at.length, seen.ptr, seen.length) !== 0;
   }
 
   /**

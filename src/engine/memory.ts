@@ -114,7 +114,7 @@ export class Memory {
   }
 
   /** Enables or disables the recording of an event class (a CLASS_ constant). */
-  want(eventClass: number, isWanted: boolean): void {
+  enableEvents(eventClass: number, isWanted: boolean): void {
     const wanted = this.getU32(abi.STATE_EVENTS_WANTED);
     const bit = 1 << (eventClass >>> 8);
     this.setU32(abi.STATE_EVENTS_WANTED, isWanted ? wanted | bit : wanted & ~bit);

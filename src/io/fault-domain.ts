@@ -31,12 +31,12 @@ export class FaultDomain {
   readonly #resources = new Set<Resource>();
   #hasEnded = false;
   /** Callbacks to run, in order, when the domain resumes; undefined if it is not paused. */
-  #missed: (() => void)[] | undefined;
+  #deferred: (() => void)[] | undefined;
   /** True if the domain has ended or is paused. A single flag keeps the hot path to one check. */
   #isHalted = false;
 
   /** @param onFailure called with the first exception, while the domain's resources are still open */
-  constructor(private readonly failed: (cause: unknown) => void) {}
+  constructor(private readonly onFailure: (cause: unknown) => void) {}
 
   /** The domain of the code that is running now. */
   static get current(): FaultDomain | undefined {
@@ -49,7 +49,7 @@ export class FaultDomain {
   }
 
   get isPaused(): boolean {
-    return this.#missed !== undefined;
+    return this.#deferred !== undefined;
   }
 
   /** The domain's open resources. */
@@ -92,7 +92,7 @@ export class FaultDomain {
    * every call.
    */
   #defer<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
-    this.#missed?.push(() => this.run(work, a, b));
+    this.#deferred?.push(() => this.run(work, a, b));
   }
 
   /** Like `run`, for periodic work: the call is skipped instead of deferred while the domain is paused. */
@@ -115,7 +115,7 @@ export class FaultDomain {
     if (this.#hasEnded) return;
     this.#end();
     try {
-      this.failed(cause);
+      this.onFailure(cause);
     } finally {
       this.abort();
     }
@@ -139,25 +139,25 @@ export class FaultDomain {
 
   #end(): void {
     this.#hasEnded = this.#isHalted = true;
-    this.#missed = undefined;
+    this.#deferred = undefined;
   }
 
   /** Suspends all callbacks until `resume`. The clocks keep running. */
   pause(): void {
     if (this.#isHalted) return;
     this.#isHalted = true;
-    this.#missed = [];
+    this.#deferred = [];
     for (const resource of this.#resources) resource.onDomainPause?.();
   }
 
   /** Resumes the domain and runs the deferred callbacks. */
   resume(): void {
-    const missed = this.#missed;
-    if (missed === undefined) return;
-    this.#missed = undefined;
+    const deferred = this.#deferred;
+    if (deferred === undefined) return;
+    this.#deferred = undefined;
     this.#isHalted = false;
     for (const resource of this.#resources) resource.onDomainResume?.(); // first, because the deferred callbacks may create resources that were never paused
-    for (const work of missed) work();
+    for (const work of deferred) work();
   }
 }
 

@@ -30,7 +30,7 @@ export class Network {
   /** Delays in milliseconds, by sender and then by receiver. */
   readonly #delays = new Map<NetworkNode, Map<NetworkNode, number>>();
   #lossRate = 0;
-  readonly #links = new Set<Way>();
+  readonly #links = new Set<DelayedLink>();
   /** Connection attempts that wait for a partition to heal. */
   readonly #attempts = new Set<() => void>();
 
@@ -85,7 +85,7 @@ export class Network {
         for (const resource of domain?.resources ?? [])
           if (resource instanceof Connection) this.opened(resource);
     }
-    for (const way of this.#links) way.deliverDue();
+    for (const link of this.#links) link.deliverDue();
     for (const attempt of this.#attempts) attempt();
   }
 
@@ -95,9 +95,9 @@ export class Network {
   opened(connection: Connection): void {
     const owner = this.#nodeOf(connection.domain);
     if (owner === undefined || connection.localPort === 0) return; // not a node's connection, or a Unix socket
-    const way = new Way(this, owner, connection);
-    this.#links.add(way);
-    connection.socketReceiver = way;
+    const link = new DelayedLink(this, owner, connection);
+    this.#links.add(link);
+    connection.socketReceiver = link;
   }
 
   /**
@@ -123,10 +123,10 @@ export class Network {
     });
   }
 
-  forget(way: Way): void {
-    way.connection.socketReceiver = way.connection;
-    if (way.connection.output === way) way.connection.output = writeBatch;
-    this.#links.delete(way);
+  forget(link: DelayedLink): void {
+    link.connection.socketReceiver = link.connection;
+    if (link.connection.output === link) link.connection.output = writeBatch;
+    this.#links.delete(link);
   }
 
   /**
@@ -172,7 +172,7 @@ type DelayQueue = { readonly dueAtMs: number; readonly deliver: () => void }[];
  * Delays the incoming events of one connection, and also its outgoing data if the peer is a node in another
  * process.
  */
-class Way implements SocketReceiver, OutputBuffer {
+class DelayedLink implements SocketReceiver, OutputBuffer {
   /** No fault domain: the network keeps running while the node is paused. */
   readonly domain = undefined;
   readonly #incoming: DelayQueue = [];
@@ -254,15 +254,15 @@ class Way implements SocketReceiver, OutputBuffer {
     if (connection.isClosed) return network.forget(this);
     connection.isPartitioned = network.isPartitioned(this.#findPeer() ?? "clients", this.owner);
     if (connection.isPartitioned) return;
-    for (const late of [this.#incoming, this.#outgoing]) this.#drainQueue(late);
+    for (const queue of [this.#incoming, this.#outgoing]) this.#drainQueue(queue);
     this.onDrain();
     if (network.isHealthy || connection.isClosed) network.forget(this);
     else this.#wait();
   }
 
-  #drainQueue(late: DelayQueue): void {
-    while (late[0] !== undefined && (this.network.isHealthy || late[0].dueAtMs <= monotonicMs()))
-      this.#runInDomain(late.shift()!.deliver);
+  #drainQueue(queue: DelayQueue): void {
+    while (queue[0] !== undefined && (this.network.isHealthy || queue[0].dueAtMs <= monotonicMs()))
+      this.#runInDomain(queue.shift()!.deliver);
   }
 
   #wait(): void {

@@ -39,14 +39,14 @@ export class ClusterFormation implements Formation {
 
   async untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready> {
     const { masters, replicas, ports } = this.plan;
-    const { view, elsewhere, created } = await join(links, { masters, replicas, timeoutMs });
-    const here = view.nodes.filter((node) => !elsewhere.includes(node));
-    const unreachable = elsewhere.filter(isUnreachable).map(({ ip, port }) => `${ip}:${port}`);
+    const { view, externalNodes, created } = await join(links, { masters, replicas, timeoutMs });
+    const managed = view.nodes.filter((node) => !externalNodes.includes(node));
+    const unreachable = externalNodes.filter(isUnreachable).map(({ ip, port }) => `${ip}:${port}`);
     return {
       headline: created ? "created a new cluster:" : "restarted the existing cluster:",
       rows: [
-        ...ports.map((port) => rowOf(port, here, view)),
-        ...elsewhere.map((node) => rowOf(node.port, [node], view)),
+        ...ports.map((port) => rowOf(port, managed, view)),
+        ...externalNodes.map((node) => rowOf(node.port, [node], view)),
       ],
       summary:
         unreachable.length === 0

@@ -65,7 +65,7 @@ const PER_NODE_DIRECTIVES = [
  * Directives that detach a node or make it report to a service manager. They are rejected, because the
  * supervisor manages the nodes.
  */
-const ALONE = ["daemonize", "supervised"] as const;
+const DETACHING_DIRECTIVES = ["daemonize", "supervised"] as const;
 /** Commands that the supervisor and the nodes send. `rename-command` must not rename them. */
 const REQUIRED_COMMANDS = ["auth", "cluster", "info", "ping", "psync", "replconf"] as const;
 /** Additional commands that sentinels send. */
@@ -201,7 +201,7 @@ function readDirectives(
     const config = configure([...args, "--port", String(port)]);
     if (isCluster && !config.flag("cluster-enabled"))
       throw new StartError("the nodes of a cluster need cluster-enabled yes");
-    for (const name of ALONE) {
+    for (const name of DETACHING_DIRECTIVES) {
       if (!config.isDefault(name))
         throw new StartError(
           `slotmesh cluster manages its nodes itself and does not support ${name}: set it to no`,

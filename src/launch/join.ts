@@ -40,7 +40,7 @@ export interface JoinedCluster {
    * Nodes in the view that the caller has no link to, because they were added to the cluster later. They may
    * be unreachable.
    */
-  readonly elsewhere: readonly NodeLine[];
+  readonly externalNodes: readonly NodeLine[];
   /** False if the nodes already formed a cluster. */
   readonly created: boolean;
 }
@@ -109,9 +109,9 @@ function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): bool
 function isFormed(views: readonly NodeView[]): boolean {
   const ids = idsOf(views);
   const known = views.every(({ nodes }) => nodes.filter(({ id }) => ids.has(id)).length === ids.size);
-  const elsewhere = (views[0]?.nodes ?? []).filter(({ id }) => !ids.has(id));
+  const externalNodes = (views[0]?.nodes ?? []).filter(({ id }) => !ids.has(id));
   const own = views.map(({ myself }) => myself);
-  const slots = [...own, ...elsewhere].reduce((sum, node) => sum + countSlots(node.slots), 0);
+  const slots = [...own, ...externalNodes].reduce((sum, node) => sum + countSlots(node.slots), 0);
   const isIdle = own.some((node) => node.masterId === undefined && node.slots.length === 0);
   // After a failover, two restarted nodes may both claim the same slots, hence `>=`. The nodes resolve that
   // themselves.
@@ -210,7 +210,7 @@ async function replicate(link: CommandLink, master: string, deadlineMs: number):
   }
 }
 
-type Agreement = Pick<JoinedCluster, "view" | "elsewhere">;
+type Agreement = Pick<JoinedCluster, "view" | "externalNodes">;
 
 /**
  * Waits until all nodes report the same complete topology and every replica is in sync with its master. On
@@ -228,7 +228,7 @@ async function untilAgreed(
     const ms = nowMs();
     if (typeof found !== "string") {
       externalDeadlineMs = Math.min(externalDeadlineMs, ms + EXTERNAL_NODE_WAIT_MS);
-      if (!found.elsewhere.some(isUnreachable) || ms > externalDeadlineMs) return found;
+      if (!found.externalNodes.some(isUnreachable) || ms > externalDeadlineMs) return found;
     } else if (ms > deadlineMs) throw new Error(`the cluster is not ready: ${found}`);
     await pause(waitMs);
   }
@@ -255,7 +255,7 @@ async function checkAgreement(
     }
   }
   if (first === undefined) return "there are no nodes";
-  return { view: first, elsewhere: first.nodes.filter(({ id }) => !ids.has(id)) };
+  return { view: first, externalNodes: first.nodes.filter(({ id }) => !ids.has(id)) };
 }
 
 interface NodeReport {

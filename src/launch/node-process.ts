@@ -117,14 +117,14 @@ function exitCodeAfter(cause: unknown): number {
 function installSignalHandlers(node: Node, removePidFile: () => void): void {
   let signalledAtMs = 0;
   const onShutdownSignal = (signal: "SIGTERM" | "SIGINT"): void => {
-    const { isUnderWay } = node.shutdown;
-    if (signal === "SIGINT" && isUnderWay && nowMs() - signalledAtMs > SAME_SIGNAL_MS) {
+    const { isInProgress } = node.shutdown;
+    if (signal === "SIGINT" && isInProgress && nowMs() - signalledAtMs > SAME_SIGNAL_MS) {
       node.log.write("warning", "Received SIGINT again, exiting now.");
       node.domain.abort();
       removePidFile();
       exit(1);
     }
-    if (!isUnderWay) signalledAtMs = nowMs();
+    if (!isInProgress) signalledAtMs = nowMs();
     node.log.write("warning", `Received ${signal} scheduling shutdown...`);
     node.shutdown.request(signalRequest(node, signal), () => {});
   };

@@ -9,7 +9,7 @@ import { VERSION } from "../server/node/version.ts";
 import {
   type CommandName,
   COMMANDS,
-  MISUSED,
+  USAGE_ERROR,
   RUNNING_CLUSTER_COMMANDS,
   type Operation,
   type Shell,
@@ -76,7 +76,7 @@ function exitUnknownCommand(command: string): never {
     ? `: the command comes first, as in 'slotmesh ${ownerOf(command)} ${command}'`
     : suggestion(command, Object.keys(COMMANDS));
   printError(`slotmesh: unknown command '${command}'${hint}\nslotmesh help lists all commands\n`);
-  return exit(MISUSED);
+  return exit(USAGE_ERROR);
 }
 
 /** Returns the subcommand that most likely accepts this flag or file. */
@@ -97,5 +97,5 @@ async function complete([shell = ""]: readonly string[]): Promise<void> {
   if (Object.hasOwn(COMMANDS.completion.words, shell))
     return print((await import("./command-line/completion.ts")).completionFor[shell as Shell]());
   printError(helpOf("completion"));
-  exitAtEnd(MISUSED);
+  exitAtEnd(USAGE_ERROR);
 }

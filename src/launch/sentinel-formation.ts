@@ -14,7 +14,7 @@ import { type ReplicationGroup, replicationGroupOf, untilSentinelsReady } from "
 /** The sentinels' `down-after-milliseconds`. */
 const DOWN_AFTER_MS = 1000;
 /** Timeout for the sentinels to complete a failover, including failed attempts. */
-const REPLACED_MS = 30_000;
+const FAILOVER_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 100;
 const REPLY_TIMEOUT_MS = 2000;
 
@@ -42,7 +42,7 @@ export class SentinelFormation implements Formation {
     const sentinels = this.plan.sentinelPorts.map((port, i) =>
       this.#sentinel(`${dir}/sentinel-${i + 1}`, port),
     );
-    const saved = savedMasters(sentinels.map((watcher) => readByteText(`${watcher.dir}/sentinel.conf`)));
+    const saved = savedMasters(sentinels.map((sentinel) => readByteText(`${sentinel.dir}/sentinel.conf`)));
     const servers = ports.map((port, i): Member => {
       const own = dirs[i]!;
       const configuration = makeNodeConfiguration(own, file);
@@ -114,7 +114,7 @@ export class SentinelFormation implements Formation {
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
     const configuration = this.#configurations.get(port);
     if (configuration === undefined || this.plan.replicas === 0) return undefined; // a sentinel, or no replica to promote
-    const untilMs = nowMs() + REPLACED_MS;
+    const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
     while (nowMs() < untilMs) {
       const sentinels = others().filter((target) => this.plan.sentinelPorts.includes(target.port));
       if (sentinels.length === 0) return undefined; // the supervisor is stopping, or no sentinel is running

@@ -80,7 +80,7 @@ export type ExportEffect =
  */
 const MAX_LAG_BYTES = 65_536;
 /** The migration fails if the target neither replies nor reads data for this long. */
-const SILENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** After TAKE, reconnect and ask for the outcome if the target has not replied for this long. */
 const TAKE_TIMEOUT_MS = 1000;
 const RETRY_MS = 100;
@@ -240,7 +240,7 @@ export class SlotExport {
   #tick(fate: TransferStatus): void {
     const silentMs = this.#nowMs - this.#receivedAtMs;
     if (!this.#isInDoubt) {
-      if (silentMs > SILENCE_MS) this.#fail("timed out waiting for the target to reply");
+      if (silentMs > TIMEOUT_MS) this.#fail("timed out waiting for the target to reply");
       return;
     }
     if (fate === "given") return this.#end("done", "");

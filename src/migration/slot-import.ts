@@ -64,7 +64,7 @@ export type ImportEffect =
 const REPLICA_TIMEOUT_MS = 1000;
 const PAUSED_REPLICA_TIMEOUT_MS = 100;
 /** The import is aborted if the source sends nothing for this long. */
-const SILENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** Timeout for the masters' votes. It expires shortly before the source would time out. */
 const VOTE_TIMEOUT_MS = 8000;
 
@@ -141,7 +141,7 @@ export class SlotImport {
       case "closed":
         return this.#drop(event.reason);
       case "tick":
-        if (nowMs - this.#receivedAtMs > SILENCE_MS) this.#drop("timed out waiting for data from the source");
+        if (nowMs - this.#receivedAtMs > TIMEOUT_MS) this.#drop("timed out waiting for data from the source");
         else if (this.#awaitingEpoch !== undefined) this.#effects.push({ type: "reserve" });
         return;
       default:

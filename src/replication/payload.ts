@@ -17,7 +17,7 @@ export interface PayloadPart {
   /** Input that follows the payload. */
   readonly rest: Uint8Array;
   /** Error message, set if the master sent something other than a payload. */
-  readonly problem?: string;
+  readonly error?: string;
 }
 
 export class PayloadReader {
@@ -102,5 +102,5 @@ export class PayloadReader {
 }
 
 function failure(text: string): PayloadPart {
-  return { pieces: [], ended: false, rest: NOTHING, problem: text };
+  return { pieces: [], ended: false, rest: NOTHING, error: text };
 }

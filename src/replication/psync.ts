@@ -72,13 +72,13 @@ export type PsyncReply =
 export function parsePsyncReply(line: string, hasData: boolean): PsyncReply {
   const [word, replId, offset = ""] = line.split(" ");
   if (word === "+FULLRESYNC") {
-    const isRight = isReplId(replId ?? "") && /^\d+$/.test(offset) && isOffset(Number(offset));
-    return isRight ? { type: "full", replId: replId ?? "", offset: Number(offset) } : { type: "invalid" };
+    const isValid = isReplId(replId ?? "") && /^\d+$/.test(offset) && isOffset(Number(offset));
+    return isValid ? { type: "full", replId: replId ?? "", offset: Number(offset) } : { type: "invalid" };
   }
   if (word === "+CONTINUE") {
     // Validate a new ID, because sub-replicas will use it in their own PSYNC requests.
-    const isRight = hasData && (replId === undefined || isReplId(replId));
-    return isRight ? { type: "partial", replId } : { type: "invalid" };
+    const isValid = hasData && (replId === undefined || isReplId(replId));
+    return isValid ? { type: "partial", replId } : { type: "invalid" };
   }
   if (/^-(NOMASTERLINK|LOADING|NOAUTH|NOPERM|MASTERDOWN)/.test(line)) return { type: "retryLater" };
   return { type: line.startsWith("-") ? "unknown" : "invalid" };

@@ -323,8 +323,8 @@ export class ReplicaMachine {
   #receiveRdb(phase: Phase & { name: "transfer" }, bytes: Uint8Array): Uint8Array {
     const begun = phase.payload.hasHeader;
     const found = phase.payload.take(bytes);
-    if (found.problem !== undefined) {
-      this.#fail(found.problem, "warning");
+    if (found.error !== undefined) {
+      this.#fail(found.error, "warning");
       return new Uint8Array(0);
     }
     if (!begun && phase.payload.hasHeader) {

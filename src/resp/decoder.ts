@@ -141,9 +141,9 @@ export class Decoder {
     if (this.#remaining === 0 || this.argc === known) return;
     const words = this.argc * 2;
     if (this.#saved === undefined || words > this.#saved.length) {
-      const roomier = new Uint32Array(known === 0 ? words : words * 2);
-      if (this.#saved !== undefined) roomier.set(this.#saved);
-      this.#saved = roomier;
+      const larger = new Uint32Array(known === 0 ? words : words * 2);
+      if (this.#saved !== undefined) larger.set(this.#saved);
+      this.#saved = larger;
     }
     const { u32, argv } = memory;
     for (let from = argv, to = known * 2; to < words; from += 2, to += 2) {

@@ -11,8 +11,8 @@ export class GrowingBytes implements Arena {
 
   reserve(length: number): void {
     if (this.end + length <= this.bytes.length) return;
-    const roomier = new Uint8Array((this.end + length) * 2);
-    roomier.set(this.bytes.subarray(0, this.end));
-    this.bytes = roomier;
+    const larger = new Uint8Array((this.end + length) * 2);
+    larger.set(this.bytes.subarray(0, this.end));
+    this.bytes = larger;
   }
 }

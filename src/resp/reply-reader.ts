@@ -33,9 +33,9 @@ export class ReplyReader {
   feed(chunk: Uint8Array): void {
     const kept = this.#end - this.#at;
     if (this.#end + chunk.length > this.#bytes.length) {
-      const roomier = new Uint8Array(Math.max(kept + chunk.length, kept * 2));
-      roomier.set(this.#bytes.subarray(this.#at, this.#end));
-      this.#bytes = roomier;
+      const larger = new Uint8Array(Math.max(kept + chunk.length, kept * 2));
+      larger.set(this.#bytes.subarray(this.#at, this.#end));
+      this.#bytes = larger;
       this.#neededEnd -= this.#at;
       this.#at = 0;
       this.#end = kept;

@@ -49,11 +49,11 @@ function closeStaleConnections(step: StepContext, instance: Instance): void {
   const { minLinkReconnectPeriod, publishPeriod } = state.timings;
   const halfMs = masterOf(instance).settings.downAfterMs / 2;
   const isOld = (sinceMs: number): boolean => nowMs - sinceMs > minLinkReconnectPeriod;
-  const isSilent =
+  const isUnresponsive =
     link.pingPendingSinceMs !== 0 &&
     nowMs - link.pingPendingSinceMs > halfMs &&
     nowMs - link.lastPingReplyAtMs > halfMs;
-  if (isSilent && isOld(link.commandsSinceMs)) closeCommandConnection(step, link);
+  if (isUnresponsive && isOld(link.commandsSinceMs)) closeCommandConnection(step, link);
   if (isOld(link.hellosSinceMs) && nowMs - link.lastHelloAtMs > publishPeriod * HELLO_PERIODS)
     closeHelloConnection(step, link);
 }

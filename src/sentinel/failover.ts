@@ -184,7 +184,8 @@ function reconfigure(
 ): void {
   const { nowMs, state } = step;
   const others = [...master.replicas.values()].filter((replica) => replica !== promoted);
-  const isUnderWay = ({ reconfiguration: at }: Replica): boolean => at === "asked" || at === "synchronising";
+  const isInProgress = ({ reconfiguration: at }: Replica): boolean =>
+    at === "asked" || at === "synchronising";
   for (const replica of others) {
     // Treat a replica that timed out as done. After the failover, INFO monitoring corrects its configuration
     // (info.ts).
@@ -196,7 +197,7 @@ function reconfigure(
     step.emitInstanceEvent("notice", "-slave-reconf-sent-timeout", replica);
     replica.reconfiguration = "done";
   }
-  let freeSlots = master.settings.parallelSyncs - others.filter(isUnderWay).length;
+  let freeSlots = master.settings.parallelSyncs - others.filter(isInProgress).length;
   for (const replica of others) {
     if (freeSlots <= 0) break;
     if (replica.reconfiguration !== "not asked" || !isConnected(replica)) continue;

@@ -91,8 +91,8 @@ describe("files that one has written, the other loads", () => {
     ["without an RDB, with timestamps", { "aof-use-rdb-preamble": "no", "aof-timestamp-enabled": "yes" }],
     ["under other names", { appenddirname: "other dir", appendfilename: "other.log" }],
   ];
-  const cases = ways.flatMap(([way, from, to]) =>
-    forms.map(([form, flags]) => ({ way, form, from, to, flags })),
+  const cases = ways.flatMap(([retryContext, from, to]) =>
+    forms.map(([form, flags]) => ({ retryContext, form, from, to, flags })),
   );
 
   test.each(cases)("$way, $form", async ({ from, to, flags }) => {

@@ -64,8 +64,8 @@ describe("a file that one has written, the other loads", () => {
     ["redis-server's to us", redis, ours],
     ["ours to us", ours, ours],
   ];
-  const cases = ways.flatMap(([way, from, to]) =>
-    forms.map(([form, flags]) => ({ way, form, from, to, flags })),
+  const cases = ways.flatMap(([retryContext, from, to]) =>
+    forms.map(([form, flags]) => ({ retryContext, form, from, to, flags })),
   );
 
   test.each(cases)("$way, $form", async ({ from, to, flags }) => {

@@ -1,7 +1,7 @@
 // Half-done moves in mixed clusters: the source is a redis-server and all others are ours, and the other way round.
 import { fileScope } from "../support/cleanup.ts";
 import { judge } from "../support/half-done/judge.ts";
-import { KINDS } from "../support/half-done/kinds.ts";
+import { FIX_CASES } from "../support/half-done/kinds.ts";
 
 judge(
   fileScope(),
@@ -9,5 +9,5 @@ judge(
     ["redis", "ours"],
     ["ours", "redis"],
   ],
-  KINDS.filter(({ mixed }) => mixed === true),
+  FIX_CASES.filter(({ mixed }) => mixed === true),
 );

@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { judge } from "../support/half-done/judge.ts";
-import { KINDS } from "../support/half-done/kinds.ts";
+import { FIX_CASES } from "../support/half-done/kinds.ts";
 import { runDeadNodeCase } from "../support/half-done/dead-node.ts";
 
-const kinds = KINDS.filter(({ long }) => long !== true);
+const kinds = FIX_CASES.filter(({ long }) => long !== true);
 const stages = judge(fileScope(), [["ours", "ours"]], kinds);
 
 test("a node without a replica dies, the target of one move and the source of another", async () => {

@@ -1,7 +1,7 @@
 // All half-done moves, those that take seconds too, in a cluster of ours and in mixed ones.
 import { fileScope } from "../support/cleanup.ts";
 import { judge } from "../support/half-done/judge.ts";
-import { KINDS } from "../support/half-done/kinds.ts";
+import { FIX_CASES } from "../support/half-done/kinds.ts";
 
 judge(
   fileScope(),
@@ -10,5 +10,5 @@ judge(
     ["redis", "ours"],
     ["ours", "redis"],
   ],
-  KINDS,
+  FIX_CASES,
 );

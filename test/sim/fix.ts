@@ -33,7 +33,7 @@ interface Seen {
 
 /** Repairs the cluster that `entry` belongs to. Throws StepFailed if a step fails. */
 export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Script {
-  const seen: Seen[] = [];
+  const views: Seen[] = [];
   for (const node of knownMasters(world, entry)) {
     const { slots, myself } = node.machine.state;
     const copy = () => ({
@@ -43,36 +43,36 @@ export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Sc
       importing: new Map(slots.importing),
       changed: new Map<number, boolean>(),
     });
-    seen.push(yield* query(world, node, copy));
+    views.push(yield* query(world, node, copy));
   }
   const open = new Set(
-    seen.flatMap(({ migrating, importing }) => [...migrating.keys(), ...importing.keys()]),
+    views.flatMap(({ migrating, importing }) => [...migrating.keys(), ...importing.keys()]),
   );
   const mayRepair = options.force === true || unreachableMasters(world, entry) === 0;
   if (!mayRepair && open.size > 0) throw new StepFailed("masters are unreachable");
-  const error = yield* attempt(fixOpenSlots(world, seen, open));
+  const error = yield* attempt(fixOpenSlots(world, views, open));
   // Cover unassigned slots even after an error: missing coverage may be the reason why MIGRATE failed.
-  yield* coverAll(world, seen, mayRepair);
+  yield* coverAll(world, views, mayRepair);
   if (error !== undefined) throw new StepFailed(error);
-  if (options.searchOwners === true) yield* fixManyOwners(world, seen);
+  if (options.searchOwners === true) yield* fixManyOwners(world, views);
 }
 
-function* fixOpenSlots(world: World, seen: readonly Seen[], slots: Iterable<number>): Script {
-  for (const slot of slots) yield* fixOpenSlot(world, seen, slot);
+function* fixOpenSlots(world: World, views: readonly Seen[], slots: Iterable<number>): Script {
+  for (const slot of slots) yield* fixOpenSlot(world, views, slot);
 }
 
-function* coverAll(world: World, seen: readonly Seen[], mayRepair: boolean): Script {
+function* coverAll(world: World, views: readonly Seen[], mayRepair: boolean): Script {
   const others: number[] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    if (seen.some((one) => owns(one, slot))) continue;
+    if (views.some((one) => owns(one, slot))) continue;
     if (!mayRepair) throw new StepFailed("masters are unreachable");
-    if (world.invariants.watched.has(slot)) yield* cover(world, seen, slot);
+    if (world.invariants.watched.has(slot)) yield* cover(world, views, slot);
     else others.push(slot);
   }
   // Slots that the test does not watch have no keys. Assign them in one step: one by one, as redis-cli does,
   // would take many virtual minutes.
   if (others.length === 0) return;
-  const { node } = seen[Math.floor(world.random() * seen.length)]!;
+  const { node } = views[Math.floor(world.random() * views.length)]!;
   const ranges = others.map((slot) => ({ start: slot, end: slot }));
   yield* call(world, node, () => {
     const assigned = ranges.filter(({ start }) => node.machine.state.slots.owner(start) !== undefined);
@@ -138,19 +138,19 @@ function* dropSlot(world: World, one: Seen, slot: number): Script {
     throw new StepFailed(`${one.node.name}: ${answer.error}`);
 }
 
-function* fixOpenSlot(world: World, seen: readonly Seen[], slot: number): Script {
+function* fixOpenSlot(world: World, views: readonly Seen[], slot: number): Script {
   const claimants: Seen[] = [];
-  for (const one of seen) if (owns(one, slot) || (yield* count(world, one, slot)) > 0) claimants.push(one);
+  for (const one of views) if (owns(one, slot) || (yield* count(world, one, slot)) > 0) claimants.push(one);
   let owner = claimants.length === 1 ? claimants[0] : undefined;
   let migrating: Seen[] = [];
   let importing: Seen[] = [];
-  for (const one of seen) {
+  for (const one of views) {
     if (one.migrating.has(slot)) migrating.push(one);
     else if (one.importing.has(slot)) importing.push(one);
     else if (one !== owner && (yield* count(world, one, slot)) > 0) importing.push(one);
   }
   if (owner === undefined) {
-    const chosen = yield* withMostKeys(world, seen, slot);
+    const chosen = yield* withMostKeys(world, views, slot);
     owner = chosen;
     yield* change(world, chosen.node, { type: "setSlot", slot, to: "stable" });
     yield* setOwner(world, chosen, slot, false);
@@ -170,19 +170,19 @@ function* fixOpenSlot(world: World, seen: readonly Seen[], slot: number): Script
   }
   const [from] = migrating;
   const [to] = importing;
-  if (migrating.length === 1 && importing.length === 1) return yield* move(world, seen, from!, to!, slot);
+  if (migrating.length === 1 && importing.length === 1) return yield* move(world, views, from!, to!, slot);
   if (migrating.length === 0 && importing.length > 0)
-    return yield* collect(world, seen, importing, owner, slot);
+    return yield* collect(world, views, importing, owner, slot);
   if (migrating.length === 1 && importing.length > 1)
-    return yield* moveToOneOf(world, seen, from!, importing, slot);
+    return yield* moveToOneOf(world, views, from!, importing, slot);
   if (migrating.length === 1 && (from === owner || (yield* count(world, from!, slot)) === 0))
     return yield* change(world, from!.node, { type: "setSlot", slot, to: "stable" });
   throw new StepFailed(`slot ${slot} is open in a state that fix cannot repair`);
 }
 
 /** Case 1: one master is migrating and one is importing. Completes the migration. */
-function* move(world: World, seen: readonly Seen[], from: Seen, to: Seen, slot: number): Script {
-  yield* moveSlot(world, from.node, to.node, slot, nodesOf(seen), { fixing: true });
+function* move(world: World, views: readonly Seen[], from: Seen, to: Seen, slot: number): Script {
+  yield* moveSlot(world, from.node, to.node, slot, nodesOf(views), { fixing: true });
   from.changed.set(slot, false);
   to.changed.set(slot, true);
 }
@@ -192,7 +192,7 @@ function* move(world: World, seen: readonly Seen[], from: Seen, to: Seen, slot: 
  */
 function* collect(
   world: World,
-  seen: readonly Seen[],
+  views: readonly Seen[],
   importing: readonly Seen[],
   owner: Seen,
   slot: number,
@@ -202,7 +202,7 @@ function* collect(
     yield* moveSlot(world, one.node, owner.node, slot, [], { cold: true, fixing: true });
     yield* change(world, one.node, { type: "setSlot", slot, to: "stable" });
   }
-  for (const one of seen)
+  for (const one of views)
     if (one !== owner) yield* change(world, one.node, setSlot(slot, "node", owner.node));
 }
 
@@ -212,7 +212,7 @@ function* collect(
  */
 function* moveToOneOf(
   world: World,
-  seen: readonly Seen[],
+  views: readonly Seen[],
   from: Seen,
   importing: readonly Seen[],
   slot: number,
@@ -221,25 +221,25 @@ function* moveToOneOf(
     if ((yield* count(world, one, slot)) > 0)
       throw new StepFailed(`slot ${slot} is open in a state that fix cannot repair`);
   const to = importing.find(({ node }) => node.id === from.migrating.get(slot));
-  if (to !== undefined) yield* moveSlot(world, from.node, to.node, slot, nodesOf(seen), { fixing: true });
+  if (to !== undefined) yield* moveSlot(world, from.node, to.node, slot, nodesOf(views), { fixing: true });
   else yield* change(world, from.node, { type: "setSlot", slot, to: "stable" });
   for (const one of importing)
     if (one !== to) yield* change(world, one.node, { type: "setSlot", slot, to: "stable" });
 }
 
-function nodesOf(seen: readonly Seen[]): SimNode[] {
-  return seen.map(({ node }) => node);
+function nodesOf(views: readonly Seen[]): SimNode[] {
+  return views.map(({ node }) => node);
 }
 
 /**
  * Assigns an uncovered slot to the master with the most keys in it, or to a random master if it is empty.
  * Moves the other masters' keys to the new owner.
  */
-function* cover(world: World, seen: readonly Seen[], slot: number): Script {
+function* cover(world: World, views: readonly Seen[], slot: number): Script {
   const mastersWithKeys: Seen[] = [];
-  for (const one of seen) if ((yield* count(world, one, slot)) > 0) mastersWithKeys.push(one);
+  for (const one of views) if ((yield* count(world, one, slot)) > 0) mastersWithKeys.push(one);
   if (mastersWithKeys.length < 2) {
-    const [newOwner = seen[Math.floor(world.random() * seen.length)]!] = mastersWithKeys;
+    const [newOwner = views[Math.floor(world.random() * views.length)]!] = mastersWithKeys;
     return yield* setOwner(world, newOwner, slot, false);
   }
   const owner = yield* withMostKeys(world, mastersWithKeys, slot);
@@ -257,14 +257,14 @@ function* cover(world: World, seen: readonly Seen[], slot: number): Script {
  * Repairs slots that several masters own or have keys in. Checks only watched slots, because the others have
  * no keys.
  */
-function* fixManyOwners(world: World, seen: readonly Seen[]): Script {
+function* fixManyOwners(world: World, views: readonly Seen[]): Script {
   for (const slot of world.invariants.watched) {
     const claimants: Seen[] = [];
-    for (const one of seen) if (owns(one, slot) || (yield* count(world, one, slot)) > 0) claimants.push(one);
+    for (const one of views) if (owns(one, slot) || (yield* count(world, one, slot)) > 0) claimants.push(one);
     if (claimants.length < 2) continue;
     const owner = yield* withMostKeys(world, claimants, slot);
     yield* setOwner(world, owner, slot, false);
-    for (const one of seen) {
+    for (const one of views) {
       if (one === owner) continue;
       const keys = yield* count(world, one, slot);
       yield* call(world, one.node, () =>

@@ -164,7 +164,7 @@ export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSl
     keyCount: cluster.keyCount,
     load: await load.stop(),
     replicaChanges: [...replicaChanges, ...(await cluster.replicaChanges())],
-    deleted: [await cluster.alone("8007"), await cluster.alone("8008")],
+    deleted: [await cluster.inspectRemoved("8007"), await cluster.inspectRemoved("8008")],
   };
 }
 

@@ -134,7 +134,7 @@ export class GrowingCluster {
   }
 
   /** Returns the state of a node that was removed from the cluster. */
-  async alone(name: string): Promise<Alone> {
+  async inspectRemoved(name: string): Promise<Alone> {
     const { port } = this.server(name);
     const nodes = (await nodesOf(port)).map(({ flags, configEpoch, slots }) =>
       [flags.join(), configEpoch, ...slots].join(" "),

@@ -26,35 +26,35 @@ function takePackets(pending: Buffer): Buffer {
   return rest;
 }
 
-interface Way {
-  to: Bun.Socket<Way> | undefined;
+interface RelayState {
+  to: Bun.Socket<RelayState> | undefined;
   pending: Buffer;
   waiting: Buffer[];
 }
 
 const handlers = {
-  data(socket: Bun.Socket<Way>, chunk: Buffer): void {
-    const way = socket.data;
-    way.pending = takePackets(Buffer.concat([way.pending, chunk]));
-    if (way.to === undefined) way.waiting.push(Buffer.from(chunk));
-    else way.to.write(chunk);
+  data(socket: Bun.Socket<RelayState>, chunk: Buffer): void {
+    const relay = socket.data;
+    relay.pending = takePackets(Buffer.concat([relay.pending, chunk]));
+    if (relay.to === undefined) relay.waiting.push(Buffer.from(chunk));
+    else relay.to.write(chunk);
   },
-  close(socket: Bun.Socket<Way>): void {
+  close(socket: Bun.Socket<RelayState>): void {
     socket.data.to?.end();
   },
 };
 
-function startRelay(port: number, busPort: number): Bun.TCPSocketListener<Way> {
-  const way = (to?: Bun.Socket<Way>): Way => ({ to, pending: Buffer.alloc(0), waiting: [] });
-  return Bun.listen<Way>({
+function startRelay(port: number, busPort: number): Bun.TCPSocketListener<RelayState> {
+  const relay = (to?: Bun.Socket<RelayState>): RelayState => ({ to, pending: Buffer.alloc(0), waiting: [] });
+  return Bun.listen<RelayState>({
     hostname: "127.0.0.1",
     port,
     socket: {
       ...handlers,
       open(socket) {
-        socket.data = way();
-        const target = { hostname: "127.0.0.1", port: busPort, data: way(socket), socket: handlers };
-        void Bun.connect<Way>(target).then(
+        socket.data = relay();
+        const target = { hostname: "127.0.0.1", port: busPort, data: relay(socket), socket: handlers };
+        void Bun.connect<RelayState>(target).then(
           (other) => {
             socket.data.to = other;
             for (const chunk of socket.data.waiting) other.write(chunk);

@@ -39,7 +39,7 @@ export class ReplyReader {
   #laterLength = 0;
   #start = 0;
   /** Known lower bound on the size of the current reply, in bytes from `#at`. */
-  #wanted = 0;
+  #neededBytes = 0;
 
   feed(chunk: Uint8Array): void {
     this.#pendingChunks.push(chunk);
@@ -62,9 +62,9 @@ export class ReplyReader {
 
   /** Returns the next reply, or undefined if it is incomplete. */
   next(): Reply | undefined {
-    if (this.#bytes.length - this.#at + this.#laterLength < this.#wanted) return undefined;
+    if (this.#bytes.length - this.#at + this.#laterLength < this.#neededBytes) return undefined;
     this.#join();
-    this.#wanted = 0;
+    this.#neededBytes = 0;
     const start = this.#at;
     this.#start = start;
     try {
@@ -108,7 +108,7 @@ export class ReplyReader {
   #bulk(length: number): Buffer {
     const end = this.#at + length;
     if (this.#bytes.length < end + 2) {
-      this.#wanted = end + 2 - this.#start;
+      this.#neededBytes = end + 2 - this.#start;
       throw INCOMPLETE;
     }
     const bytes = Buffer.from(this.#bytes.subarray(this.#at, end));

@@ -55,8 +55,8 @@ export function auth(ctx: Context, args: Args, reply: Reply): void {
  */
 function authenticate(ctx: Context, user: string, password: Uint8Array): void {
   const wanted = ctx.server.admin.config.text("requirepass");
-  const isRight = wanted === "" || constantTimeEquals(bytesOf(wanted), password);
-  if (user !== "default" || !isRight) throw WRONG_PASSWORD;
+  const isCorrect = wanted === "" || constantTimeEquals(bytesOf(wanted), password);
+  if (user !== "default" || !isCorrect) throw WRONG_PASSWORD;
   ctx.client.authenticated = true;
 }
 

@@ -49,11 +49,11 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 /** One field of MEMORY STATS: an integer, or a ratio or percentage if it has a `kind`. */
-type StatField = readonly [name: string, value: number, kind?: "share"];
+type StatField = readonly [name: string, value: number, kind?: "ratio"];
 
 function writeField(reply: Reply, [name, value, kind]: StatField): void {
   reply.bulk(name);
-  if (kind === "share") reply.double(String(value));
+  if (kind === "ratio") reply.double(String(value));
   else reply.integer(value);
 }
 
@@ -86,18 +86,18 @@ function totalsOf(memory: MemoryStats, keys: number): readonly StatField[] {
     ["keys.count", keys],
     ["keys.bytes-per-key", keys === 0 ? 0 : Math.floor(Math.max(0, used - startup) / keys)],
     ["dataset.bytes", dataset],
-    ["dataset.percentage", divide(dataset, used - startup) * 100, "share"],
-    ["peak.percentage", divide(used, Math.max(memory.peak, used)) * 100, "share"],
+    ["dataset.percentage", divide(dataset, used - startup) * 100, "ratio"],
+    ["peak.percentage", divide(used, Math.max(memory.peak, used)) * 100, "ratio"],
     ["allocator.allocated", engineUsed],
     ["allocator.active", engineActive],
     ["allocator.resident", engineResident],
-    ["allocator-fragmentation.ratio", divide(engineActive, engineUsed), "share"],
+    ["allocator-fragmentation.ratio", divide(engineActive, engineUsed), "ratio"],
     ["allocator-fragmentation.bytes", engineActive - engineUsed],
-    ["allocator-rss.ratio", divide(engineResident, engineActive), "share"],
+    ["allocator-rss.ratio", divide(engineResident, engineActive), "ratio"],
     ["allocator-rss.bytes", engineResident - engineActive],
-    ["rss-overhead.ratio", divide(resident, engineResident), "share"],
+    ["rss-overhead.ratio", divide(resident, engineResident), "ratio"],
     ["rss-overhead.bytes", resident - engineResident],
-    ["fragmentation", divide(resident, used), "share"],
+    ["fragmentation", divide(resident, used), "ratio"],
     ["fragmentation.bytes", resident - used],
   ];
 }

@@ -63,7 +63,7 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
   const idOf = (key: Uint8Array): Uint8Array => ids.get(byteText(key))!;
   const want: WaitCondition = {
     type: TYPE_STREAM,
-    has: (context, key) => context.keys.hasNews(key, idOf(key)),
+    has: (context, key) => context.keys.hasNewEntries(key, idOf(key)),
     take: (context, key) =>
       context.read(engine.xreadwaited, ["XREAD", "COUNT", count, "STREAMS", key, idOf(key)], 4),
   };

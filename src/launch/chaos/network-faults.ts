@@ -19,7 +19,7 @@ export class NetworkFaults {
     if (named.length === 0) throw new Error("list the nodes of each group, as in: partition 8001,8004 8002");
     if (new Set(named).size < named.length) throw new Error("a node can be in only one group");
     const others = this.nodes.map(portOf).filter((port) => !named.includes(port));
-    this.#spread({ type: "partition", groups });
+    this.#broadcast({ type: "partition", groups });
     const parts = [...groups, ...(others.length > 0 ? [others] : [])];
     return `${parts.map((part) => part.join(", ")).join(" | ")}: these groups cannot reach each other`;
   }
@@ -27,7 +27,12 @@ export class NetworkFaults {
   delay([from = "", to = "", ms = "", ...more]: readonly string[]): string {
     if (!/^\d{1,9}$/.test(ms) || more.length > 0)
       throw new Error("specify senders, receivers and milliseconds, as in: delay 8001 8002 50");
-    this.#spread({ type: "delay", from: this.#portsNamed(from), to: this.#portsNamed(to), ms: Number(ms) });
+    this.#broadcast({
+      type: "delay",
+      from: this.#portsNamed(from),
+      to: this.#portsNamed(to),
+      ms: Number(ms),
+    });
     return `traffic from ${from} to ${to} is delayed by ${ms} ms`;
   }
 
@@ -35,12 +40,12 @@ export class NetworkFaults {
     const rate = text === "" ? NaN : Number(text);
     if (!(rate >= 0 && rate < 1) || more.length > 0)
       throw new Error("specify a loss rate from 0 to less than 1, as in: drop 0.01");
-    this.#spread({ type: "drop", rate });
+    this.#broadcast({ type: "drop", rate });
     return `a fraction of ${rate} of the traffic between nodes is dropped and retransmitted`;
   }
 
   heal(): void {
-    if (this.#faults.length > 0) this.#spread({ type: "heal" });
+    if (this.#faults.length > 0) this.#broadcast({ type: "heal" });
     this.#faults.length = 0;
   }
 
@@ -53,7 +58,7 @@ export class NetworkFaults {
     return nodesNamed(text, this.nodes).map(portOf);
   }
 
-  #spread(fault: NetworkFault): void {
+  #broadcast(fault: NetworkFault): void {
     this.#faults.push(fault);
     for (const { child } of this.nodes) child.send(this.#messageOf(fault));
   }

@@ -27,7 +27,7 @@ export interface Command {
 /** Exit status after Ctrl-C. By shell convention it is 128 plus the number of SIGINT. */
 export const INTERRUPTED = 130;
 /** Exit status for an invalid command line. */
-export const MISUSED = 1;
+export const USAGE_ERROR = 1;
 
 /** The quantities that `--by` can balance across masters. */
 export const MEASURES = ["slots", "keys", "memory"] as const;
@@ -214,7 +214,7 @@ export const COMMANDS = {
       zsh: "load after compinit with: source <(slotmesh completion zsh)",
       fish: "load with: slotmesh completion fish | source",
     },
-    exits: { 0: "success", [MISUSED]: "unknown shell" },
+    exits: { 0: "success", [USAGE_ERROR]: "unknown shell" },
   },
 } as const satisfies Record<string, Command>;
 

@@ -86,7 +86,7 @@ export class FunctionEngine {
    */
   load(code: Uint8Array, replaces: boolean, hasTimedOut = NO_DEADLINE): string {
     const library = this.#compile(code, replaces ? undefined : this.#catalogue, hasTimedOut);
-    this.#join([library], replaces);
+    this.#addLibraries([library], replaces);
     return library.name;
   }
 
@@ -119,7 +119,7 @@ export class FunctionEngine {
       for (const library of added.libraries) this.#forget(library);
       throw error;
     }
-    if (policy !== "flush") return this.#join([...added.libraries], policy === "replace");
+    if (policy !== "flush") return this.#addLibraries([...added.libraries], policy === "replace");
     this.#replace(added);
   }
 
@@ -211,7 +211,7 @@ export class FunctionEngine {
     return 2;
   };
 
-  #join(libraries: readonly Library[], replaces: boolean): void {
+  #addLibraries(libraries: readonly Library[], replaces: boolean): void {
     try {
       for (const library of this.#catalogue.add(libraries, replaces)) this.#forget(library);
     } catch (error) {

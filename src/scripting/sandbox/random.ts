@@ -36,18 +36,18 @@ export function registerRandom(lua: Lua, L: Pointer): void {
   const { api } = lua;
   const random = new Lrand48();
   const integer = (at: Pointer, argument: number): number => toInt(api.luaL_checknumber(at, argument));
-  const interval = (at: Pointer, argument: number, low: number, high: number, share: number): number => {
+  const interval = (at: Pointer, argument: number, low: number, high: number, fraction: number): number => {
     if (low > high) api.luaL_argerror(at, argument, lua.name("interval is empty"));
-    return Math.floor(share * toInt(high - low + 1)) + low; // the range overflows like a C int
+    return Math.floor(fraction * toInt(high - low + 1)) + low; // the range overflows like a C int
   };
   const randomFunction: HostFunction = (at) => {
     const count = api.lua_gettop(at);
-    const share = random.next(); // a failing call also advances the generator
+    const fraction = random.next(); // a failing call also advances the generator
     if (count > 2) throw new LuaError("wrong number of arguments");
     let value: number;
-    if (count === 0) value = share;
-    else if (count === 1) value = interval(at, 1, 1, integer(at, 1), share);
-    else value = interval(at, 2, integer(at, 1), integer(at, 2), share);
+    if (count === 0) value = fraction;
+    else if (count === 1) value = interval(at, 1, 1, integer(at, 1), fraction);
+    else value = interval(at, 2, integer(at, 1), integer(at, 2), fraction);
     api.lua_pushnumber(at, value);
     return 1;
   };

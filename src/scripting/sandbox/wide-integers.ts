@@ -26,13 +26,13 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   const wrap = (
     table: number,
     name: string,
-    change: (at: Pointer, original: HostFunction) => number,
+    wrapper: (at: Pointer, original: HostFunction) => number,
   ): void => {
     api.lua_getfield(L, table, lua.name(name));
     const original: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
     api.lua_settop(L, -2);
     api.lua_pushvalue(L, table);
-    lua.register(L, name, (at) => change(at, original));
+    lua.register(L, name, (at) => wrapper(at, original));
     api.lua_settop(L, -2);
   };
 

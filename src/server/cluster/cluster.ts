@@ -426,9 +426,9 @@ function lockNodesFile(path: string): FileLock {
  * no more, or the machine has moved. Peers tell us the one they reach us at.
  */
 function withoutForeignIp(saved: NodesConf): NodesConf {
-  const here = machineAddresses();
+  const localAddresses = machineAddresses();
   const nodes = saved.nodes.map((node) =>
-    (node.flags & FLAG_MYSELF) === 0 || here.has(node.ip) ? node : { ...node, ip: "" },
+    (node.flags & FLAG_MYSELF) === 0 || localAddresses.has(node.ip) ? node : { ...node, ip: "" },
   );
   return { ...saved, nodes };
 }

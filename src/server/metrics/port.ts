@@ -14,7 +14,7 @@ import { Ports, type PortsParts } from "../client/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 
 /** Whoever asks for nothing for so long is sent away. */
-const SILENCE_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 /** The first line of a request is no longer than this. */
 const MAX_REQUEST_LINE_BYTES = 8192;
 
@@ -39,13 +39,13 @@ export class MetricsPort {
   }
 
   #accept(connection: Connection): ConnectionHandler {
-    const silence = after(SILENCE_MS, () => connection.close());
+    const timeout = after(REQUEST_TIMEOUT_MS, () => connection.close());
     let input = "";
     let isAnswered = false;
     const answer = (): void => {
       if (isAnswered) return;
       isAnswered = true;
-      silence.stop();
+      timeout.stop();
       if (input === "") return connection.finish();
       void this.#respond(parseRequestLine(input)).then(contained((text) => sendAndClose(connection, text)));
     };
@@ -56,7 +56,7 @@ export class MetricsPort {
         if (input.includes("\n") || input.length >= MAX_REQUEST_LINE_BYTES) answer();
       },
       ended: answer, // a half-closed client still reads
-      closed: () => silence.stop(),
+      closed: () => timeout.stop(),
     };
   }
 

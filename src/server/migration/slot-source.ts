@@ -252,7 +252,7 @@ export class SlotSource {
     });
     this.#snapshot = snapshot;
     snapshots.add(snapshot, {
-      failed: (error) => soon(() => this.stop("failed", dataErrorText(error))),
+      onFailed: (error) => soon(() => this.stop("failed", dataErrorText(error))),
       isWaitedFor: () => this.#schedule(),
     });
     this.#schedule();

@@ -143,7 +143,7 @@ export class Shutdown {
   }
 
   /** The node is about to end: it waits for others, or saves. */
-  get isUnderWay(): boolean {
+  get isInProgress(): boolean {
     return this.#wait !== undefined;
   }
 

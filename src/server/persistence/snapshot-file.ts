@@ -117,7 +117,7 @@ export class SnapshotFile {
       ended(problem);
     };
     this.host.snapshots.add(this.#snapshot, {
-      failed: fail,
+      onFailed: fail,
       isWaitedFor: () => {}, // it goes on by itself
     });
     const pacer = new StepPacer(this.host.stats, WORK_US);

@@ -31,7 +31,7 @@ export interface SnapshotsParts {
 /** Whoever takes a snapshot. */
 export interface SnapshotOwner {
   /** It could not be brought up to date: it is not looked after any more, and of no use. */
-  failed(error: unknown): void;
+  onFailed(error: unknown): void;
   /** Somebody waits for it to go on. */
   isWaitedFor(): void;
 }
@@ -165,7 +165,7 @@ export class Snapshots {
 
   #fail(snapshot: Snapshot, owner: SnapshotOwner, error: unknown): void {
     this.remove(snapshot);
-    owner.failed(error);
+    owner.onFailed(error);
   }
 
   #release(): void {

@@ -18,7 +18,7 @@ export interface ReplyQueueOwner {
   /** The answer is whole: those behind it may go out too. */
   onReplyComplete(pendingReply: PendingReply): void;
   /** Part of an answer has gone out, and the rest will never come. */
-  breakOff(): void;
+  abortReply(): void;
 }
 
 export class PendingReply implements ReplyReceiver {
@@ -48,7 +48,7 @@ export class PendingReply implements ReplyReceiver {
   }
 
   fail(error: ReplyError): void {
-    if (this.#hasBegun && this.client.isNext(this)) return this.client.breakOff();
+    if (this.#hasBegun && this.client.isNext(this)) return this.client.abortReply();
     this.#forget(); // nothing of it has gone out
     const bytes = errorBytes(error);
     deliverReply(this, bytes);

@@ -12,7 +12,7 @@ import type { ProxyClient } from "./client.ts";
 import type { Pool } from "./pool.ts";
 
 function describe(client: ProxyClient): string {
-  const { connection, lane, subscriptions, transaction } = client;
+  const { connection, profile, subscriptions, transaction } = client;
   const fields: readonly (readonly [string, string | number])[] = [
     ["id", client.id],
     ["addr", client.address],
@@ -20,14 +20,14 @@ function describe(client: ProxyClient): string {
     ["name", client.name],
     ["age", Math.floor((nowMs() - client.createdAtMs) / 1000)],
     ["flags", flagsOf(client)],
-    ["db", lane.database],
+    ["db", profile.database],
     ["sub", subscriptions.channel.size],
     ["psub", subscriptions.pattern.size],
     ["ssub", subscriptions.shard.size],
     ["multi", transaction.queuedCount],
     ["omem", connection.queuedBytes],
     ["user", "default"],
-    ["resp", lane.protocol],
+    ["resp", profile.protocol],
     ...libraryFields(client),
   ];
   return `${fields.map(([name, value]) => `${name}=${value}`).join(" ")}\n`;

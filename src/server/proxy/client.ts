@@ -17,9 +17,9 @@ import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { Fifo } from "./shards/fifo.ts";
-import { type ReplyReceiver, type Lane, type Link, deliverReply } from "./shards/link.ts";
+import { type ReplyReceiver, type ConnectionProfile, type Link, deliverReply } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
-import { Redirected } from "./shards/redirected.ts";
+import { RedirectingRequest } from "./shards/redirected.ts";
 import type { Links, Redirects, ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
@@ -27,16 +27,16 @@ import { unsubscribeAll, noSubscriptions } from "./subscribing.ts";
 import { Transaction } from "./transaction.ts";
 
 /** Requests that may be without an answer at a time, at most and at least: as many as give `MOST_BYTES` of answers. */
-const MOST_UNANSWERED = 10_000;
-const LEAST_UNANSWERED = 64;
+const MAX_PENDING_REPLIES = 10_000;
+const MIN_PENDING_REPLIES = 64;
 /** Answers that were not read, or requests that a shard has not taken: with more of them no more requests are taken. */
-const MOST_BYTES = 16_777_216;
+const BACKPRESSURE_BYTES = 16_777_216;
 /** What answers are taken for before there were any, bytes. */
 const INITIAL_REPLY_ESTIMATE_BYTES = 65_536;
 /** Bytes that may wait to be decoded meanwhile, beyond the request at hand. */
-const MOST_INPUT = 1_048_576;
+const MAX_INPUT_BYTES = 1_048_576;
 /** A subscriber that leaves so much unread is sent away, as redis-server does with its usual limits. */
-const MOST_MESSAGES = 33_554_432;
+const PUBSUB_OUTPUT_LIMIT_BYTES = 33_554_432;
 
 export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly createdAtMs = nowMs();
@@ -46,7 +46,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly transaction: Transaction;
   readonly subscriptions = noSubscriptions();
   subscriptionCount = 0;
-  lane: Lane;
+  profile: ConnectionProfile;
   readonly decoder = new Decoder();
   readonly #input: ProxyInput;
   #pendingReplies = new Fifo<PendingReply>();
@@ -54,7 +54,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** What is sent next must not overtake this answer. */
   #awaited: PendingReply | undefined;
   /** It was asked on a connection of the client's own, and may take long. */
-  #isAlone = false;
+  #isBlocked = false;
   /** The next request is one that must not overtake any other: it is taken when all before it are answered. */
   #isDraining = false;
   /** The answer expected last, and how many there were. */
@@ -62,14 +62,14 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   #expectedCount = 0;
   #sentBytes = 0;
   /** A shard that does not take requests as fast as they come. */
-  #slow: Link | undefined;
+  #slowLink: Link | undefined;
   readonly #outbox: Outbox;
-  #isCrowded = false;
+  #isBackpressured = false;
   #isEnding = false;
   /** The client sends nothing more: what it has sent is still taken. */
   #hasInputEnded = false;
   /** It sent what is no request. */
-  #isMistaken = false;
+  #hasProtocolError = false;
   /** Messages that came while an answer was going out, or before it was told what it is subscribed to. */
   #pushes: Uint8Array[] = [];
   isSubscribing = false;
@@ -89,8 +89,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   ) {
     this.isAuthenticated = pool.settings.password === "";
     this.#set = pool.set;
-    this.lane = { protocol: 2, database: pool.settings.database };
-    this.links = this.#set.linksOf(this.lane, id);
+    this.profile = { protocol: 2, database: pool.settings.database };
+    this.links = this.#set.linksOf(this.profile, id);
     this.#outbox = new Outbox(connection, () => this.#pendingReplies.count > 0);
     this.#input = new ProxyInput(pool.requests, this.decoder);
     this.transaction = new Transaction(this);
@@ -99,10 +99,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   received(chunk: Uint8Array): void {
     this.#input.receive(chunk);
     if (!this.#isInputSuspended) this.#run();
-    if (!this.#isInputSuspended || this.#input.bufferedBytes <= MOST_INPUT) return;
+    if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES) return;
     // One that waits must be heard when it leaves, or it would be given the next element of a list.
-    if (!this.#isAlone) this.connection.pauseInput();
-    else if (this.#input.bufferedBytes > MOST_BYTES) this.connection.close();
+    if (!this.#isBlocked) this.connection.pauseInput();
+    else if (this.#input.bufferedBytes > BACKPRESSURE_BYTES) this.connection.close();
   }
 
   drained(): void {
@@ -110,14 +110,14 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   closed(): void {
-    this.pool.onClientClosed(this, (this.#hasInputEnded || this.#isEnding) && !this.#isMistaken);
+    this.pool.onClientClosed(this, (this.#hasInputEnded || this.#isEnding) && !this.#hasProtocolError);
     this.#pendingReplies = new Fifo(); // a shard may take long over the first, and others are kept until then
     unsubscribeAll(this);
     this.#closeDedicatedLinks();
   }
 
   get #isInputSuspended(): boolean {
-    return this.#awaited !== undefined || this.#isDraining || this.#isCrowded || this.#isEnding;
+    return this.#awaited !== undefined || this.#isDraining || this.#isBackpressured || this.#isEnding;
   }
 
   /** It has said the password, or none is asked for: longer requests are taken from it. */
@@ -125,8 +125,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return this.decoder.trusted;
   }
 
-  set isAuthenticated(isIt: boolean) {
-    this.decoder.trusted = isIt;
+  set isAuthenticated(value: boolean) {
+    this.decoder.trusted = value;
   }
 
   #run(): void {
@@ -140,11 +140,11 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       if (found === REQUEST) {
         requests.count = decoder.argc;
         this.#handle(decoder.argc);
-        this.#isCrowded = this.#isTooMuch();
+        this.#isBackpressured = this.#needsBackpressure();
         continue;
       }
       if (found === MALFORMED) {
-        this.#isMistaken = true;
+        this.#hasProtocolError = true;
         this.replyError(new ReplyError(`ERR ${decoder.error}`));
         this.finish();
       }
@@ -156,24 +156,27 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (this.#isEnding && this.#pendingReplies.count === 0) this.#end();
   }
 
-  #isTooMuch(): boolean {
+  #needsBackpressure(): boolean {
     // Without an answer to come nobody would look again: others may keep the shard busy for ever.
-    if (this.#pendingReplies.count === 0 || (this.#slow?.queuedBytes ?? 0) <= MOST_BYTES)
-      this.#slow = undefined;
-    if (this.#slow !== undefined || this.connection.queuedBytes > MOST_BYTES) return true;
+    if (this.#pendingReplies.count === 0 || (this.#slowLink?.queuedBytes ?? 0) <= BACKPRESSURE_BYTES)
+      this.#slowLink = undefined;
+    if (this.#slowLink !== undefined || this.connection.queuedBytes > BACKPRESSURE_BYTES) return true;
     const { count } = this.#pendingReplies;
-    if (count < LEAST_UNANSWERED) return false;
+    if (count < MIN_PENDING_REPLIES) return false;
     const answered = this.#expectedCount - count;
     const average = (INITIAL_REPLY_ESTIMATE_BYTES + this.#sentBytes) / (answered + 1);
-    return count >= Math.max(LEAST_UNANSWERED, Math.min(MOST_UNANSWERED, MOST_BYTES / average));
+    return (
+      count >= Math.max(MIN_PENDING_REPLIES, Math.min(MAX_PENDING_REPLIES, BACKPRESSURE_BYTES / average))
+    );
   }
 
   /** Takes requests again that had to wait. */
   #resume(): void {
-    this.#isCrowded = this.#isCrowded && this.#isTooMuch();
+    this.#isBackpressured = this.#isBackpressured && this.#needsBackpressure();
     if (this.#isInputSuspended || this.#isRunning || this.connection.isClosed) return;
     this.#run();
-    if (!this.#isInputSuspended || this.#input.bufferedBytes <= MOST_INPUT) this.connection.resumeInput();
+    if (!this.#isInputSuspended || this.#input.bufferedBytes <= MAX_INPUT_BYTES)
+      this.connection.resumeInput();
   }
 
   /** The request at hand is taken again once all before it have been answered. */
@@ -187,11 +190,11 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   #handle(count: number): void {
     const { pool } = this;
     const { requests, args } = pool;
-    if ((this.#set !== pool.set || this.#revision !== pool.set.revision) && !this.transaction.isUnderWay) {
+    if ((this.#set !== pool.set || this.#revision !== pool.set.revision) && !this.transaction.isActive) {
       if (this.#pendingReplies.count > 0) return this.#postpone();
       this.#set = pool.set;
       if (pool.settings.password === "") this.isAuthenticated = true;
-      this.#link();
+      this.#refreshLinks();
     }
     const { table, routes } = pool.commands;
     const id = table.resolve(requests.bytes, requests.u32, requests.argv, count);
@@ -201,17 +204,17 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
         : table.acceptsCount(id, count)
           ? undefined
           : wrongArity(table, id);
-    if (id === UNKNOWN && (args.is(0, "POST") || args.is(0, "HOST:"))) return this.#dropBrowser();
+    if (id === UNKNOWN && (args.is(0, "POST") || args.is(0, "HOST:"))) return this.#dropCrossProtocolClient();
     if (rejection !== undefined) return this.transaction.reject(rejection, id);
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
-    if (this.isOnlyListening && table.rows[id]!.command.whileSubscribed !== true)
+    if (this.isInSubscribedMode && table.rows[id]!.command.whileSubscribed !== true)
       return this.replyError(subscribedModeError(table.rows[id]!.fullName));
     const isBlocking = (flags & flagBit.blocking) !== 0;
     if (
       this.#pendingReplies.count > 0 &&
-      (isBlocking || pool.commands.alone[id] === 1) &&
-      !this.transaction.isShared
+      (isBlocking || pool.commands.isBarrier[id] === 1) &&
+      !this.transaction.usesSharedLink
     )
       return this.#postpone();
     const localHandler = pool.commands.localHandlers[id];
@@ -219,7 +222,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       if (localHandler !== undefined) return localHandler(this, args);
       if (this.transaction.isOpen) return this.transaction.add(id);
       const only = routes.onlyKey[id]!;
-      if (only > 0 && !isBlocking) return this.forward(this.partitionOfArg(only), this.expect(), flags);
+      if (only > 0 && !isBlocking) return this.forward(this.partitionOfArg(only), this.reserveReply(), flags);
       this.#route(id, isBlocking);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
@@ -228,7 +231,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** A browser was led here by somebody else's page: it is told nothing, not even what it was told so far. */
-  #dropBrowser(): void {
+  #dropCrossProtocolClient(): void {
     this.connection.abort();
     this.closed();
   }
@@ -238,8 +241,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     switch (route.type) {
       case "whole": {
         const partition = this.partitionOfKeys(id);
-        if (isBlocking) return this.forwardAlone(partition, true);
-        return this.forward(partition, this.expect(), this.pool.commands.table.flags[id]!);
+        if (isBlocking) return this.forwardDedicated(partition, true);
+        return this.forward(partition, this.reserveReply(), this.pool.commands.table.flags[id]!);
       }
       case "split":
         return split(this, id, route.merge);
@@ -291,7 +294,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** For a command that takes as long as it likes. */
   get isBlocking(): boolean {
-    return this.#isAlone;
+    return this.#isBlocked;
   }
 
   close(): void {
@@ -327,7 +330,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   linksFor(flags: number): readonly Link[] {
     // Scripts are loaded at masters. What is read under a watch decides what is written: a replica may not know it yet.
     const isForMaster =
-      (flags & (flagBit.readonly | flagBit.noscript)) !== flagBit.readonly || this.transaction.isUnderWay;
+      (flags & (flagBit.readonly | flagBit.noscript)) !== flagBit.readonly || this.transaction.isActive;
     return isForMaster ? this.links.writes : this.links.reads;
   }
 
@@ -344,21 +347,21 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const link = links[index]!;
     if (redirects === undefined) link.send(receiver, bytes, from, to);
     else {
-      const linkTo = (shard: Shard): Link => shard.link(this.lane, this.id);
+      const linkTo = (shard: Shard): Link => shard.link(this.profile, this.id);
       const { reads, writes } = this.links;
       const master = links === reads && reads !== writes ? writes[index] : undefined;
-      const way = { redirects, linkTo, mayRepeat: this.repeater(), master };
-      new Redirected(bytes.slice(from, to), receiver, way, link).send();
+      const retryContext = { redirects, linkTo, claimRetry: this.createRetryGuard(), master };
+      new RedirectingRequest(bytes.slice(from, to), receiver, retryContext, link).send();
     }
-    if (link.queuedBytes > MOST_BYTES) this.#slow = link;
+    if (link.queuedBytes > BACKPRESSURE_BYTES) this.#slowLink = link;
   }
 
   /** @returns tells whether nothing was asked since now; nothing more is, then, until all has been answered */
-  repeater(): () => boolean {
+  createRetryGuard(): () => boolean {
     const count = this.#expectedCount;
     return () => {
       if (this.#expectedCount !== count) return false;
-      if (this.#latest !== undefined) this.await(this.#latest);
+      if (this.#latest !== undefined) this.waitForReply(this.#latest);
       return true;
     };
   }
@@ -368,28 +371,28 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
    * and those behind it wait for its own.
    * @param isWaiting it may take as long as it likes
    */
-  forwardAlone(partition: number, isBlocking: boolean): void {
+  forwardDedicated(partition: number, isBlocking: boolean): void {
     if (isBlocking && this.#hasInputEnded) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
     const link = this.dedicatedLink(partition);
-    link.isPatient = isBlocking;
+    link.isBlocking = isBlocking;
     if (isBlocking) this.connection.resumeInput();
-    const pendingReply = this.expectAlone(isBlocking);
+    const pendingReply = this.reserveDedicatedReply(isBlocking);
     if (redirects === undefined) return link.send(pendingReply, bytes);
-    const way = {
+    const retryContext = {
       redirects,
       linkTo: (shard: Shard): Link => this.#dedicatedLinkTo(shard),
-      mayRepeat: () => true,
+      claimRetry: () => true,
     };
-    new Redirected(bytes, pendingReply, way, link).send();
+    new RedirectingRequest(bytes, pendingReply, retryContext, link).send();
   }
 
   /** The place of an answer that comes on a connection of its own. */
-  expectAlone(isBlocking = false): PendingReply {
-    const pendingReply = this.expect();
+  reserveDedicatedReply(isBlocking = false): PendingReply {
+    const pendingReply = this.reserveReply();
     this.#awaited = pendingReply;
-    this.#isAlone = isBlocking;
+    this.#isBlocked = isBlocking;
     return pendingReply;
   }
 
@@ -401,20 +404,20 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   #dedicatedLinkTo(shard: Shard): Link {
-    const link = this.#dedicatedLinks.get(shard) ?? shard.openDedicatedLink(this.lane);
+    const link = this.#dedicatedLinks.get(shard) ?? shard.openDedicatedLink(this.profile);
     if (this.connection.isClosed) shard.closeDedicatedLink(link);
     else this.#dedicatedLinks.set(shard, link);
     return link;
   }
 
   /** Other connections are used from here on. */
-  changeLane(lane: Lane): void {
-    this.lane = lane;
-    this.#link();
+  changeProfile(profile: ConnectionProfile): void {
+    this.profile = profile;
+    this.#refreshLinks();
   }
 
-  #link(): void {
-    this.links = this.#set.linksOf(this.lane, this.id);
+  #refreshLinks(): void {
+    this.links = this.#set.linksOf(this.profile, this.id);
     this.#revision = this.#set.revision;
     this.#closeDedicatedLinks();
   }
@@ -425,12 +428,12 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** What is to come waits until this has been answered. */
-  await(pendingReply: PendingReply): void {
+  waitForReply(pendingReply: PendingReply): void {
     if (!pendingReply.isComplete) this.#awaited = pendingReply;
   }
 
   /** The place of the next answer. */
-  expect(): PendingReply {
+  reserveReply(): PendingReply {
     const pendingReply = new PendingReply(this);
     this.#pendingReplies.push(pendingReply);
     this.#latest = pendingReply;
@@ -440,13 +443,13 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** Answers the request at hand here. */
   reply(write: (reply: Reply) => void): void {
-    const bytes = this.pool.encodeReply(this.lane.protocol, write);
-    deliverReply(this.expect(), bytes);
+    const bytes = this.pool.encodeReply(this.profile.protocol, write);
+    deliverReply(this.reserveReply(), bytes);
   }
 
   replyError(error: ReplyError): void {
     const bytes = errorBytes(error);
-    deliverReply(this.expect(), bytes);
+    deliverReply(this.reserveReply(), bytes);
   }
 
   /**
@@ -455,7 +458,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
    */
   ended(): void {
     this.#hasInputEnded = true;
-    if (this.#isAlone) this.connection.close();
+    if (this.#isBlocked) this.connection.close();
     else if (!this.#isInputSuspended) this.finish();
   }
 
@@ -478,7 +481,8 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** What was asked cannot be called back: whoever asks for much and reads nothing must not fill the memory. */
   onReplyStarted(): void {
     const unread = this.bufferedReplyBytes + this.connection.queuedBytes;
-    if (unread > 0 && unread > this.pool.settings.outputLimitBytes) this.pool.sendAway(this, unread);
+    if (unread > 0 && unread > this.pool.settings.outputLimitBytes)
+      this.pool.closeForOutputLimit(this, unread);
   }
 
   isNext(pendingReply: PendingReply): boolean {
@@ -498,10 +502,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     }
     if (this.#pushes.length > 0) this.releasePushes();
     if (this.#isEnding && pendingReplies.count === 0 && !this.#isRunning) return this.#end();
-    let wasSuspended = this.#isCrowded;
+    let wasSuspended = this.#isBackpressured;
     if (this.#awaited === pendingReply) {
       this.#awaited = undefined;
-      this.#isAlone = false;
+      this.#isBlocked = false;
       wasSuspended = true;
     }
     if (this.#isDraining && pendingReplies.count === 0) {
@@ -512,14 +516,14 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** A client of RESP2 that is subscribed to anything takes what comes for messages. */
-  get isOnlyListening(): boolean {
-    return this.subscriptionCount > 0 && this.lane.protocol === 2;
+  get isInSubscribedMode(): boolean {
+    return this.subscriptionCount > 0 && this.profile.protocol === 2;
   }
 
   /** A message that was not asked for: between two answers, never within one. */
   push(message: Uint8Array): void {
     const { queuedBytes } = this.connection;
-    if (queuedBytes > MOST_MESSAGES) return this.pool.sendAway(this, queuedBytes);
+    if (queuedBytes > PUBSUB_OUTPUT_LIMIT_BYTES) return this.pool.closeForOutputLimit(this, queuedBytes);
     this.#pushes.push(message);
     this.releasePushes();
   }
@@ -529,7 +533,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     for (const message of this.#pushes.splice(0)) this.#outbox.put(message, 0, message.length);
   }
 
-  breakOff(): void {
+  abortReply(): void {
     this.connection.close();
   }
 }

@@ -6,7 +6,7 @@ import { CommandTable } from "../../commands/table.ts";
 import { learnedRows } from "../../proxy/learned-rows.ts";
 import { type Route, routeOf } from "../../proxy/route.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { ALONE, type LocalHandler, localHandler } from "./own-commands.ts";
+import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./own-commands.ts";
 
 interface Routes {
   /** By row id. */
@@ -19,7 +19,7 @@ export interface ProxyCommands {
   readonly table: CommandTable;
   readonly routes: Routes;
   /** By row id: 1 = it changes what those before or behind it mean, or comes on a connection of its own. */
-  readonly alone: Uint8Array;
+  readonly isBarrier: Uint8Array;
   /** By row id: what the proxy answers itself. */
   readonly localHandlers: readonly (LocalHandler | undefined)[];
 }
@@ -32,10 +32,10 @@ function commandsOf(table: CommandTable): ProxyCommands {
     return route.type === "split" && !canBeSplit ? { type: "whole" } : route;
   });
   const onlyKey = table.onlyKey.map((key, id) => (of[id]!.type === "whole" ? key : 0));
-  const alone = Uint8Array.from(table.rows, ({ fullName }) => (ALONE.has(fullName) ? 1 : 0));
+  const isBarrier = Uint8Array.from(table.rows, ({ fullName }) => (BARRIER_COMMANDS.has(fullName) ? 1 : 0));
   return {
     table,
-    alone,
+    isBarrier,
     routes: { of, onlyKey },
     localHandlers: table.rows.map(({ fullName }) => localHandler(fullName)),
   };
@@ -50,7 +50,7 @@ export function commandsWith(reply: Uint8Array): ProxyCommands {
   const known = families.map(({ group, rows }) =>
     family(
       group,
-      rows.map((row) => withMore(row, learned)),
+      rows.map((row) => withLearnedSubcommands(row, learned)),
     ),
   );
   const others = learned.filter(({ name }) => commandTable.named(name) === undefined);
@@ -58,7 +58,7 @@ export function commandsWith(reply: Uint8Array): ProxyCommands {
 }
 
 /** The row with the subcommands that only the shard has. */
-function withMore(row: Command, learned: readonly Command[]): Command {
+function withLearnedSubcommands(row: Command, learned: readonly Command[]): Command {
   const { subcommands } = row;
   if (subcommands === undefined) return row;
   const learnedSubcommands = learned.find(({ name }) => name === row.name)?.subcommands ?? [];

@@ -37,13 +37,13 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
     ofKey.push(part);
     keyCounts[part]!++;
   }
-  if (partitions.length === 1) return client.forward(partitions[0]!, client.expect(), flags);
+  if (partitions.length === 1) return client.forward(partitions[0]!, client.reserveReply(), flags);
   client.pool.fragmentCount += partitions.length;
   const parts = { ofKey, keyCounts };
-  const gathering = new Gathering(client.expect(), merge, partitions.length, parts);
+  const fanOut = new FanOutReply(client.reserveReply(), merge, partitions.length, parts);
   const links = client.linksFor(flags);
   for (const [part, buffer] of writeParts(requests, run, parts).entries()) {
-    client.sendOn(links, partitions[part]!, gathering.part(part), buffer.bytes, 0, buffer.end);
+    client.sendOn(links, partitions[part]!, fanOut.part(part), buffer.bytes, 0, buffer.end);
     releaseBuffer(buffer);
   }
 }
@@ -54,22 +54,22 @@ export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
     throw new ReplyError(
       "ERR this command runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it",
     );
-  sendEverywhere(client, merge);
+  sendToAllShards(client, merge);
 }
 
 /**
  * Sends the request at hand to every shard.
  * @param mayMiss those that cannot be reached are left out, as long as there is another; not for merges that heed the order
  */
-export function sendEverywhere(client: ProxyClient, merge: Merge, mayMiss = false): void {
+export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
   const bytes = client.request();
   const { all } = client.links;
-  const gathering = new Gathering(client.expect(), merge, all.length, NO_KEYS, mayMiss);
-  for (const part of all.keys()) client.sendOn(all, part, gathering.part(part), bytes);
+  const fanOut = new FanOutReply(client.reserveReply(), merge, all.length, NO_KEYS, skipsUnreachable);
+  for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
 }
 
 /** Answers once all parts are there. */
-class Gathering {
+class FanOutReply {
   readonly #merger = new Merger();
 
   constructor(
@@ -77,7 +77,7 @@ class Gathering {
     private readonly merge: Merge,
     private count: number,
     private readonly keys: Parts,
-    private readonly mayMiss = false,
+    private readonly skipsUnreachable = false,
   ) {}
 
   /** Who waits for the part of this number. */
@@ -87,13 +87,13 @@ class Gathering {
 
   add(reply: Uint8Array, from: number, to: number, part: number): void {
     const merger = this.#merger;
-    merger.add(reply, from, to, this.mayMiss ? merger.count : part);
+    merger.add(reply, from, to, this.skipsUnreachable ? merger.count : part);
     if (merger.count === this.count) this.#merge();
   }
 
   /** There is no reply from a shard. */
-  miss(error: ReplyError, part: number): void {
-    if (!this.mayMiss || this.count === 1) {
+  failPart(error: ReplyError, part: number): void {
+    if (!this.skipsUnreachable || this.count === 1) {
       const bytes = errorBytes(error);
       return this.add(bytes, 0, bytes.length, part);
     }
@@ -118,19 +118,19 @@ class PartReceiver implements ReplyReceiver {
   #pieces: Uint8Array[] | undefined;
 
   constructor(
-    private readonly gathering: Gathering,
+    private readonly fanOut: FanOutReply,
     private readonly part: number,
   ) {}
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
-    if (isLast && this.#pieces === undefined) return this.gathering.add(bytes, from, to, this.part);
+    if (isLast && this.#pieces === undefined) return this.fanOut.add(bytes, from, to, this.part);
     (this.#pieces ??= []).push(bytes.slice(from, to));
     if (!isLast) return;
     const whole = joinBytes(this.#pieces);
-    this.gathering.add(whole, 0, whole.length, this.part);
+    this.fanOut.add(whole, 0, whole.length, this.part);
   }
 
   fail(error: ReplyError): void {
-    this.gathering.miss(error, this.part);
+    this.fanOut.failPart(error, this.part);
   }
 }

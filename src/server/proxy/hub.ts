@@ -4,44 +4,46 @@ import { after } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
-import { Feed, type Kind, KINDS, VERBS } from "./shards/feed.ts";
+import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/feed.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
-import { bulksOf, errorText, wantsNoPassword } from "./shards/whole-reply.ts";
+import { bulksOf, errorText, isNoPasswordError } from "./shards/whole-reply.ts";
 import type { Shard } from "./shards/shard.ts";
 
 interface Topic {
-  readonly kind: Kind;
+  readonly kind: TopicKind;
   readonly name: string;
   readonly clients: Set<ProxyClient>;
-  feeds: readonly Feed[];
+  feeds: readonly SubscriberLink[];
   /** Those that have not confirmed yet. */
-  readonly unconfirmed: Set<Feed>;
+  readonly unconfirmed: Set<SubscriberLink>;
   /** How often in a row a node has said that the slot of a sharded channel is another's. */
   redirections: number;
   /** Told once all have, or why one cannot. */
-  waiting: ((problem: ReplyError | undefined) => void)[];
+  waiting: ((error: ReplyError | undefined) => void)[];
 }
 
 /** A sharded channel is asked for again so long after a redirection, whoever serves its slot by then; and so often. */
 const RESUBSCRIBE_DELAY_MS = 200;
-const MOST_REDIRECTIONS = 25;
+const MAX_REDIRECTIONS = 25;
 
-const MESSAGES: Readonly<Record<string, Kind>> = {
+const MESSAGES: Readonly<Record<string, TopicKind>> = {
   message: "channel",
   pmessage: "pattern",
   smessage: "shard",
 };
-const CONFIRMATIONS: ReadonlyMap<string, Kind> = new Map(KINDS.map((kind) => [VERBS[kind][0], kind]));
-const NOBODYS_SLOT = new ReplyError(
+const CONFIRMATIONS: ReadonlyMap<string, TopicKind> = new Map(
+  TOPIC_KINDS.map((kind) => [VERBS[kind][0], kind]),
+);
+const TOO_MANY_REDIRECTIONS = new ReplyError(
   "ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot",
 );
 /** A master says so, unasked, when the slot of a channel leaves it. */
-const LOST = VERBS.shard[1];
+const SUNSUBSCRIBE = VERBS.shard[1];
 const PUSH = ">".charCodeAt(0);
 const MINUS = "-".charCodeAt(0);
 
-export class Hub {
-  readonly #feeds = new Map<Shard, Feed>();
+export class PubSubHub {
+  readonly #feeds = new Map<Shard, SubscriberLink>();
   readonly #topics = new Map<string, Topic>();
 
   constructor(private set: ShardSet) {}
@@ -51,8 +53,8 @@ export class Hub {
     this.set = set;
     for (const topic of this.#topics.values()) {
       const before = topic.feeds;
-      this.#want(topic);
-      for (const feed of before) if (!topic.feeds.includes(feed)) feed.drop(topic.kind, topic.name);
+      this.#subscribeTopic(topic);
+      for (const feed of before) if (!topic.feeds.includes(feed)) feed.unsubscribe(topic.kind, topic.name);
     }
     const used = new Set([...this.#topics.values()].flatMap(({ feeds }) => feeds));
     for (const [shard, feed] of this.#feeds) {
@@ -65,9 +67,9 @@ export class Hub {
   /** @param done told once the client gets all that is published from now on, or why it does not */
   subscribe(
     client: ProxyClient,
-    kind: Kind,
+    kind: TopicKind,
     name: string,
-    done: (problem: ReplyError | undefined) => void,
+    done: (error: ReplyError | undefined) => void,
   ): void {
     const key = `${kind} ${name}`;
     let topic = this.#topics.get(key);
@@ -82,7 +84,7 @@ export class Hub {
         waiting: [],
       };
       this.#topics.set(key, topic);
-      this.#want(topic);
+      this.#subscribeTopic(topic);
     }
     topic.clients.add(client);
     if (topic.unconfirmed.size === 0) return done(undefined);
@@ -95,11 +97,11 @@ export class Hub {
     if (waiting.includes(done)) for (const feed of unconfirmed) feed.abort(`no reply within ${limitMs} ms`);
   }
 
-  unsubscribe(client: ProxyClient, kind: Kind, name: string): void {
+  unsubscribe(client: ProxyClient, kind: TopicKind, name: string): void {
     const topic = this.#topics.get(`${kind} ${name}`);
     if (topic === undefined || !topic.clients.delete(client) || topic.clients.size > 0) return;
     this.#topics.delete(`${kind} ${name}`);
-    for (const feed of topic.feeds) feed.drop(kind, name);
+    for (const feed of topic.feeds) feed.unsubscribe(kind, name);
   }
 
   close(): void {
@@ -107,51 +109,51 @@ export class Hub {
     this.#feeds.clear();
   }
 
-  #feedOf(shard: Shard): Feed {
+  #feedOf(shard: Shard): SubscriberLink {
     const known = this.#feeds.get(shard);
     if (known !== undefined) return known;
-    const feed: Feed = new Feed(
+    const feed: SubscriberLink = new SubscriberLink(
       shard,
       (message) => this.#onMessage(feed, message),
-      (reason) => this.#missed(feed, new ReplyError(reason)),
+      (reason) => this.#onFeedFailed(feed, new ReplyError(reason)),
     );
     this.#feeds.set(shard, feed);
     return feed;
   }
 
-  #feedsOf({ kind, name }: Topic): readonly Feed[] {
+  #feedsOf({ kind, name }: Topic): readonly SubscriberLink[] {
     const { set } = this;
     // Any node of a cluster hears what others publish: the one that was asked before is as good as any.
     const known = [...this.#feeds.keys()].find((shard) => set.shards.includes(shard));
-    if (set.sharesMessages && kind !== "shard") return [this.#feedOf(known ?? set.shards[0]!)];
+    if (set.broadcastsMessages && kind !== "shard") return [this.#feedOf(known ?? set.shards[0]!)];
     if (kind === "pattern") return set.shards.map((shard) => this.#feedOf(shard));
     const bytes = bytesOf(name);
     return [this.#feedOf(set.shardAt(set.partitionOf(bytes, 0, bytes.length)))];
   }
 
-  #want(topic: Topic): void {
+  #subscribeTopic(topic: Topic): void {
     const before = topic.feeds;
     topic.feeds = this.#feedsOf(topic);
     for (const feed of topic.feeds) {
       if (before.includes(feed)) continue;
       topic.unconfirmed.add(feed);
-      feed.want(topic.kind, topic.name);
+      feed.subscribe(topic.kind, topic.name);
     }
     for (const feed of topic.unconfirmed) if (!topic.feeds.includes(feed)) topic.unconfirmed.delete(feed);
   }
 
-  #onMessage(feed: Feed, message: Uint8Array): void {
+  #onMessage(feed: SubscriberLink, message: Uint8Array): void {
     if (message[0] === MINUS) {
-      const problem = errorText(message);
-      if (wantsNoPassword(problem)) return;
-      if (this.set.redirects?.follow(problem) !== undefined)
+      const error = errorText(message);
+      if (isNoPasswordError(error)) return;
+      if (this.set.redirects?.follow(error) !== undefined)
         return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
-      return this.#missed(feed, new ReplyError(problem));
+      return this.#onFeedFailed(feed, new ReplyError(error));
     }
     const [word = "", name = ""] = bulksOf(message, 2);
     const published = MESSAGES[word];
     if (published !== undefined) return this.#deliver(this.#topics.get(`${published} ${name}`), message);
-    const isLost = word === LOST && this.#topics.get(`shard ${name}`)?.feeds.includes(feed) === true;
+    const isLost = word === SUNSUBSCRIBE && this.#topics.get(`shard ${name}`)?.feeds.includes(feed) === true;
     if (isLost) this.set.redirects?.refreshTopology();
     const confirmed = CONFIRMATIONS.get(word);
     const topic = confirmed === undefined ? undefined : this.#topics.get(`${confirmed} ${name}`);
@@ -163,33 +165,33 @@ export class Hub {
    * A node has said that a slot is another's. Where its new master is known by now, that has been asked. Otherwise the nodes do not agree
    * yet, and may come to say that it was this one's all along.
    */
-  #resubscribe(feed: Feed): void {
+  #resubscribe(feed: SubscriberLink): void {
     for (const topic of this.#topics.values()) {
       if (topic.kind !== "shard" || !topic.unconfirmed.has(feed)) continue;
-      if (++topic.redirections <= MOST_REDIRECTIONS) feed.want(topic.kind, topic.name);
-      else resolveWaiting(topic, NOBODYS_SLOT);
+      if (++topic.redirections <= MAX_REDIRECTIONS) feed.subscribe(topic.kind, topic.name);
+      else resolveWaiting(topic, TOO_MANY_REDIRECTIONS);
     }
   }
 
   #deliver(topic: Topic | undefined, message: Uint8Array): void {
     let pushed: Uint8Array | undefined;
     for (const client of topic?.clients ?? []) {
-      if (client.lane.protocol === 2) client.push(message);
+      if (client.profile.protocol === 2) client.push(message);
       else client.push((pushed ??= asPush(message)));
     }
   }
 
-  #missed(feed: Feed, problem: ReplyError): void {
+  #onFeedFailed(feed: SubscriberLink, error: ReplyError): void {
     for (const topic of this.#topics.values()) {
-      if (topic.unconfirmed.has(feed)) resolveWaiting(topic, problem);
+      if (topic.unconfirmed.has(feed)) resolveWaiting(topic, error);
     }
   }
 }
 
 /** Tells all who wait for its confirmation. @param problem why there is none */
-function resolveWaiting(topic: Topic, problem: ReplyError | undefined): void {
+function resolveWaiting(topic: Topic, error: ReplyError | undefined): void {
   topic.redirections = 0;
-  for (const done of topic.waiting.splice(0)) done(problem);
+  for (const done of topic.waiting.splice(0)) done(error);
 }
 
 function asPush(message: Uint8Array): Uint8Array {

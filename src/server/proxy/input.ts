@@ -6,7 +6,7 @@ import type { RequestTable } from "./request-table.ts";
 
 const EMPTY = new Uint8Array(0);
 /** Memory may be so many times what is kept in it. */
-const WASTE = 4;
+const MAX_CAPACITY_RATIO = 4;
 
 export class ProxyInput {
   /** Address after the last byte received. */
@@ -48,7 +48,7 @@ export class ProxyInput {
     this.decoder.suspend(this.table);
     this.#from = from;
     const bufferedLength = this.bufferedBytes;
-    if (bufferedLength > 0 && bufferedLength * WASTE >= this.#bytes.buffer.byteLength) return;
+    if (bufferedLength > 0 && bufferedLength * MAX_CAPACITY_RATIO >= this.#bytes.buffer.byteLength) return;
     this.#bytes = bufferedLength === 0 ? EMPTY : this.#bytes.slice(from, this.end);
     this.#from = 0;
     this.end = this.#bytes.length;
@@ -66,9 +66,9 @@ export class ProxyInput {
     const needed = bufferedLength + length;
     const { wanted } = this.decoder;
     // Twice what has come, but no more than the awaited bulk needs: a length that was only claimed costs nothing.
-    const roomier = new Uint8Array(wanted > needed ? Math.min(needed * 2, wanted) : needed * 2);
-    roomier.set(this.#bytes.subarray(this.#from, this.end));
-    this.#bytes = roomier;
+    const larger = new Uint8Array(wanted > needed ? Math.min(needed * 2, wanted) : needed * 2);
+    larger.set(this.#bytes.subarray(this.#from, this.end));
+    this.#bytes = larger;
     this.#from = 0;
     this.end = bufferedLength;
   }

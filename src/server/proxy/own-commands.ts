@@ -17,13 +17,13 @@ import {
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { getName, kill, list, setInfo, setName, clientInfo, clientId } from "./client-commands.ts";
-import { sendEverywhere } from "./fan-out.ts";
+import { sendToAllShards } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
 import { info } from "./info.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
-import { unsubscribeAll, subscribing } from "./subscribing.ts";
+import { unsubscribeAll, pubSubHandlers } from "./subscribing.ts";
 
 /** Answers the request at hand; throws a ReplyError. */
 export type LocalHandler = (client: ProxyClient, args: Args) => void;
@@ -31,10 +31,10 @@ export type LocalHandler = (client: ProxyClient, args: Args) => void;
 type Writer = (client: ProxyClient, args: Args, reply: Reply) => void;
 
 /** It does nothing that a transaction could hold. */
-const alone =
+const outsideTransaction =
   (write: Writer): LocalHandler =>
   (client, args) => {
-    if (client.transaction.isOpen) return client.transaction.spoil(NOT_IN_TRANSACTION);
+    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
     client.reply((reply) => write(client, args, reply));
   };
 
@@ -48,7 +48,7 @@ const queued =
 
 function ping(client: ProxyClient, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("ping");
-  if (client.isOnlyListening) {
+  if (client.isInSubscribedMode) {
     // In the shape of a message, which is all such a client reads.
     reply.array(2);
     reply.bulk("pong");
@@ -67,13 +67,13 @@ function auth(client: ProxyClient, args: Args, reply: Reply): void {
 
 function authenticate(client: ProxyClient, user: string, given: Uint8Array): void {
   const { password } = client.pool.settings;
-  const isRight = password === "" || constantTimeEquals(new TextEncoder().encode(password), given);
-  if (user !== "default" || !isRight) throw WRONG_PASSWORD;
+  const isValid = password === "" || constantTimeEquals(new TextEncoder().encode(password), given);
+  if (user !== "default" || !isValid) throw WRONG_PASSWORD;
   client.isAuthenticated = true;
 }
 
 function hello(client: ProxyClient, args: Args, reply: Reply): void {
-  const version = args.count > 1 ? args.integer(1) : BigInt(client.lane.protocol);
+  const version = args.count > 1 ? args.integer(1) : BigInt(client.profile.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
   if (version !== 2n && version !== 3n) throw NO_SUCH_PROTOCOL;
   for (let i = 2; i < args.count; i++) {
@@ -88,7 +88,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
   }
   if (!client.isAuthenticated) throw HELLO_NO_AUTH;
   const protocol = version === 3n ? 3 : 2;
-  if (protocol !== client.lane.protocol) client.changeLane({ ...client.lane, protocol });
+  if (protocol !== client.profile.protocol) client.changeProfile({ ...client.profile, protocol });
   reply.protocol = protocol;
   reply.map(7);
   for (const [name, value] of [
@@ -111,17 +111,17 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
  * Every shard is to know the script, since its keys may be anywhere: that is cheap, and needs no leave of the configuration. One that
  * cannot be reached will say NOSCRIPT when it is back, as one that was restarted does.
  */
-const everywhere =
+const onAllShards =
   (merge: Merge): LocalHandler =>
   (client) => {
-    if (client.transaction.isOpen) client.transaction.spoil(NOT_IN_TRANSACTION);
-    else sendEverywhere(client, merge, true);
+    if (client.transaction.isOpen) client.transaction.abortWith(NOT_IN_TRANSACTION);
+    else sendToAllShards(client, merge, true);
   };
 
 /** Any shard can tell. */
 const forwardToFirstShard: LocalHandler = (client) => {
   if (client.transaction.isOpen) client.transaction.add(undefined);
-  else client.forward(0, client.expect());
+  else client.forward(0, client.reserveReply());
 };
 
 function quit(client: ProxyClient): void {
@@ -135,41 +135,41 @@ function reset(client: ProxyClient): void {
   unsubscribeAll(client);
   client.name = "";
   client.isAuthenticated = settings.password === "";
-  client.changeLane({ protocol: 2, database: settings.database });
+  client.changeProfile({ protocol: 2, database: settings.database });
   client.reply((reply) => reply.simple("RESET"));
 }
 
 const idOf = (client: ProxyClient, name: string): number => client.pool.commands.table.named(name)!.id;
 
 /** They change what other requests mean, or come on a connection of the client's own: nothing may overtake them. */
-export const ALONE: ReadonlySet<string> = new Set([
+export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
   "hello",
   "select",
   "reset",
   "watch",
   "exec",
-  ...subscribing.map(([name]) => name).filter((name) => name.endsWith("subscribe")),
+  ...pubSubHandlers.map(([name]) => name).filter((name) => name.endsWith("subscribe")),
 ]);
 
 const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
   ["ping", queued(ping)],
   ["echo", queued((_client, args, reply) => reply.bulk(args.bytes(1)))],
-  ["auth", alone(auth)],
-  ["hello", alone(hello)],
+  ["auth", outsideTransaction(auth)],
+  ["hello", outsideTransaction(hello)],
   ["select", select],
   ["quit", quit],
   ["reset", reset],
-  ["info", alone(info)],
+  ["info", outsideTransaction(info)],
   ["scan", scan],
-  ["client|id", alone(clientId)],
-  ["client|getname", alone(getName)],
-  ["client|setinfo", alone(setInfo)],
-  ["client|setname", alone(setName)],
-  ["client|info", alone(clientInfo)],
-  ["client|list", alone(list)],
-  ["client|kill", alone(kill)],
-  ["script|load", everywhere("any")],
-  ["script|exists", everywhere("every")],
+  ["client|id", outsideTransaction(clientId)],
+  ["client|getname", outsideTransaction(getName)],
+  ["client|setinfo", outsideTransaction(setInfo)],
+  ["client|setname", outsideTransaction(setName)],
+  ["client|info", outsideTransaction(clientInfo)],
+  ["client|list", outsideTransaction(list)],
+  ["client|kill", outsideTransaction(kill)],
+  ["script|load", onAllShards("any")],
+  ["script|exists", onAllShards("every")],
   ["randomkey", randomKey],
   ["time", forwardToFirstShard],
   ["command", forwardToFirstShard],
@@ -179,7 +179,7 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ["command|getkeysandflags", forwardToFirstShard],
   ["command|info", forwardToFirstShard],
   ["command|list", forwardToFirstShard],
-  ...subscribing,
+  ...pubSubHandlers,
   ["multi", (client) => client.transaction.begin()],
   ["exec", (client) => client.transaction.execute()],
   ["discard", (client) => client.transaction.discard()],

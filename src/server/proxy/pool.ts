@@ -14,22 +14,22 @@ import type { ListenSettings, PoolSettings } from "../config/proxy-settings.ts";
 import type { Log } from "../node/log.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
-import { Hub } from "./hub.ts";
+import { PubSubHub } from "./hub.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 import { RequestTable } from "./request-table.ts";
 import { ClusterShards } from "./shards/cluster-shards.ts";
 import { FixedShards } from "./shards/fixed-shards.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import { errorBytes, ReplyCollector } from "./shards/whole-reply.ts";
-import { Stats } from "./stats.ts";
+import { StatsServer } from "./stats.ts";
 
 /** So long clients wait for a shard to tell which commands it knows: reading that holds up the event loop for some 50 ms. */
-const LEARN_MS = 500;
+const COMMAND_DISCOVERY_WAIT_MS = 500;
 /** A shard that does not tell is asked again after so long, while clients wait and later. */
-const LEARN_SOON_MS = 20;
-const LEARN_AGAIN_MS = 1000;
+const STARTUP_DISCOVERY_RETRY_MS = 20;
+const DISCOVERY_RETRY_MS = 1000;
 /** How long clients wait until it is known where the shards are. */
-const LOCATE_MS = 5000;
+const LOCATE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 5;
 /** After so many seconds of silence the system asks whether a client is still there: as redis-server has it. */
 const KEEP_ALIVE_S = 300;
@@ -39,14 +39,14 @@ export class Pool {
   readonly startedAtMs = nowMs();
   commands: ProxyCommands = knownCommands;
   set: ShardSet;
-  readonly hub: Hub;
+  readonly hub: PubSubHub;
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
   readonly places = new KeyPositions();
   /** Those that the shards were found to have. */
   readonly databases = new Set<number>();
   readonly clients = new Set<ProxyClient>();
-  readonly #stats: Stats;
+  readonly #stats: StatsServer;
   readonly #buffer = new GrowingBytes();
   readonly #reply = new Reply(this.#buffer);
   #listeners: readonly Listener[] = [];
@@ -63,9 +63,9 @@ export class Pool {
     private readonly log: Log,
     others: (pool: string) => Promise<readonly StatsTree[]>,
   ) {
-    this.#stats = new Stats(this, () => others(this.settings.name));
-    this.set = this.#shards(settings);
-    this.hub = new Hub(this.set);
+    this.#stats = new StatsServer(this, () => others(this.settings.name));
+    this.set = this.#createShardSet(settings);
+    this.hub = new PubSubHub(this.set);
   }
 
   get settings(): PoolSettings {
@@ -81,13 +81,16 @@ export class Pool {
     const { listen, statsPort } = this.settings;
     this.#listeners = await listenTo(listen);
     if (statsPort !== 0 && !isTetheredChild()) await this.#stats.start(statsPort);
-    await Promise.race([new Promise<void>((learned) => this.#learn(learned)), pause(LEARN_MS)]);
-    await located(this.set);
+    await Promise.race([
+      new Promise<void>((onDiscovered) => this.#discoverCommands(onDiscovered)),
+      pause(COMMAND_DISCOVERY_WAIT_MS),
+    ]);
+    await waitUntilLocated(this.set);
     this.#serve();
   }
 
   /** Clients come by these from now on; those that are here stay. */
-  moveTo(listeners: readonly Listener[]): void {
+  replaceListeners(listeners: readonly Listener[]): void {
     for (const listener of this.#listeners) listener.stop();
     this.#listeners = listeners;
     this.#serve();
@@ -98,14 +101,14 @@ export class Pool {
   }
 
   /** All clients stay; what they ask goes to the new shards once it is known where those are. */
-  async change(settings: PoolSettings): Promise<void> {
+  async reconfigure(settings: PoolSettings): Promise<void> {
     const before = this.set;
-    const next = this.#shards(settings);
+    const next = this.#createShardSet(settings);
     // The sentinels may be away just now: masters are where they were until somebody says otherwise.
     if (JSON.stringify(settings.sentinels) === JSON.stringify(before.settings.sentinels))
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
-    await located(next);
+    await waitUntilLocated(next);
     if (this.#hasStopped) return next.stop();
     this.set = next;
     this.databases.clear();
@@ -113,7 +116,7 @@ export class Pool {
     before.retire();
   }
 
-  #shards(settings: PoolSettings): ShardSet {
+  #createShardSet(settings: PoolSettings): ShardSet {
     const Shards = settings.cluster.length === 0 ? FixedShards : ClusterShards;
     return new Shards(settings, this.log, () => this.hub.reroute(this.set));
   }
@@ -128,7 +131,7 @@ export class Pool {
   }
 
   /** @param unread bytes it was sent and has not read */
-  sendAway({ id, connection }: ProxyClient, unread: number): void {
+  closeForOutputLimit({ id, connection }: ProxyClient, unread: number): void {
     if (connection.isClosed) return;
     const address = formatAddress(connection.remoteAddress, connection.remotePort);
     this.log.warn(
@@ -145,7 +148,7 @@ export class Pool {
   }
 
   /** What this process knows of the pool, as Twemproxy names it. */
-  numbers(): StatsTree {
+  counters(): StatsTree {
     const { nodes, refusedCount } = this.set;
     return {
       total_connections: this.acceptedCount,
@@ -157,7 +160,7 @@ export class Pool {
         server_ejects: nodes.reduce((sum, { ejectionCount }) => sum + ejectionCount, 0),
         forward_error: refusedCount,
         fragments: this.fragmentCount,
-        ...Object.fromEntries(nodes.map((shard) => [shard.name, shard.numbers()])),
+        ...Object.fromEntries(nodes.map((shard) => [shard.name, shard.counters()])),
       },
     };
   }
@@ -179,15 +182,17 @@ export class Pool {
   }
 
   /** Asks shards, one after the other, which commands they know. */
-  #learn(learned: () => void, index = 0): void {
+  #discoverCommands(onDiscovered: () => void, index = 0): void {
     const { shards, settings } = this.set;
     const receiver = new ReplyCollector((reply) => {
       try {
         this.commands = commandsWith(reply);
-        learned();
+        onDiscovered();
       } catch {
-        const areClientsWaiting = nowMs() - this.startedAtMs < LEARN_MS;
-        after(areClientsWaiting ? LEARN_SOON_MS : LEARN_AGAIN_MS, () => this.#learn(learned, index + 1));
+        const areClientsWaiting = nowMs() - this.startedAtMs < COMMAND_DISCOVERY_WAIT_MS;
+        after(areClientsWaiting ? STARTUP_DISCOVERY_RETRY_MS : DISCOVERY_RETRY_MS, () =>
+          this.#discoverCommands(onDiscovered, index + 1),
+        );
       }
     });
     const link = shards[index % shards.length]!.link({ protocol: 2, database: settings.database }, 0);
@@ -216,7 +221,7 @@ export async function listenTo(listen: ListenSettings): Promise<readonly Listene
 }
 
 /** Waits until it is known where the shards are, though not for ever: there may be none. */
-async function located(set: ShardSet): Promise<void> {
-  for (const endMs = monotonicMs() + LOCATE_MS; !set.isLocated && monotonicMs() < endMs;)
+async function waitUntilLocated(set: ShardSet): Promise<void> {
+  for (const endMs = monotonicMs() + LOCATE_TIMEOUT_MS; !set.isLocated && monotonicMs() < endMs;)
     await pause(POLL_INTERVAL_MS);
 }

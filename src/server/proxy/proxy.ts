@@ -17,8 +17,8 @@ export class Proxy {
   ) {}
 
   /** What this process knows, by pool. */
-  numbers(): Readonly<Record<string, StatsTree>> {
-    return Object.fromEntries(this.pools.map((pool) => [pool.settings.name, pool.numbers()]));
+  counters(): Readonly<Record<string, StatsTree>> {
+    return Object.fromEntries(this.pools.map((pool) => [pool.settings.name, pool.counters()]));
   }
 
   /** Rejects with a StartError when a pool cannot listen, and then all is as it was. One change comes after the other. */
@@ -31,17 +31,17 @@ export class Proxy {
     const added: Pool[] = [];
     const moved = new Map<Pool, readonly Listener[]>();
     const pools: Pool[] = [];
-    const isAt = (pool: Pool, { listen }: PoolSettings): boolean =>
+    const listensAt = (pool: Pool, { listen }: PoolSettings): boolean =>
       isSameAddress(pool.settings.listen, listen);
     try {
       for (const settings of all) {
-        const here = before.find((pool) => isAt(pool, settings));
-        const elsewhere = before.find(
-          (pool) => pool.settings.name === settings.name && !all.some((other) => isAt(pool, other)),
+        const sameAddress = before.find((pool) => listensAt(pool, settings));
+        const sameName = before.find(
+          (pool) => pool.settings.name === settings.name && !all.some((other) => listensAt(pool, other)),
         );
-        const known = here ?? elsewhere;
-        if (here === undefined && elsewhere !== undefined)
-          moved.set(elsewhere, await listenTo(settings.listen));
+        const known = sameAddress ?? sameName;
+        if (sameAddress === undefined && sameName !== undefined)
+          moved.set(sameName, await listenTo(settings.listen));
         const pool = known ?? new Pool(settings, this.log, this.others);
         pools.push(pool);
         if (known !== undefined) continue;
@@ -54,11 +54,11 @@ export class Proxy {
       throw error;
     }
     this.pools = pools;
-    for (const [pool, listeners] of moved) pool.moveTo(listeners);
+    for (const [pool, listeners] of moved) pool.replaceListeners(listeners);
     for (const pool of before) if (!pools.includes(pool)) pool.stop();
     for (const [i, pool] of pools.entries()) {
       const settings = all[i]!;
-      if (JSON.stringify(settings) !== JSON.stringify(pool.settings)) await pool.change(settings);
+      if (JSON.stringify(settings) !== JSON.stringify(pool.settings)) await pool.reconfigure(settings);
     }
   }
 

@@ -7,16 +7,16 @@ import type { RequestMemory } from "../../resp/decoder.ts";
 const ARGC = STATE_ARGC >>> 2;
 const ARGV = STATE_ARGV >>> 2;
 /** Words before the argv table. */
-const HEAD = 64;
+const HEADER_WORDS = 64;
 const FIRST_CAPACITY = 1024;
 
 export class RequestTable implements RequestMemory, ArgsMemory {
   bytes: Uint8Array = new Uint8Array(0);
-  u32 = new Uint32Array(HEAD + FIRST_CAPACITY * 2);
-  readonly argv = HEAD;
+  u32 = new Uint32Array(HEADER_WORDS + FIRST_CAPACITY * 2);
+  readonly argv = HEADER_WORDS;
 
   constructor() {
-    this.u32[ARGV] = HEAD * 4;
+    this.u32[ARGV] = HEADER_WORDS * 4;
   }
 
   get count(): number {
@@ -28,11 +28,11 @@ export class RequestTable implements RequestMemory, ArgsMemory {
   }
 
   reserveArgv(count: number): boolean {
-    const needed = HEAD + count * 2;
+    const needed = HEADER_WORDS + count * 2;
     if (needed <= this.u32.length) return true;
-    const roomier = new Uint32Array(Math.max(needed, this.u32.length * 2));
-    roomier.set(this.u32);
-    this.u32 = roomier;
+    const larger = new Uint32Array(Math.max(needed, this.u32.length * 2));
+    larger.set(this.u32);
+    this.u32 = larger;
     return true;
   }
 }

@@ -14,13 +14,13 @@ import { VERSION } from "../node/version.ts";
 import { Proxy } from "./proxy.ts";
 import { serveCounters, Workers } from "./workers.ts";
 
-const MISUSED = "expected one configuration file and an optional --port: see slotmesh proxy --help";
+const USAGE_ERROR = "expected one configuration file and an optional --port: see slotmesh proxy --help";
 /** Operators of Twemproxy change its log with them. */
-const SIGNALS_OF_TWEMPROXY = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
+const TWEMPROXY_SIGNALS = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
 /** How often the file is looked at. */
 const CONFIG_POLL_INTERVAL_MS = 500;
 /** Open files a proxy can use, and those of them that clients leave to the connections to shards and sentinels. */
-const MOST_FILES = 65_536;
+const MAX_OPEN_FILES = 65_536;
 const RESERVED_FILES = 128;
 
 /** @param args the words after `proxy` on the command line */
@@ -28,14 +28,14 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   const log = new Log(undefined, nowMs);
   const isWorker = isTetheredChild();
   const workers = new Workers([...ownCommand(), "proxy", ...args], log);
-  const proxy = new Proxy(log, (pool) => workers.numbers(pool));
+  const proxy = new Proxy(log, (pool) => workers.counters(pool));
   onParentExit(() => exit(0));
-  ignoreSignals("SIGALRM", ...SIGNALS_OF_TWEMPROXY);
-  if (isWorker) serveCounters(() => proxy.numbers());
+  ignoreSignals("SIGALRM", ...TWEMPROXY_SIGNALS);
+  if (isWorker) serveCounters(() => proxy.counters());
   try {
     const { file, port } = parseArguments(args);
     limitClients();
-    let seen = versionOf(file);
+    let loadedVersion = versionOf(file);
     await proxy.apply(poolsOf(file, port));
     log.notice(`slotmesh ${VERSION}, ${runtime}, proxy, PID: ${processId}`);
     if (!isWorker) {
@@ -43,7 +43,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
       workers.start(Math.max(...proxy.pools.map(({ settings }) => settings.workerCount)) - 1);
     }
     const reload = (): void => {
-      seen = versionOf(file);
+      loadedVersion = versionOf(file);
       void reloadConfig(proxy, log, () => {
         refuseSpecialFile(file); // reading a pipe would wait for somebody to write into it
         return poolsOf(file, port);
@@ -51,7 +51,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     };
     onSignal("SIGHUP", reload);
     every(CONFIG_POLL_INTERVAL_MS, () => {
-      if (versionOf(file) !== seen) reload();
+      if (versionOf(file) !== loadedVersion) reload();
     });
   } catch (error) {
     printError(`slotmesh: ${reasonOf(error)}\n`);
@@ -69,7 +69,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
 
 /** A proxy without open files could neither follow a failover nor turn anybody away: clients are refused before that. */
 function limitClients(): void {
-  const files = allowOpenFiles(MOST_FILES);
+  const files = allowOpenFiles(MAX_OPEN_FILES);
   if (files !== undefined) openSockets.limit = Math.max(files.now - RESERVED_FILES, files.now >> 1);
 }
 
@@ -112,7 +112,7 @@ function parseArguments(args: readonly string[]): {
   const flagAt = words.indexOf("--port");
   const [, word = ""] = flagAt < 0 ? [] : words.splice(flagAt, 2);
   const [file, ...rest] = words;
-  if (file === undefined || file.startsWith("--") || rest.length > 0) throw new StartError(MISUSED);
+  if (file === undefined || file.startsWith("--") || rest.length > 0) throw new StartError(USAGE_ERROR);
   if (flagAt < 0) return { file, port: undefined };
   const port = word === "" ? NaN : Number(word);
   if (!Number.isInteger(port) || port < 0 || port > 65_535)

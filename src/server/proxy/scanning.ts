@@ -22,25 +22,25 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
-import { deliverReply, type Lane, type Link } from "./shards/link.ts";
+import { deliverReply, type ConnectionProfile, type Link } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
-import { bulksOf, errorText, isError, replyOf, ReplyCollector } from "./shards/whole-reply.ts";
+import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/whole-reply.ts";
 import { addressText } from "./shards/address.ts";
 
-const CURSORS = 2n ** 64n;
+const CURSOR_LIMIT = 2n ** 64n;
 /** Slots that are listed in one step, at most, and those asked for together. */
-const SLOTS_A_STEP = 1024;
-const SLOTS_AT_ONCE = 16;
+const MAX_SLOTS_PER_STEP = 1024;
+const SLOT_BATCH_SIZE = 16;
 const ALL_KEYS = 1_000_000_000;
 /** How long a slot that has gone is looked for, and how often. */
-const NEWS_MS = 1000;
+const TOPOLOGY_WAIT_MS = 1000;
 const POLL_INTERVAL_MS = 20;
-const LANE: Lane = { protocol: 2, database: 0 };
+const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
 
 export function scan(client: ProxyClient, args: Args): void {
   if (client.transaction.isOpen)
-    return client.transaction.spoil(
+    return client.transaction.abortWith(
       new ReplyError("ERR the proxy does not support SCAN inside a transaction"),
     );
   const cursor = cursorAt(args, 1);
@@ -74,13 +74,13 @@ function step(
 ): void {
   const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
   words[1] = bytesOf(String(local));
-  const pendingReply = client.expect();
+  const pendingReply = client.reserveReply();
   const receiver = new ReplyCollector((reply) => {
     // `*2`, the cursor as a bulk, and the keys.
     const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
     if (head === null) return deliverReply(pendingReply, reply);
     const cursor = after(BigInt(head[1]!));
-    if (cursor >= CURSORS)
+    if (cursor >= CURSOR_LIMIT)
       return pendingReply.fail(
         new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"),
       );
@@ -101,12 +101,12 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 /** Lists the keys of slots that have moved since the iteration began. */
 function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotScanPosition): void {
   const { glob, type, count } = readOptions(args);
-  const pendingReply = client.expect();
+  const pendingReply = client.reserveReply();
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
   void movedKeys(client, slots, stop, count)
     .then(async ({ keys, next }) => {
       const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
-      const chosen = type === undefined ? matching : await ofType(client, type, matching);
+      const chosen = type === undefined ? matching : await filterByType(client, type, matching);
       sendReply(client.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
     })
     .catch((error: unknown) => {
@@ -132,18 +132,19 @@ async function movedKeys(
   count: number,
 ): Promise<Moved> {
   const { shards, redirects } = shardSet;
-  const tellers = await Promise.all(shards.map(fetchMasterSlots));
+  const masters = await Promise.all(shards.map(fetchMasterSlots));
   const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
-  for (const master of tellers) for (const slot of master.local.served) owners[slot] = master;
+  for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // What nobody has may have gone to a master that is not known yet: the next step will know it.
-  if (owners.some(isLost) && (await hasNews(shardSet))) return { keys: [], next: cursorOf(stop) };
+  if (owners.some(isLost) && (await waitForTopologyChange(shardSet)))
+    return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
   let slot = stop.slot;
-  for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < SLOTS_A_STEP;) {
+  for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < MAX_SLOTS_PER_STEP;) {
     const listings: Promise<readonly string[]>[] = [];
-    for (; slot < SLOT_COUNT && listings.length < SLOTS_AT_ONCE; slot++) {
+    for (; slot < SLOT_COUNT && listings.length < SLOT_BATCH_SIZE; slot++) {
       const owner = owners[slot];
       if (owner === undefined) continue;
       const { shard, local } = owner;
@@ -160,10 +161,10 @@ async function movedKeys(
 }
 
 /** Looks for changed masters, though not for ever: slots may be without any. */
-async function hasNews(set: ShardSet): Promise<boolean> {
+async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
   const { revision } = set;
   set.redirects?.refreshTopology();
-  for (const endMs = monotonicMs() + NEWS_MS; set.revision === revision && monotonicMs() < endMs;)
+  for (const endMs = monotonicMs() + TOPOLOGY_WAIT_MS; set.revision === revision && monotonicMs() < endMs;)
     await pause(POLL_INTERVAL_MS);
   return set.revision !== revision;
 }
@@ -186,7 +187,7 @@ async function keysOf(slot: number, shards: readonly (Shard | undefined)[]): Pro
   return keys;
 }
 
-async function ofType(
+async function filterByType(
   client: ProxyClient,
   type: string,
   keys: readonly string[],
@@ -210,7 +211,7 @@ async function ofType(
 
 /** Rejects with a ReplyError when that is the reply. */
 async function query(shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> {
-  const reply = await replyOf(shard.link(LANE, 0), encodeRequest(request));
+  const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), encodeRequest(request));
   if (isError(reply)) throw new ReplyError(errorText(reply));
   return reply;
 }

@@ -19,12 +19,12 @@ import type { Shard } from "./shards/shard.ts";
 import { ReplyCollector } from "./shards/whole-reply.ts";
 
 /** Whoever sends nothing for so long wants the numbers as they are. */
-const SILENCE_MS = 100;
+const REQUEST_WAIT_MS = 100;
 /** A shard that does not answer PING within this is not counted. */
-const PING_MS = 500;
+const PING_TIMEOUT_MS = 500;
 const PING = encodeRequest(["PING"]);
 
-export class Stats {
+export class StatsServer {
   #listeners: readonly Listener[] = [];
 
   /** @param others what other processes know of the same pool */
@@ -50,36 +50,36 @@ export class Stats {
     const respond = (request?: HttpRequest): void => {
       if (isAnswered) return;
       isAnswered = true;
-      silence.stop();
+      timer.stop();
       if (request?.path === "/health") void this.#sendHealth(connection, request);
       else void this.#sendCounters(connection, request);
     };
-    const silence = after(SILENCE_MS, respond);
+    const timer = after(REQUEST_WAIT_MS, respond);
     return {
       received: (chunk) => respond(parseRequestLine(byteText(chunk))),
       ended: respond, // a half-closed client still reads
-      closed: () => silence.stop(),
+      closed: () => timer.stop(),
     };
   }
 
   /** It is well as long as any shard is reached: without any, the other proxy may be better placed. */
   async #sendHealth(connection: Connection, request: HttpRequest): Promise<void> {
     const { shards } = this.pool.set;
-    const reached = await Promise.all(
-      shards.map((shard) => Promise.race([this.#reaches(shard), pause(PING_MS)])),
+    const reachable = await Promise.all(
+      shards.map((shard) => Promise.race([this.#ping(shard), pause(PING_TIMEOUT_MS)])),
     );
-    const isWell = reached.includes(true);
+    const isHealthy = reachable.includes(true);
     const health = {
-      status: isWell ? "ok" : "no shard is reached",
-      shards: Object.fromEntries(shards.map(({ name }, i) => [name, reached[i] === true])),
+      status: isHealthy ? "ok" : "no shard is reached",
+      shards: Object.fromEntries(shards.map(({ name }, i) => [name, reachable[i] === true])),
     };
     sendAndClose(
       connection,
-      formatHttpResponse(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
+      formatHttpResponse(request, isHealthy ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
     );
   }
 
-  #reaches(shard: Shard): Promise<boolean> {
+  #ping(shard: Shard): Promise<boolean> {
     const { database } = this.pool.settings;
     return new Promise((resolve) => {
       const receiver = new ReplyCollector((reply) => resolve(reply[0] === "+".charCodeAt(0)));
@@ -95,7 +95,7 @@ export class Stats {
       version: VERSION,
       uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
       timestamp: Math.floor(nowMs() / 1000),
-      ...aggregateStats([pool.numbers(), ...(await this.others())]),
+      ...aggregateStats([pool.counters(), ...(await this.others())]),
     };
     const text = `${JSON.stringify(counters)}\n`;
     sendAndClose(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));

@@ -15,7 +15,7 @@ import {
 } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
-import { ASKING, MOST_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
+import { ASKING, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
 import type { Redirects } from "./shards/shard-set.ts";
 import { errorText, ignoreReply, ReplyCollector } from "./shards/whole-reply.ts";
 
@@ -34,7 +34,7 @@ export class Transaction {
   isOpen = false;
   #requests: Uint8Array[] = [];
   /** A request was refused: nothing of it happens. */
-  #isSpoilt = false;
+  #isAborted = false;
   /** Undefined = no key has told yet. */
   #partition: number | undefined;
   #watch: Watch | undefined;
@@ -47,12 +47,12 @@ export class Transaction {
   }
 
   /** It goes out with others' requests: it need not wait for those before it. */
-  get isShared(): boolean {
+  get usesSharedLink(): boolean {
     return this.isOpen && this.#watch === undefined;
   }
 
   /** Keys are watched, or requests wait for EXEC: their shards must stay the same. */
-  get isUnderWay(): boolean {
+  get isActive(): boolean {
     return this.isOpen || this.#watch !== undefined;
   }
 
@@ -63,14 +63,14 @@ export class Transaction {
   }
 
   /** A request is refused; one of a transaction ends that. */
-  spoil(error: ReplyError): void {
-    if (this.isOpen) this.#isSpoilt = true;
+  abortWith(error: ReplyError): void {
+    if (this.isOpen) this.#isAborted = true;
     this.client.replyError(error);
   }
 
   /** A request is none that could run: whatever is wrong with EXEC ends the transaction. @param id UNKNOWN = of no row */
   reject(error: ReplyError, id: number): void {
-    if (this.client.pool.commands.table.rows[id]?.fullName !== "exec") return this.spoil(error);
+    if (this.client.pool.commands.table.rows[id]?.fullName !== "exec") return this.abortWith(error);
     this.reset();
     this.client.replyError(abortedBy(error));
   }
@@ -78,17 +78,17 @@ export class Transaction {
   /** The request at hand waits for EXEC. @param id its row; undefined = it has no keys */
   add(id: number | undefined): void {
     try {
-      if (id !== undefined) this.#join(id);
+      if (id !== undefined) this.#checkPartition(id);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      return this.spoil(error);
+      return this.abortWith(error);
     }
     this.#requests.push(this.client.request());
     this.client.reply((reply) => reply.simple("QUEUED"));
   }
 
   /** The request's keys belong where those before do. Throws a ReplyError. */
-  #join(id: number): void {
+  #checkPartition(id: number): void {
     const { table, routes } = this.client.pool.commands;
     if ((table.flags[id]! & flagBit.no_multi) !== 0) throw NOT_IN_TRANSACTION;
     const { type } = routes.of[id]!;
@@ -107,17 +107,19 @@ export class Transaction {
     const requests = this.#requests;
     const partition = this.#partition ?? this.#watch?.partition ?? 0;
     const watch = this.#watch;
-    const isSpoilt = this.#isSpoilt;
+    const isAborted = this.#isAborted;
     this.#close();
-    if (isSpoilt) {
+    if (isAborted) {
       this.unwatch();
       throw TRANSACTION_ABORTED;
     }
     const { client } = this;
     this.#watch = undefined;
     if (watch === undefined) {
-      const receiver = client.expect();
-      return new Attempt(client, requests, receiver, client.repeater()).send(client.links.writes[partition]!);
+      const receiver = client.reserveReply();
+      return new TransactionAttempt(client, requests, receiver, client.createRetryGuard()).send(
+        client.links.writes[partition]!,
+      );
     }
     if (watch.partition !== partition) {
       watch.link.send(ignoreReply, UNWATCH);
@@ -127,7 +129,9 @@ export class Transaction {
     }
     // What has changed since the connection was lost nobody knows: as good as a change.
     if (watch.connection !== watch.link.nextConnection) return client.reply((reply) => reply.nullArray());
-    new Attempt(client, requests, client.expectAlone(), () => true, true).send(watch.link);
+    new TransactionAttempt(client, requests, client.reserveDedicatedReply(), () => true, true).send(
+      watch.link,
+    );
   }
 
   discard(): void {
@@ -145,7 +149,7 @@ export class Transaction {
       throw new ReplyError("CROSSSLOT the watched keys belong to different shards");
     const link = client.dedicatedLink(partition);
     const connection = link.nextConnection;
-    client.forwardAlone(partition, false);
+    client.forwardDedicated(partition, false);
     this.#watch ??= { partition, link, connection };
   }
 
@@ -163,7 +167,7 @@ export class Transaction {
   #close(): void {
     this.isOpen = false;
     this.#requests = [];
-    this.#isSpoilt = false;
+    this.#isAborted = false;
     this.#partition = undefined;
   }
 }
@@ -172,7 +176,7 @@ export class Transaction {
  * A whole transaction on its way. In a cluster its slot may be elsewhere by now, or be moving: nothing of it has happened then, and
  * it is sent again.
  */
-class Attempt {
+class TransactionAttempt {
   /** What a shard said first of keys that are elsewhere. */
   #redirect: string | undefined;
   #tries = 0;
@@ -182,7 +186,7 @@ class Attempt {
     private readonly client: ProxyClient,
     private readonly requests: readonly Uint8Array[],
     private readonly receiver: ReplyReceiver,
-    private readonly mayRepeat: () => boolean,
+    private readonly claimRetry: () => boolean,
     private readonly isWatching = false,
   ) {}
 
@@ -198,7 +202,7 @@ class Attempt {
     link.send(
       redirects === undefined
         ? this.receiver
-        : new ReplyCollector((reply) => this.#executed(reply, link, redirects)),
+        : new ReplyCollector((reply) => this.#onExecReply(reply, link, redirects)),
       EXEC,
     );
   }
@@ -208,22 +212,22 @@ class Attempt {
     if (/^(MOVED|ASK|TRYAGAIN) /.test(text)) this.#redirect ??= text;
   }
 
-  #executed(reply: Uint8Array, link: Link, redirects: Redirects): void {
+  #onExecReply(reply: Uint8Array, link: Link, redirects: Redirects): void {
     this.#checkRedirect(reply);
     const redirect = this.#redirect;
-    if (redirect === undefined || ++this.#tries > MOST_REDIRECTS) return deliverReply(this.receiver, reply);
+    if (redirect === undefined || ++this.#tries > MAX_REDIRECTS) return deliverReply(this.receiver, reply);
     if (redirect.startsWith("TRYAGAIN ")) {
-      if (!this.mayRepeat()) return deliverReply(this.receiver, reply);
+      if (!this.claimRetry()) return deliverReply(this.receiver, reply);
       return void after(TRY_AGAIN_MS, () => this.send(link));
     }
     const found = redirects.follow(redirect);
     if (found === undefined) return deliverReply(this.receiver, reply);
     // The keys were watched where they are no more: as good as a change.
     if (this.isWatching) {
-      const none = this.client.pool.encodeReply(this.client.lane.protocol, (to) => to.nullArray());
+      const none = this.client.pool.encodeReply(this.client.profile.protocol, (to) => to.nullArray());
       return deliverReply(this.receiver, none);
     }
-    const next = found.shard.link(this.client.lane, this.client.id);
+    const next = found.shard.link(this.client.profile, this.client.id);
     if (found.isAsking) next.send(ignoreReply, ASKING);
     this.send(next);
   }

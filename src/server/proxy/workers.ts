@@ -13,8 +13,8 @@ const REPLY_TIMEOUT_MS = 500;
 type CountersByPool = Readonly<Record<string, StatsTree | undefined>>;
 
 /** In a worker. @param numbers what it knows by now */
-export function serveCounters(numbers: () => CountersByPool): void {
-  onParentMessage(() => sendToParent(numbers()));
+export function serveCounters(counters: () => CountersByPool): void {
+  onParentMessage(() => sendToParent(counters()));
 }
 
 interface Worker {
@@ -43,13 +43,13 @@ export class Workers {
   }
 
   /** What each worker knows of a pool. */
-  async numbers(pool: string): Promise<readonly StatsTree[]> {
+  async counters(pool: string): Promise<readonly StatsTree[]> {
     const all = await Promise.all(
       [...this.#workers].map((worker) => Promise.race([requestCounters(worker), pause(REPLY_TIMEOUT_MS)])),
     );
     return all.flatMap((report) => {
-      const numbers = report?.[pool];
-      return numbers === undefined ? [] : [numbers];
+      const counters = report?.[pool];
+      return counters === undefined ? [] : [counters];
     });
   }
 

@@ -152,7 +152,7 @@ export class FullSyncScheduler {
       this.#fullSyncs.add(fullSync);
       if (hasKeys)
         snapshots.add(fullSync.snapshot, {
-          failed: (error) => this.#failed(fullSync, error),
+          onFailed: (error) => this.#failed(fullSync, error),
           isWaitedFor: () => this.wake(),
         });
     }
@@ -161,7 +161,7 @@ export class FullSyncScheduler {
       this.#waiting.delete(link);
       try {
         link.beginFullSync(
-          fullSync.share(link),
+          fullSync.addReplica(link),
           link.rdbOnly ? undefined : backlog.open("replica", fullSync.origin.offset),
         );
         if (!hasKeys) fullSync.produce(() => true, true);

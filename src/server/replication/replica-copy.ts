@@ -101,7 +101,7 @@ export class FullSync {
   }
 
   /** Gives a replica a share. To be called while the copy is open. Throws what the disk refuses. */
-  share(link: ReplicaLink): FullSyncReader {
+  addReplica(link: ReplicaLink): FullSyncReader {
     const reader = link.supportsEof ? this.#marked() : this.#counted();
     this.#readers.set(link, reader);
     return reader;

@@ -34,7 +34,7 @@ export class KeyFeed implements KeyAudience {
   /** To be called when a listener begins or ceases to listen. */
   refresh(): void {
     this.isOn = this.#listeners.some((listener) => listener.isOn);
-    this.memory.want(CLASS_MODIFIED, this.isOn);
+    this.memory.enableEvents(CLASS_MODIFIED, this.isOn);
     if (!this.isOn) this.running = undefined;
   }
 

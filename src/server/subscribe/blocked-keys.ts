@@ -73,7 +73,7 @@ export class BlockedKeys implements Blocking {
     const connection = connectionOf(client);
     const blocked = { client: connection, database: client.database, keys, want };
     for (const key of keys) this.#await(blocked, key);
-    this.parts.memory.want(CLASS_READY, true);
+    this.parts.memory.enableEvents(CLASS_READY, true);
     this.#count[want.type]!++;
     connection.isBlockedOnKeys = true;
     this.parts.blockedClients.block(connection, timeoutMs, {
@@ -162,7 +162,7 @@ export class BlockedKeys implements Blocking {
       const awaited = this.#awaited.get(qualifiedKey);
       if (awaited?.by.delete(blocked) === true && awaited.by.size === 0) this.#awaited.delete(qualifiedKey);
     }
-    if (this.#awaited.size === 0) this.parts.memory.want(CLASS_READY, false);
+    if (this.#awaited.size === 0) this.parts.memory.enableEvents(CLASS_READY, false);
     this.#count[blocked.want.type]!--;
   }
 

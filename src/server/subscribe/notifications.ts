@@ -64,7 +64,7 @@ export class Notifications {
     for (const [letter, eventClass] of Object.entries(EVENT_CLASSES)) {
       const isWanted = this.#classes.includes(letter);
       if (isWanted) this.#wanted.add(eventClass);
-      this.memory.want(eventClass, isWanted);
+      this.memory.enableEvents(eventClass, isWanted);
     }
   }
 }

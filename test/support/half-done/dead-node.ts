@@ -37,8 +37,8 @@ interface SlotSnapshot {
 
 export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
   const tags = await slotsOfTags(stage.node("A").client, 20_000);
-  const scene = (isIt: (slot: number) => boolean): Scene => {
-    const { tag, slot } = tags.findLast((each) => isIt(each.slot))!;
+  const scene = (matches: (slot: number) => boolean): Scene => {
+    const { tag, slot } = tags.findLast((each) => matches(each.slot))!;
     return new Scene(stage, slot, tag);
   };
   const incoming = scene((slot) => slot <= 5460);

@@ -39,7 +39,7 @@ export interface HalfDone {
 const PART = Scene.SAMPLES.slice(0, 5);
 const REST = Scene.SAMPLES.slice(5);
 
-export const KINDS: readonly HalfDone[] = [
+export const FIX_CASES: readonly HalfDone[] = [
   // --- One side open ------------------------------------------------------------------------------------------
   {
     name: "importing on the target only, no keys",

@@ -105,7 +105,7 @@ class Twins {
     this.#squeeze = new Squeeze(this.tight.memory, random);
     for (const at of LIMITS.values()) this.#limit(at, 64);
     for (const eventClass of Object.values(EVENT_CLASSES))
-      this.tight.memory.want(eventClass, random.chance(0.5));
+      this.tight.memory.enableEvents(eventClass, random.chance(0.5));
   }
 
   #limit(at: number, value: number): void {

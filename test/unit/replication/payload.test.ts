@@ -16,7 +16,7 @@ function read(
   for (let at = 0; at < all.length; at += size) {
     const part = reader.take(all.slice(at, at + size));
     for (const piece of part.pieces) body += decoder.decode(piece);
-    if (part.problem !== undefined) return { body, ended: false, rest: "", problem: part.problem };
+    if (part.error !== undefined) return { body, ended: false, rest: "", problem: part.error };
     if (part.ended) {
       const rest = decoder.decode(part.rest) + decoder.decode(all.slice(at + size));
       return { body, ended: true, rest, problem: undefined };

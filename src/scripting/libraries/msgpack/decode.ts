@@ -21,7 +21,7 @@ export class MsgpackDecoder {
   #reservedSlots = 0;
   #depth = 0;
   /** For each open table, the number of values still to decode. A map counts both keys and values. */
-  #wanted: number[] = [];
+  #remaining: number[] = [];
   /** For each open table, the index of the next array element, or 0 for a map. */
   #indexes: number[] = [];
 
@@ -68,7 +68,7 @@ export class MsgpackDecoder {
   #store(): void {
     const { api } = this.lua;
     for (; this.#depth > 0; this.#depth--) {
-      const remaining = --this.#wanted[this.#depth]!;
+      const remaining = --this.#remaining[this.#depth]!;
       const index = this.#indexes[this.#depth]!;
       if (index > 0) {
         api.lua_rawseti(this.#L, -2, index);
@@ -167,7 +167,7 @@ export class MsgpackDecoder {
   #open(remaining: number, index: number): boolean {
     if (remaining === 0) return false;
     this.#depth++;
-    this.#wanted[this.#depth] = remaining;
+    this.#remaining[this.#depth] = remaining;
     this.#indexes[this.#depth] = index;
     return true;
   }

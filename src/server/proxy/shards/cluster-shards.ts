@@ -9,7 +9,7 @@ import { formatAddress } from "../../client/addresses.ts";
 import type { Address, PoolSettings } from "../../config/proxy-settings.ts";
 import type { Log } from "../../node/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
-import type { Lane, Link } from "./link.ts";
+import type { ConnectionProfile, Link } from "./link.ts";
 import type { Links, Redirects, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";
@@ -22,19 +22,19 @@ const MIN_REFRESH_INTERVAL_MS = 100;
 const REPLY_TIMEOUT_MS = 1000;
 const FAST_REFRESH_INTERVAL_MS = 500;
 const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
-const LANE: Lane = { protocol: 2, database: 0 };
+const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
 
 const nameOf = ({ host, port }: Address): string => formatAddress(host, port);
 
 export class ClusterShards implements ShardSet, Redirects {
   shards: readonly Shard[] = [];
   revision = 0;
-  readonly sharesMessages = true;
+  readonly broadcastsMessages = true;
   readonly redirects = this;
   readonly slots: SlotHistory<Shard> = {
     masterOf: (slot) => {
       const master = this.shardAt(slot);
-      return master === this.#nobody ? undefined : master;
+      return master === this.#unassigned ? undefined : master;
     },
     movedAtMs: new Float64Array(SLOT_COUNT),
   };
@@ -43,7 +43,7 @@ export class ClusterShards implements ShardSet, Redirects {
   /** Who serves a slot: its master, then its replicas. */
   #owners: readonly (readonly Shard[])[];
   /** Stands for the master of slots that nobody serves. */
-  readonly #nobody: Shard;
+  readonly #unassigned: Shard;
   readonly #links = new Map<string, Links>();
   readonly #clock = new ShardClock(() => this.#tick());
   #refreshedAtMs = -Infinity;
@@ -58,8 +58,8 @@ export class ClusterShards implements ShardSet, Redirects {
     private readonly log: Log,
     private readonly changed: () => void,
   ) {
-    this.#nobody = this.#create("for this slot", undefined);
-    this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#nobody]);
+    this.#unassigned = this.#create("for this slot", undefined);
+    this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
     this.shards = settings.cluster.map((address) => this.#node(address));
     this.#refresh();
   }
@@ -69,7 +69,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   get refusedCount(): number {
-    return [...this.nodes, this.#nobody].reduce((sum, { counts }) => sum + counts.refused, 0);
+    return [...this.nodes, this.#unassigned].reduce((sum, { counts }) => sum + counts.refused, 0);
   }
 
   get isLocated(): boolean {
@@ -84,18 +84,18 @@ export class ClusterShards implements ShardSet, Redirects {
     return this.#owners[partition]![0]!;
   }
 
-  linksOf(lane: Lane, n: number): Links {
-    const share = n % this.settings.connectionCount;
-    const key = `${lane.protocol} ${lane.database} ${share} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
+  linksOf(profile: ConnectionProfile, n: number): Links {
+    const connectionIndex = n % this.settings.connectionCount;
+    const key = `${profile.protocol} ${profile.database} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
     const known = this.#links.get(key);
     if (known !== undefined) return known;
-    const linkTo = (node: Shard): Link => node.link(lane, share);
-    const readLane = { ...lane, readsReplicas: true } as const;
+    const linkTo = (node: Shard): Link => node.link(profile, connectionIndex);
+    const readProfile = { ...profile, readsReplicas: true } as const;
     const writes = this.#owners.map(([master]) => linkTo(master!));
     const reads =
       this.settings.readFrom === "master"
         ? writes
-        : this.#owners.map((nodes) => this.#reader(nodes, n).link(readLane, share));
+        : this.#owners.map((nodes) => this.#chooseReadNode(nodes, n).link(readProfile, connectionIndex));
     const links = { writes, reads, all: this.shards.map(linkTo) };
     this.#links.set(key, links);
     return links;
@@ -125,13 +125,16 @@ export class ClusterShards implements ShardSet, Redirects {
 
   #tick(): void {
     const nodes = [...this.#nodes.values()];
-    for (const node of nodes) node.checkTime();
-    const isOneSilent = nodes.some((node) => node.isSilent(REPLY_TIMEOUT_MS));
-    if (monotonicMs() - this.#refreshedAtMs >= (isOneSilent ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS))
+    for (const node of nodes) node.checkTimeout();
+    const isAnyUnresponsive = nodes.some((node) => node.isUnresponsive(REPLY_TIMEOUT_MS));
+    if (
+      monotonicMs() - this.#refreshedAtMs >=
+      (isAnyUnresponsive ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS)
+    )
       this.#refresh();
   }
 
-  #reader(nodes: readonly Shard[], n: number): Shard {
+  #chooseReadNode(nodes: readonly Shard[], n: number): Shard {
     const [master, ...replicas] = nodes;
     const readers = this.settings.readFrom === "any" || replicas.length === 0 ? nodes : replicas;
     return readers[n % readers.length] ?? master!;
@@ -160,18 +163,18 @@ export class ClusterShards implements ShardSet, Redirects {
     after(waitMs, () => {
       this.#refreshedAtMs = monotonicMs();
       const all = [...this.#nodes.values()];
-      const prompt = all.filter((node) => !node.isSilent(REPLY_TIMEOUT_MS));
-      const nodes = prompt.length === 0 ? all : prompt;
+      const responsive = all.filter((node) => !node.isUnresponsive(REPLY_TIMEOUT_MS));
+      const nodes = responsive.length === 0 ? all : responsive;
       const node = nodes[this.#next++ % nodes.length]!;
       let isOver = false;
-      const late = after(REPLY_TIMEOUT_MS, () => {
+      const timeout = after(REPLY_TIMEOUT_MS, () => {
         isOver = true;
         this.#isRefreshing = false;
         this.#refresh();
       });
       const receiver = new ReplyCollector((reply) => {
         if (isOver) return;
-        late.stop();
+        timeout.stop();
         this.#isRefreshing = false;
         try {
           this.#handleSlots(readSlots(readReply(reply), node.address?.host ?? ""), node);
@@ -180,7 +183,7 @@ export class ClusterShards implements ShardSet, Redirects {
           this.#refresh();
         }
       });
-      node.link(LANE, 0).send(receiver, CLUSTER_SLOTS);
+      node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
     });
   }
 
@@ -195,11 +198,11 @@ export class ClusterShards implements ShardSet, Redirects {
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
     if (this.#isolatedReplyCount > 0) return this.#refresh();
     this.#applySlots(ranges);
-    this.#forgetOthers();
+    this.#removeUnusedNodes();
   }
 
   /** Nodes that serve no slot any more are asked nothing, unless the configuration names them. */
-  #forgetOthers(): void {
+  #removeUnusedNodes(): void {
     const used = new Set(this.#owners.flat());
     for (const address of this.settings.cluster) used.add(this.#node(address));
     for (const [name, node] of this.#nodes) {
@@ -211,7 +214,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   #applySlots(ranges: readonly SlotOwners[]): void {
-    const owners: (readonly Shard[])[] = Array.from({ length: SLOT_COUNT }, () => [this.#nobody]);
+    const owners: (readonly Shard[])[] = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
     const masters = new Set<Shard>();
     for (const { first, last, nodes } of ranges) {
       const known = nodes.map((address) => this.#node(address));
@@ -228,11 +231,11 @@ export class ClusterShards implements ShardSet, Redirects {
       if (master !== this.#owners[slot]![0]) this.slots.movedAtMs[slot] = nowMs();
     const serving = new Set(owners.flat());
     for (const node of new Set(this.#owners.flat()))
-      if (!serving.has(node) || (this.shards.includes(node) && !masters.has(node))) node.wasReplaced();
+      if (!serving.has(node) || (this.shards.includes(node) && !masters.has(node))) node.onDemoted();
     this.#owners = owners;
     this.shards = [...masters];
     this.#links.clear();
-    if (this.settings.preconnects) for (const master of masters) master.link(LANE, 0).open();
+    if (this.settings.preconnects) for (const master of masters) master.link(DEFAULT_PROFILE, 0).open();
     this.revision++;
     this.changed();
   }

@@ -11,10 +11,10 @@ import { connectTo } from "./address.ts";
 import type { Shard } from "./shard.ts";
 import { ReplyCollector } from "./whole-reply.ts";
 
-export const KINDS = ["channel", "pattern", "shard"] as const;
-export type Kind = (typeof KINDS)[number];
+export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
+export type TopicKind = (typeof TOPIC_KINDS)[number];
 
-export const VERBS: Readonly<Record<Kind, readonly [subscribe: string, unsubscribe: string]>> = {
+export const VERBS: Readonly<Record<TopicKind, readonly [subscribe: string, unsubscribe: string]>> = {
   channel: ["subscribe", "unsubscribe"],
   pattern: ["psubscribe", "punsubscribe"],
   shard: ["ssubscribe", "sunsubscribe"],
@@ -23,9 +23,9 @@ export const VERBS: Readonly<Record<Kind, readonly [subscribe: string, unsubscri
 const CONNECT_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
 
-export class Feed {
+export class SubscriberLink {
   /** By kind: names as text that stands for bytes. */
-  readonly #wanted: Readonly<Record<Kind, Set<string>>> = {
+  readonly #subscriptions: Readonly<Record<TopicKind, Set<string>>> = {
     channel: new Set(),
     pattern: new Set(),
     shard: new Set(),
@@ -42,19 +42,19 @@ export class Feed {
   constructor(
     private readonly shard: Shard,
     private readonly onMessage: (message: Uint8Array) => void,
-    private readonly missed: (reason: string) => void,
+    private readonly onFailure: (reason: string) => void,
   ) {
-    shard.movers.add(this.#onMasterChanged);
+    shard.masterChangeListeners.add(this.#onMasterChanged);
   }
 
-  want(kind: Kind, name: string): void {
-    this.#wanted[kind].add(name);
+  subscribe(kind: TopicKind, name: string): void {
+    this.#subscriptions[kind].add(name);
     if (this.#connection === undefined) this.#connect();
     else this.#send(VERBS[kind][0], bytesOf(name));
   }
 
-  drop(kind: Kind, name: string): void {
-    if (this.#wanted[kind].delete(name)) this.#send(VERBS[kind][1], bytesOf(name));
+  unsubscribe(kind: TopicKind, name: string): void {
+    if (this.#subscriptions[kind].delete(name)) this.#send(VERBS[kind][1], bytesOf(name));
   }
 
   /** The shard does not answer: whoever waits is told why, and the connection is made anew. */
@@ -75,7 +75,7 @@ export class Feed {
   };
 
   close(): void {
-    this.shard.movers.delete(this.#onMasterChanged);
+    this.shard.masterChangeListeners.delete(this.#onMasterChanged);
     this.#isClosed = true;
     this.#retry?.stop();
     const connection = this.#connection;
@@ -108,7 +108,7 @@ export class Feed {
 
   #failed(reason: string): void {
     if (this.#isClosed) return;
-    this.missed(`ERR shard ${this.shard.name}: ${reason}`);
+    this.onFailure(`ERR shard ${this.shard.name}: ${reason}`);
     this.#retry = after(RETRY_MS, () => this.#connect());
   }
 
@@ -124,8 +124,8 @@ export class Feed {
     };
     const { password } = this.shard;
     if (password !== "") this.#send("AUTH", password);
-    for (const kind of KINDS) {
-      const names = [...this.#wanted[kind]].map(bytesOf);
+    for (const kind of TOPIC_KINDS) {
+      const names = [...this.#subscriptions[kind]].map(bytesOf);
       if (kind === "shard") for (const name of names) this.#send(VERBS[kind][0], name);
       else if (names.length > 0) this.#send(VERBS[kind][0], ...names);
     }

@@ -5,8 +5,8 @@ import { randomFraction } from "../../../io/random.ts";
 import { Distribution } from "../../../proxy/distribution.ts";
 import type { PoolSettings } from "../../config/proxy-settings.ts";
 import type { Log } from "../../node/log.ts";
-import type { Lane } from "./link.ts";
-import { Masters } from "./masters.ts";
+import type { ConnectionProfile } from "./link.ts";
+import { SentinelDiscovery } from "./masters.ts";
 import type { Links, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";
@@ -17,15 +17,15 @@ export const RETIRED_MS = 60_000;
 export class FixedShards implements ShardSet {
   readonly shards: readonly Shard[];
   readonly revision = 0;
-  readonly sharesMessages = false;
+  readonly broadcastsMessages = false;
   readonly redirects = undefined;
   readonly slots = undefined;
   readonly #distribution: Distribution;
   /** By shard: when one that was ejected is tried again. */
   readonly #retries: (Timer | undefined)[];
-  readonly #masters: Masters | undefined;
+  readonly #discovery: SentinelDiscovery | undefined;
   readonly #clock = new ShardClock(() => {
-    for (const shard of this.shards) shard.checkTime();
+    for (const shard of this.shards) shard.checkTimeout();
   });
 
   /** @param changed told when keys and channels belong to other shards than before */
@@ -39,9 +39,9 @@ export class FixedShards implements ShardSet {
     this.#retries = shards.map(() => undefined);
     const now = (): number => this.#clock.nowMs;
     this.shards = shards.map((shard, i) => new Shard(shard, settings, now, () => this.#eject(i)));
-    for (const [i, shard] of this.shards.entries()) shard.movers.add(() => this.#admit(i)); // another server may do better
-    this.#masters = sentinels.length === 0 ? undefined : new Masters(settings, this.shards, log);
-    this.#masters?.start();
+    for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // another server may do better
+    this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
+    this.#discovery?.start();
     if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
   }
 
@@ -65,13 +65,13 @@ export class FixedShards implements ShardSet {
     return this.shards[partition]!;
   }
 
-  linksOf(lane: Lane, n: number): Links {
-    const all = this.shards.map((shard) => shard.link(lane, n));
+  linksOf(profile: ConnectionProfile, n: number): Links {
+    const all = this.shards.map((shard) => shard.link(profile, n));
     return { all, writes: all, reads: all };
   }
 
   retire(): void {
-    this.#masters?.stop();
+    this.#discovery?.stop();
     for (const shard of this.shards) shard.retire();
     after(RETIRED_MS, () => this.stop());
   }
@@ -79,7 +79,7 @@ export class FixedShards implements ShardSet {
   stop(): void {
     this.#clock.stop();
     for (const retry of this.#retries) retry?.stop();
-    this.#masters?.stop();
+    this.#discovery?.stop();
     for (const shard of this.shards) shard.close();
   }
 
@@ -94,20 +94,20 @@ export class FixedShards implements ShardSet {
     this.log.warn(
       `Shard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
     );
-    this.#retries[index] = after(retryAfterMs, () => this.#admit(index));
-    this.#spread();
+    this.#retries[index] = after(retryAfterMs, () => this.#readmit(index));
+    this.#redistribute();
   }
 
-  #admit(index: number): void {
+  #readmit(index: number): void {
     const retry = this.#retries[index];
     if (retry === undefined) return;
     retry.stop();
     this.#retries[index] = undefined;
     this.log.notice(`Shard ${this.shards[index]!.name} added back to the pool`);
-    this.#spread();
+    this.#redistribute();
   }
 
-  #spread(): void {
+  #redistribute(): void {
     this.#distribution.include(this.#retries.map((retry) => retry === undefined));
     this.changed();
   }

@@ -12,7 +12,7 @@ import type { Address } from "../../config/proxy-settings.ts";
 import { addressText, connectTo } from "./address.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, wantsNoPassword, ReplyCollector } from "./whole-reply.ts";
+import { errorText, isNoPasswordError, ReplyCollector } from "./whole-reply.ts";
 
 /** Who waits for a reply. */
 export interface ReplyReceiver {
@@ -27,7 +27,7 @@ export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
 }
 
 /** What the connections of a client are like: clients of the same kind share them. */
-export interface Lane {
+export interface ConnectionProfile {
   readonly protocol: 2 | 3;
   readonly database: number;
   /** Replicas of a cluster are to answer too. */
@@ -59,15 +59,15 @@ export interface Destination {
   /** How long it may take to accept a connection. */
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
-  reached(): void;
-  missed(): void;
+  onSuccess(): void;
+  onFailure(): void;
 }
 
 const MINUS = "-".charCodeAt(0);
 /** After a failure the next try comes no sooner. */
 const RETRY_MS = 20;
 
-interface Early {
+interface QueuedRequest {
   readonly bytes: Uint8Array;
   readonly receiver: ReplyReceiver;
 }
@@ -76,25 +76,25 @@ export class Link {
   /** Connections made so far: what a server knows of one it has forgotten on the next. */
   connectionCount = 0;
   /** What is asked on it may take as long as it likes. */
-  isPatient = false;
+  isBlocking = false;
   #connection: Connection | undefined;
   /** Undefined until the server has agreed to all that is to be so on the connection. */
   #outbox: Outbox | undefined;
   /** Requests that wait for that; undefined = none is being made. */
-  #early: Early[] | undefined;
-  #earlyBytes = 0;
+  #queued: QueuedRequest[] | undefined;
+  #unsentBytes = 0;
   readonly #inFlight = new Fifo<ReplyReceiver>();
   #scanner = new ReplyScanner();
   #failure: { readonly error: ReplyError; readonly untilMs: number } | undefined;
   #isRetired = false;
   #hasEnded = false;
   /** When a reply came last, or the first of those awaited was asked for. */
-  #movedAtMs = 0;
+  #progressAtMs = 0;
   readonly #counts: Counts;
 
   constructor(
     private readonly destination: Destination,
-    private readonly lane: Lane,
+    private readonly profile: ConnectionProfile,
     private readonly nowMs: () => number,
   ) {
     this.#counts = destination.counts;
@@ -102,7 +102,7 @@ export class Link {
 
   /** Requests without a reply. */
   get pendingCount(): number {
-    return this.#inFlight.count + this.earlyCount;
+    return this.#inFlight.count + this.unsentCount;
   }
 
   /** Requests that have gone out and have no reply yet, and their bytes. */
@@ -111,17 +111,17 @@ export class Link {
   }
 
   /** Requests that wait for the connection. */
-  get earlyCount(): number {
-    return this.#early?.length ?? 0;
+  get unsentCount(): number {
+    return this.#queued?.length ?? 0;
   }
 
-  get earlyBytes(): number {
-    return this.#earlyBytes;
+  get unsentBytes(): number {
+    return this.#unsentBytes;
   }
 
   /** Bytes of requests that the shard has not taken yet. */
   get queuedBytes(): number {
-    return this.#earlyBytes + (this.#connection?.queuedBytes ?? 0);
+    return this.#unsentBytes + (this.#connection?.queuedBytes ?? 0);
   }
 
   /** Number of the connection that what is sent now goes out on. */
@@ -132,17 +132,17 @@ export class Link {
   /** Sends the request in [from, to); the bytes may be used again when this returns. */
   send(receiver: ReplyReceiver, bytes: Uint8Array, from = 0, to = bytes.length): void {
     if (this.#outbox !== undefined) return this.#write(this.#outbox, bytes, from, to, receiver);
-    const failure = this.#early === undefined ? this.#connect() : undefined;
+    const failure = this.#queued === undefined ? this.#connect() : undefined;
     if (failure !== undefined) {
       this.#counts.refused++;
       return receiver.fail(failure);
     }
-    this.#early?.push({ bytes: bytes.slice(from, to), receiver });
-    this.#earlyBytes += to - from;
+    this.#queued?.push({ bytes: bytes.slice(from, to), receiver });
+    this.#unsentBytes += to - from;
   }
 
   #write(outbox: Outbox, bytes: Uint8Array, from: number, to: number, receiver: ReplyReceiver): void {
-    if (this.#inFlight.count === 0) this.#movedAtMs = this.nowMs();
+    if (this.#inFlight.count === 0) this.#progressAtMs = this.nowMs();
     this.#inFlight.push(receiver, to - from);
     this.#counts.requests++;
     this.#counts.requestBytes += to - from;
@@ -151,25 +151,25 @@ export class Link {
 
   /** Makes the connection before it is needed. */
   open(): void {
-    if (this.#connection === undefined && this.#early === undefined) this.#connect();
+    if (this.#connection === undefined && this.#queued === undefined) this.#connect();
   }
 
   /** Whoever waits longer than this for a reply is told so, and all others with it: what comes later would be taken for theirs. */
-  checkTime(limitMs: number): void {
-    if (!this.isSilent(limitMs)) return;
+  checkTimeout(limitMs: number): void {
+    if (!this.isUnresponsive(limitMs)) return;
     this.#counts.timedOut++;
-    this.destination.missed();
+    this.destination.onFailure();
     this.close(`no reply within ${limitMs} ms; the command may have been executed`);
   }
 
   /** Whether nobody who waits for a reply, and not for an element of a list, has got one for so long. */
-  isSilent(forMs: number): boolean {
-    return !this.isPatient && this.#inFlight.count > 0 && this.nowMs() - this.#movedAtMs > forMs;
+  isUnresponsive(forMs: number): boolean {
+    return !this.isBlocking && this.#inFlight.count > 0 && this.nowMs() - this.#progressAtMs > forMs;
   }
 
   /** Gives up what was asked by then, unless a reply has come since. */
   closeIfStalled(sinceMs: number, reason: string): void {
-    if (this.#inFlight.count > 0 && this.#movedAtMs <= sinceMs) this.close(reason);
+    if (this.#inFlight.count > 0 && this.#progressAtMs <= sinceMs) this.close(reason);
   }
 
   /** Closes as soon as nobody waits for a reply any more. */
@@ -204,16 +204,16 @@ export class Link {
     if (this.#hasEnded) return this.#error("the connection was closed");
     if (address === undefined) return this.#error("its address is unknown");
     if (this.#failure !== undefined && this.nowMs() < this.#failure.untilMs) return this.#failure.error;
-    this.#early = [];
-    const attempt = this.#early;
+    this.#queued = [];
+    const attempt = this.#queued;
     const opened = contained((connection: Connection) => {
-      if (this.#early === attempt) this.#opened(connection);
+      if (this.#queued === attempt) this.#opened(connection);
       else connection.close();
     });
     const refused = contained((reason: unknown) => {
-      if (this.#early !== attempt) return;
+      if (this.#queued !== attempt) return;
       this.#counts.failed++;
-      this.destination.missed();
+      this.destination.onFailure();
       this.#failConnect(this.#error(fromUnicode(reasonOf(reason))));
     });
     connectTo(address, this.destination.connectTimeoutMs).then(opened, refused);
@@ -241,15 +241,15 @@ export class Link {
         if (this.#connection !== connection) return;
         if (hasEnded) this.#counts.lost++;
         else this.#counts.failed++;
-        if (this.pendingCount > 0) this.destination.missed();
+        if (this.pendingCount > 0) this.destination.onFailure();
         this.close("the connection was lost; the command may have been executed");
       },
     };
-    this.#greet(new Outbox(connection, () => false, SHARD_BUFFER_BYTES), this.#greetings());
+    this.#handshake(new Outbox(connection, () => false, SHARD_BUFFER_BYTES), this.#handshakeRequests());
   }
 
-  #greetings(): readonly (readonly Part[])[] {
-    const { protocol, database, readsReplicas } = this.lane;
+  #handshakeRequests(): readonly (readonly Part[])[] {
+    const { protocol, database, readsReplicas } = this.profile;
     const { password } = this.destination;
     return [
       ...(password === "" ? [] : [["AUTH", password]]),
@@ -260,31 +260,31 @@ export class Link {
   }
 
   /** All of it must be agreed to before anything else is asked: a write in another database would be lost. */
-  #greet(outbox: Outbox, [request, ...more]: readonly (readonly Part[])[]): void {
+  #handshake(outbox: Outbox, [request, ...more]: readonly (readonly Part[])[]): void {
     if (request === undefined) return this.#begin(outbox);
     const bytes = encodeRequest(request);
     const receiver = new ReplyCollector((reply) => {
       if (this.#connection === undefined) return; // it was lost
-      if (reply[0] !== MINUS) return this.#greet(outbox, more);
+      if (reply[0] !== MINUS) return this.#handshake(outbox, more);
       const reason = errorText(reply);
-      if (request[0] === "AUTH" && wantsNoPassword(reason)) return this.#greet(outbox, more);
+      if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
       this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
     });
     this.#write(outbox, bytes, 0, bytes.length, receiver);
   }
 
   #begin(outbox: Outbox): void {
-    const early = this.#early ?? [];
-    this.#early = undefined;
-    this.#earlyBytes = 0;
+    const queued = this.#queued ?? [];
+    this.#queued = undefined;
+    this.#unsentBytes = 0;
     this.#failure = undefined;
     this.#outbox = outbox;
     this.connectionCount++;
-    for (const { bytes, receiver } of early) this.send(receiver, bytes);
+    for (const { bytes, receiver } of queued) this.send(receiver, bytes);
   }
 
   #received(chunk: Uint8Array): void {
-    this.#movedAtMs = this.nowMs();
+    this.#progressAtMs = this.nowMs();
     this.#counts.responseBytes += chunk.length;
     const connection = this.#connection;
     for (let at = 0; at < chunk.length && this.#connection === connection;) {
@@ -300,7 +300,7 @@ export class Link {
       receiver.take(chunk, at, end, true);
       at = end;
     }
-    this.destination.reached();
+    this.destination.onSuccess();
     if (this.#isRetired && this.pendingCount === 0) this.close();
   }
 
@@ -313,14 +313,14 @@ export class Link {
   }
 
   #failAll(error: ReplyError): void {
-    const early = this.#early ?? [];
-    this.#early = undefined;
-    this.#earlyBytes = 0;
+    const queued = this.#queued ?? [];
+    this.#queued = undefined;
+    this.#unsentBytes = 0;
     const inFlight: ReplyReceiver[] = [];
     for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
       inFlight.push(receiver);
     for (const receiver of inFlight) receiver.fail(error);
-    for (const { receiver } of early) receiver.fail(error);
+    for (const { receiver } of queued) receiver.fail(error);
   }
 
   #error(reason: string): ReplyError {

@@ -9,16 +9,16 @@ import { formatAddress } from "../../client/addresses.ts";
 import { type Address, isSameAddress, type PoolSettings } from "../../config/proxy-settings.ts";
 import type { Log } from "../../node/log.ts";
 import type { Shard } from "./shard.ts";
-import { wantsNoPassword } from "./whole-reply.ts";
+import { isNoPasswordError } from "./whole-reply.ts";
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** A sentinel that could not be reached is tried again so often, and all are asked whether something was missed. */
 const POLL_INTERVAL_MS = 2000;
 /** For so long after a failover a sentinel may not have heard of it. */
-const LATE_MS = 10_000;
+const STALE_REPLY_WINDOW_MS = 10_000;
 
-export class Masters {
-  readonly #watchers: readonly Watcher[];
+export class SentinelDiscovery {
+  readonly #sentinels: readonly SentinelClient[];
   #timer: Timer | undefined;
   /** By name, where a master was before a failover that was told of, and when that was. */
   readonly #former = new Map<string, { readonly address: Address; readonly atMs: number }>();
@@ -30,23 +30,23 @@ export class Masters {
   ) {
     const names = shards.map(({ name }) => name);
     const login = ["AUTH", ...(sentinelUser === "" ? [] : [sentinelUser]), sentinelPassword];
-    this.#watchers = sentinels.map((sentinel) => {
+    this.#sentinels = sentinels.map((sentinel) => {
       const sentinelAddress = formatAddress(sentinel.host, sentinel.port);
-      const complain = (reason: string): void =>
+      const reportError = (reason: string): void =>
         log.write("warning", `Cannot use sentinel ${sentinelAddress}: ${reason}`);
-      return new Watcher(
+      return new SentinelClient(
         sentinel,
         sentinelPassword === "" ? undefined : login,
         names,
         (name, to) => this.#onMasterAddress(name, to),
-        complain,
+        reportError,
       );
     });
   }
 
   start(): void {
     const poll = (): void => {
-      for (const watcher of this.#watchers) watcher.poll();
+      for (const client of this.#sentinels) client.poll();
     };
     poll();
     this.#timer = every(POLL_INTERVAL_MS, poll);
@@ -54,7 +54,7 @@ export class Masters {
 
   stop(): void {
     this.#timer?.stop();
-    for (const watcher of this.#watchers) watcher.close();
+    for (const client of this.#sentinels) client.close();
   }
 
   /** @param to undefined = what sentinels say when asked is to decide */
@@ -68,29 +68,33 @@ export class Masters {
       this.#former.set(name, { address: before, atMs: monotonicMs() });
     const former = this.#former.get(name);
     // Sentinels hear of a failover one after the other: most of them may still name the old master.
-    if (to === undefined && isSameAddress(former?.address, address) && monotonicMs() - former!.atMs < LATE_MS)
+    if (
+      to === undefined &&
+      isSameAddress(former?.address, address) &&
+      monotonicMs() - former!.atMs < STALE_REPLY_WINDOW_MS
+    )
       return;
     this.log.write(
       before === undefined ? "notice" : "warning",
       `The master of shard ${name} is now at ${formatAddress(address.host, address.port)}`,
     );
-    shard.moveTo(address);
+    shard.switchMaster(address);
   }
 
   /** What more than half of those say that answered. */
   #majority(name: string): Address | undefined {
-    const addresses = this.#watchers.flatMap((watcher) => watcher.masters.get(name) ?? []);
+    const addresses = this.#sentinels.flatMap((client) => client.masters.get(name) ?? []);
     return addresses.find(
       (reported) => addresses.filter((other) => isSameAddress(other, reported)).length * 2 > addresses.length,
     );
   }
 }
 
-class Watcher {
+class SentinelClient {
   /** Where this sentinel has the masters, by name. */
   readonly masters = new Map<string, Address>();
   #subscription: Connection | undefined;
-  #questions: Connection | undefined;
+  #commandConnection: Connection | undefined;
   #isConnecting = false;
   /** What was wrong with it last, and not only for this moment. */
   #lastError = "";
@@ -104,19 +108,19 @@ class Watcher {
     private readonly login: readonly string[] | undefined,
     private readonly names: readonly string[],
     private readonly onMasterAddress: (name: string, to: Address | undefined) => void,
-    private readonly complain: (reason: string) => void,
+    private readonly reportError: (reason: string) => void,
   ) {}
 
   /** Subscribes if that is not so yet, and asks for all masters. */
   poll(): void {
-    if (this.#subscription === undefined || this.#questions === undefined) return this.#connect();
+    if (this.#subscription === undefined || this.#commandConnection === undefined) return this.#connect();
     for (const name of this.names)
-      this.#questions.send(encodeRequest(["SENTINEL", "get-master-addr-by-name", name]));
+      this.#commandConnection.send(encodeRequest(["SENTINEL", "get-master-addr-by-name", name]));
   }
 
   close(): void {
-    const connections = [this.#subscription, this.#questions];
-    this.#subscription = this.#questions = undefined;
+    const connections = [this.#subscription, this.#commandConnection];
+    this.#subscription = this.#commandConnection = undefined;
     for (const connection of connections) connection?.close();
   }
 
@@ -129,17 +133,17 @@ class Watcher {
     const settled = contained((results: readonly PromiseSettledResult<Connection>[]) => {
       this.#isConnecting = false;
       const connected = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
-      const [subscription, questions] = connected;
-      if (subscription === undefined || questions === undefined) {
+      const [subscription, commandConnection] = connected;
+      if (subscription === undefined || commandConnection === undefined) {
         for (const connection of connected) connection.close();
         const refused = results.find((result) => result.status === "rejected");
         return this.#reportIfNew(reasonOf(refused?.reason));
       }
       this.#subscription = subscription;
-      this.#questions = questions;
+      this.#commandConnection = commandConnection;
       this.#listen(subscription, (value) => this.#onSwitchMaster(value));
       let next = 0;
-      this.#listen(questions, (value) =>
+      this.#listen(commandConnection, (value) =>
         this.#onAddressReply(this.names[next++ % this.names.length]!, value),
       );
       subscription.send(encodeRequest(["SUBSCRIBE", "+switch-master"]));
@@ -150,14 +154,14 @@ class Watcher {
 
   #listen(connection: Connection, take: (value: ReplyValue) => void): void {
     const reader = new ReplyReader();
-    let isKnown = this.login === undefined;
+    let isAuthenticated = this.login === undefined;
     if (this.login !== undefined) connection.send(encodeRequest(this.login));
     const onReply = (value: ReplyValue): void => {
-      if (connection !== this.#subscription && connection !== this.#questions) return; // refused, and closed
-      if (isKnown) return take(value);
-      isKnown = true;
+      if (connection !== this.#subscription && connection !== this.#commandConnection) return; // refused, and closed
+      if (isAuthenticated) return take(value);
+      isAuthenticated = true;
       // One that asks for no password serves all the same.
-      if (!(value instanceof Error) || wantsNoPassword(value.message)) return;
+      if (!(value instanceof Error) || isNoPasswordError(value.message)) return;
       this.close();
       this.#reportIfNew(value.message);
     };
@@ -166,7 +170,7 @@ class Watcher {
         if (reader.read(chunk, onReply) !== undefined) this.close(); // no sentinel
       },
       closed: () => {
-        if (connection === this.#subscription || connection === this.#questions) this.close();
+        if (connection === this.#subscription || connection === this.#commandConnection) this.close();
       },
     };
   }
@@ -193,7 +197,7 @@ class Watcher {
   }
 
   #reportIfNew(error: string): void {
-    if (error !== this.#lastError) this.complain(error);
+    if (error !== this.#lastError) this.reportError(error);
     this.#lastError = error;
   }
 }

@@ -7,7 +7,7 @@ import { copyBytes } from "../../../resp/copies.ts";
 
 const FIRST_BYTES = 512;
 /** From here on a run that nothing else goes with is not copied first. */
-const ALONE_BYTES = 2048;
+const DIRECT_WRITE_BYTES = 2048;
 /** Longer runs are written by themselves. */
 const LONG_BYTES = 16_384;
 /** What goes to a shard in a turn, from all clients, should fit. */
@@ -43,7 +43,7 @@ export class Outbox {
   /** Takes the bytes in [from, to); they may be used again when this returns. */
   put(bytes: Uint8Array, from: number, to: number): void {
     const length = to - from;
-    if (length > LONG_BYTES || (length > ALONE_BYTES && this.#end === 0 && !this.expectsMore())) {
+    if (length > LONG_BYTES || (length > DIRECT_WRITE_BYTES && this.#end === 0 && !this.expectsMore())) {
       this.flush();
       return this.connection.write(bytes, from, to);
     }
@@ -74,8 +74,8 @@ export class Outbox {
     if (this.#end + length > this.maxBytes) this.flush();
     const needed = this.#end + length;
     if (needed <= this.#bytes.length) return;
-    const roomier = new Uint8Array(Math.min(this.maxBytes, needed * 2));
-    roomier.set(this.#bytes.subarray(0, this.#end));
-    this.#bytes = roomier;
+    const larger = new Uint8Array(Math.min(this.maxBytes, needed * 2));
+    larger.set(this.#bytes.subarray(0, this.#end));
+    this.#bytes = larger;
   }
 }

@@ -8,24 +8,24 @@ import type { Redirects } from "./shard-set.ts";
 import type { Shard } from "./shard.ts";
 import { errorText, ignoreReply } from "./whole-reply.ts";
 
-export const MOST_REDIRECTS = 16;
+export const MAX_REDIRECTS = 16;
 /** Keys of one request may be on both sides of a slot that moves: that is soon over. */
 export const TRY_AGAIN_MS = 10;
 export const ASKING = encodeRequest(["ASKING"]);
 const MINUS = "-".charCodeAt(0);
 
 /** Where a request goes next. */
-export interface Way {
+export interface RetryContext {
   readonly redirects: Redirects;
   /** A connection to a shard that was not the one first asked. */
   linkTo(shard: Shard): Link;
   /** Whether it overtakes nothing when it is sent again later. */
-  mayRepeat(): boolean;
+  claimRetry(): boolean;
   /** Of what changes nothing: answers when the replica asked for it cannot. */
   readonly master?: Link | undefined;
 }
 
-export class Redirected implements ReplyReceiver {
+export class RedirectingRequest implements ReplyReceiver {
   /** Undefined = what comes is no error, and passed on as it comes. */
   #error: Uint8Array[] | undefined = [];
   #redirects = 0;
@@ -33,7 +33,7 @@ export class Redirected implements ReplyReceiver {
   constructor(
     private readonly request: Uint8Array,
     private readonly receiver: ReplyReceiver,
-    private readonly way: Way,
+    private readonly retryContext: RetryContext,
     private link: Link,
   ) {}
 
@@ -56,7 +56,7 @@ export class Redirected implements ReplyReceiver {
 
   /** @returns whether that is of use, and was not done before */
   #retryOnMaster(): boolean {
-    const { master } = this.way;
+    const { master } = this.retryContext;
     if (master === undefined || master === this.link) return false;
     this.#error = [];
     this.link = master;
@@ -66,16 +66,16 @@ export class Redirected implements ReplyReceiver {
 
   /** @returns whether it was sent again */
   #follow(error: string): boolean {
-    if (++this.#redirects > MOST_REDIRECTS) return false;
+    if (++this.#redirects > MAX_REDIRECTS) return false;
     if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#retryOnMaster();
     if (error.startsWith("TRYAGAIN ")) {
-      if (!this.way.mayRepeat()) return false;
+      if (!this.retryContext.claimRetry()) return false;
       after(TRY_AGAIN_MS, () => this.send());
       return true;
     }
-    const found = this.way.redirects.follow(error);
+    const found = this.retryContext.redirects.follow(error);
     if (found === undefined) return false;
-    this.link = this.way.linkTo(found.shard);
+    this.link = this.retryContext.linkTo(found.shard);
     if (found.isAsking) this.link.send(ignoreReply, ASKING);
     this.send();
     return true;

@@ -2,7 +2,7 @@
 // transactions go over to it.
 import type { SlotHistory } from "../../../proxy/slot-scan.ts";
 import type { PoolSettings } from "../../config/proxy-settings.ts";
-import type { Lane, Link } from "./link.ts";
+import type { ConnectionProfile, Link } from "./link.ts";
 import type { Shard } from "./shard.ts";
 
 /** Connections that clients of one kind share. */
@@ -27,12 +27,12 @@ export interface ShardSet {
   /** Counts the changes of shards and places. */
   readonly revision: number;
   /** What one shard publishes is heard from all of them. */
-  readonly sharesMessages: boolean;
+  readonly broadcastsMessages: boolean;
   /** Where a key belongs: keys of one place are always together. Of a cluster it is the slot, otherwise the shard. */
   partitionOf(bytes: Uint8Array, from: number, to: number): number;
   shardAt(partition: number): Shard;
   /** @param n which of the connections that clients of the lane share; any number will do */
-  linksOf(lane: Lane, n: number): Links;
+  linksOf(profile: ConnectionProfile, n: number): Links;
   /** Follows a shard's word that a key is elsewhere; undefined = shards say no such thing. */
   readonly redirects: Redirects | undefined;
   /** Of a cluster. */

@@ -2,15 +2,15 @@
 import { after } from "../../../io/clock.ts";
 import type { StatsTree } from "../../../proxy/numbers.ts";
 import type { Address, PoolSettings, ShardSettings } from "../../config/proxy-settings.ts";
-import type { Counts, Destination, Lane } from "./link.ts";
+import type { Counts, Destination, ConnectionProfile } from "./link.ts";
 import { Link } from "./link.ts";
 
 /** Without a `timeout` of the pool. */
 const CONNECT_TIMEOUT_MS = 2000;
-const REPLACED = "this node is no longer the master; the command may have been executed";
-const REPLACES = "the master changed; the previous master may have executed the command";
+const NO_LONGER_MASTER = "this node is no longer the master; the command may have been executed";
+const MASTER_CHANGED = "the master changed; the previous master may have executed the command";
 /** A master that was replaced, and lives, tells those who wait within this time that it is none any more. */
-const REPLACED_MS = 1000;
+const DEMOTION_GRACE_MS = 1000;
 
 export class Shard implements Destination {
   readonly name: string;
@@ -32,9 +32,9 @@ export class Shard implements Destination {
   /** Since it answered last. */
   #failures = 0;
   /** Told when another server is the master. */
-  readonly movers = new Set<() => void>();
+  readonly masterChangeListeners = new Set<() => void>();
   /** Shared by clients. */
-  readonly #lanes = new Map<string, readonly Link[]>();
+  readonly #sharedLinks = new Map<string, readonly Link[]>();
   readonly #dedicatedLinks = new Set<Link>();
 
   /** @param failed told when it has failed as often as the pool bears */
@@ -42,7 +42,7 @@ export class Shard implements Destination {
     settings: ShardSettings,
     readonly pool: PoolSettings,
     private readonly nowMs: () => number,
-    private readonly failed: () => void,
+    private readonly onFailureLimit: () => void,
   ) {
     this.name = settings.name;
     this.address = settings.address;
@@ -57,19 +57,19 @@ export class Shard implements Destination {
   }
 
   /** @param n which of the connections that clients of the lane share; any number will do */
-  link(lane: Lane, n: number): Link {
-    const key = `${lane.protocol} ${lane.database} ${lane.readsReplicas}`;
-    let links = this.#lanes.get(key);
+  link(profile: ConnectionProfile, n: number): Link {
+    const key = `${profile.protocol} ${profile.database} ${profile.readsReplicas}`;
+    let links = this.#sharedLinks.get(key);
     if (links === undefined) {
-      links = Array.from({ length: this.pool.connectionCount }, () => new Link(this, lane, this.nowMs));
-      this.#lanes.set(key, links);
+      links = Array.from({ length: this.pool.connectionCount }, () => new Link(this, profile, this.nowMs));
+      this.#sharedLinks.set(key, links);
     }
     return links[n % links.length]!;
   }
 
   /** A connection for one client alone, which is to end it by `endOwn`. */
-  openDedicatedLink(lane: Lane): Link {
-    const link = new Link(this, lane, this.nowMs);
+  openDedicatedLink(profile: ConnectionProfile): Link {
+    const link = new Link(this, profile, this.nowMs);
     this.#dedicatedLinks.add(link);
     return link;
   }
@@ -80,40 +80,40 @@ export class Shard implements Destination {
   }
 
   /** Another server is the master now. */
-  moveTo(address: Address): void {
+  switchMaster(address: Address): void {
     this.address = address;
     this.#failures = 0;
-    for (const link of this.#dedicatedLinks) link.close(REPLACES);
+    for (const link of this.#dedicatedLinks) link.close(MASTER_CHANGED);
     for (const link of this.#shared()) {
-      link.close(REPLACES);
+      link.close(MASTER_CHANGED);
       link.open();
     }
-    for (const listener of this.movers) listener();
+    for (const listener of this.masterChangeListeners) listener();
   }
 
   /** A cluster has given all its slots to others. Should it hang, those who wait for it would wait in vain. */
-  wasReplaced(): void {
+  onDemoted(): void {
     const atMs = this.nowMs();
-    after(REPLACED_MS, () => {
-      for (const link of this.#all()) link.closeIfStalled(atMs, REPLACED);
+    after(DEMOTION_GRACE_MS, () => {
+      for (const link of this.#all()) link.closeIfStalled(atMs, NO_LONGER_MASTER);
     });
   }
 
   /** Whether somebody has waited for a reply for so long. */
-  isSilent(forMs: number): boolean {
-    return [...this.#all()].some((link) => link.isSilent(forMs));
+  isUnresponsive(forMs: number): boolean {
+    return [...this.#all()].some((link) => link.isUnresponsive(forMs));
   }
 
-  checkTime(): void {
-    if (this.pool.timeoutMs > 0) for (const link of this.#all()) link.checkTime(this.pool.timeoutMs);
+  checkTimeout(): void {
+    if (this.pool.timeoutMs > 0) for (const link of this.#all()) link.checkTimeout(this.pool.timeoutMs);
   }
 
-  reached(): void {
+  onSuccess(): void {
     this.#failures = 0;
   }
 
-  missed(): void {
-    if (++this.#failures === this.pool.failureLimit) this.failed();
+  onFailure(): void {
+    if (++this.#failures === this.pool.failureLimit) this.onFailureLimit();
     if (this.#failures >= this.pool.failureLimit) this.#failures = 0;
   }
 
@@ -127,7 +127,7 @@ export class Shard implements Destination {
   }
 
   /** As Twemproxy names them. */
-  numbers(): StatsTree {
+  counters(): StatsTree {
     const { counts } = this;
     const links = [...this.#all()];
     const sum = (count: (link: Link) => number): number => links.reduce((all, link) => all + count(link), 0);
@@ -141,15 +141,15 @@ export class Shard implements Destination {
       request_bytes: counts.requestBytes,
       responses: counts.responses,
       response_bytes: counts.responseBytes,
-      in_queue: sum((link) => link.earlyCount),
-      in_queue_bytes: sum((link) => link.earlyBytes),
+      in_queue: sum((link) => link.unsentCount),
+      in_queue_bytes: sum((link) => link.unsentBytes),
       out_queue: sum((link) => link.sent.count),
       out_queue_bytes: sum((link) => link.sent.size),
     };
   }
 
   *#shared(): Generator<Link> {
-    for (const links of this.#lanes.values()) yield* links;
+    for (const links of this.#sharedLinks.values()) yield* links;
   }
 
   *#all(): Generator<Link> {

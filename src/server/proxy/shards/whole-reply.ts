@@ -28,7 +28,7 @@ export function bulksOf(reply: Uint8Array, maxCount = Number.POSITIVE_INFINITY):
 }
 
 /** What a server says to AUTH that wants no password, today and before Redis 6. To Twemproxy, too, it is as good as any other. */
-export const wantsNoPassword = (error: string): boolean =>
+export const isNoPasswordError = (error: string): boolean =>
   error === NO_PASSWORD.message || error === "ERR Client sent AUTH, but no password is set";
 
 /** Waits for a whole reply, an error included. */
@@ -48,7 +48,7 @@ export class ReplyCollector implements ReplyReceiver {
 }
 
 /** Asks a server something; the reply is whole, and may be an error. */
-export const replyOf = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
+export const sendRequest = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
 /** Passes over a reply that says nothing new. */

@@ -66,10 +66,10 @@ class Copying {
     );
     const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
     this.snapshot = new Snapshot(node.snapshots.source, writer, origin);
-    const failed = (error: unknown): never => {
+    const onFailed = (error: unknown): never => {
       throw error;
     };
-    node.snapshots.add(this.snapshot, { failed, isWaitedFor: none });
+    node.snapshots.add(this.snapshot, { onFailed, isWaitedFor: none });
   }
 
   /** The same is in a node made of the copy. */

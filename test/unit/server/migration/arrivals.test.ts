@@ -282,7 +282,7 @@ test("what is added to a long value waits for a snapshot that is still to write 
     usedMemory: 0,
     aofBase: false,
   });
-  node.snapshots.add(snapshot, { failed: () => {}, isWaitedFor: () => {} });
+  node.snapshots.add(snapshot, { onFailed: () => {}, isWaitedFor: () => {} });
   expect(copy.mustWait).toBe(true);
   while (copy.mustWait) snapshot.step(() => false);
   copy.feed(rdb.subarray(half));

@@ -59,7 +59,7 @@ test("a snapshot begun while a key is in flight holds it, though it arrives befo
   const writer = new RdbWriter(undefined, (piece) => void pieces.push(piece.slice()));
   const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
   const snapshot = new Snapshot(node.snapshots.source, writer, origin);
-  node.snapshots.add(snapshot, { failed: (error) => expect(error).toBeUndefined(), isWaitedFor: () => {} });
+  node.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined(), isWaitedFor: () => {} });
   target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   expect(node.keys.size(0)).toBe(0);

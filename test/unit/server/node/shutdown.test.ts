@@ -35,7 +35,7 @@ test("all is in the file, and nobody is served meanwhile", async () => {
   node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
-  expect(node.shutdown.isUnderWay).toBe(true);
+  expect(node.shutdown.isInProgress).toBe(true);
   expect(peer.ask("SET", "late", "x")).toBe("");
   await eventually(() => hasEnded, 10_000, "the end");
   expect(answers).toEqual([undefined]);

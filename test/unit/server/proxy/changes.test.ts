@@ -100,8 +100,8 @@ test("an ejected shard has its keys again as soon as sentinels have replaced its
   const places = (): number[] => keys.map((key) => shards.partitionOf(key, 0, key.length));
   const before = places();
   expect(new Set(before)).toEqual(new Set([0, 1]));
-  for (let i = 0; i < settings!.failureLimit; i++) shards.shards[0]!.missed();
+  for (let i = 0; i < settings!.failureLimit; i++) shards.shards[0]!.onFailure();
   expect(new Set(places())).toEqual(new Set([1]));
-  shards.shards[0]!.moveTo({ host: "127.0.0.1", port: 2 });
+  shards.shards[0]!.switchMaster({ host: "127.0.0.1", port: 2 });
   expect(places()).toEqual(before);
 });

@@ -1,7 +1,7 @@
 // The connection by which a proxy hears what a shard publishes, when the shard's master changes.
 import { expect, test } from "bun:test";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { Feed } from "../../../../src/server/proxy/shards/feed.ts";
+import { SubscriberLink } from "../../../../src/server/proxy/shards/feed.ts";
 import { Shard } from "../../../../src/server/proxy/shards/shard.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -20,14 +20,14 @@ test("a master that was replaced while it was being connected to is not listened
   const [first, second] = ports.map((port) => ({ host: "127.0.0.1", port }));
   const [settings] = readSettings("a:\n  listen: 127.0.0.1:1\n  servers: [127.0.0.1:1:1]\n", "proxy.yml");
   const shard = new Shard({ name: "one", weight: 1, address: first }, settings!, Date.now, () => {});
-  const feed = new Feed(
+  const feed = new SubscriberLink(
     shard,
     () => {},
     () => {},
   );
   scope.defer(() => feed.close());
-  feed.want("channel", "news");
-  shard.moveTo(second!);
+  feed.subscribe("channel", "news");
+  shard.switchMaster(second!);
   await eventually(() => heard[1]!.includes("news"), 5000, "the new master is asked for the channel");
   expect(heard[0]).toBe("");
 });
