@@ -145,13 +145,13 @@ function bucketsOf(entry: usize): u32 {
  * compressed
  * @returns RDB_DUMP_OPEN, RDB_DUMP_WHOLE, RDB_DUMP_GONE or REFUSED_OUT_OF_MEMORY
  */
-export function rdbDumpMore(dump: usize, enough: u32): i32 {
+export function rdbDumpMore(dump: usize, budget: u32): i32 {
   const entry = entryOf(load<u32>(dump), load<u32>(dump, 4), dump + KEY, load<u32>(dump, 8));
   if (entry == 0 || !Shape.matches(dump, entry)) return RDB_DUMP_GONE;
   const compressed = compresses;
   setRdbCompression(load<u8>(dump, 13) != 0);
   beginWriting(u32.MAX_VALUE);
-  const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : continueWriting(dump, entry, enough);
+  const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : continueWriting(dump, entry, budget);
   const isOpen = isWriting();
   WriteCursor.save(dump + CURSOR);
   setRdbCompression(compressed);
@@ -166,9 +166,9 @@ function begin(dump: usize, entry: usize): bool {
   return reserve(1) && writeHead(entry);
 }
 
-function continueWriting(dump: usize, entry: usize, enough: u32): bool {
+function continueWriting(dump: usize, entry: usize, budget: u32): bool {
   WriteCursor.resume(dump + CURSOR, entry);
-  return writeMore(enough);
+  return writeMore(budget);
 }
 
 /** Adds the current piece to the running checksum. After the last piece, appends the payload's footer. */

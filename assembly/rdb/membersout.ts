@@ -27,16 +27,16 @@ export abstract class MembersOut {
   }
 
   /** Continues writing. See `writeMore` in value.ts. */
-  static more(enough: u32): bool {
-    while (position != 0 && Out.length() < enough) {
+  static more(budget: u32): bool {
+    while (position != 0 && Out.length() < budget) {
       const item = MemberIterator.item(position);
       if (!isInside) {
-        if (!writeText(Item.key(item), Item.keyLength(item), enough)) return false;
+        if (!writeText(Item.key(item), Item.keyLength(item), budget)) return false;
         if (LongText.isOpen()) return true;
       }
       if (hasValues) {
         isInside = true;
-        if (!writeText(Item.value(item), Item.valueLength(item), enough)) return false;
+        if (!writeText(Item.value(item), Item.valueLength(item), budget)) return false;
         if (LongText.isOpen()) return true;
       }
       isInside = false;

@@ -25,8 +25,8 @@ export abstract class NodesOut {
   }
 
   /** Continues writing. See `writeMore` in value.ts. */
-  static more(enough: u32): bool {
-    while (node != 0 && Out.length() < enough) {
+  static more(budget: u32): bool {
+    while (node != 0 && Out.length() < budget) {
       if (!isInside) {
         if (!reserve(1)) return false;
         Out.byte(RDB_NODE_PACKED);
@@ -36,7 +36,7 @@ export abstract class NodesOut {
         if (!writeCompressed(Node.block(node), Node.compressedBytes(node), Node.bytes(node))) return false;
       } else {
         const lp = readNode(node);
-        if (lp == 0 || !writeText(lp, Node.bytes(node), enough)) return false;
+        if (lp == 0 || !writeText(lp, Node.bytes(node), budget)) return false;
         if (LongText.isOpen()) return true;
       }
       isInside = false;

@@ -27,14 +27,14 @@ export abstract class ScoredOut {
   }
 
   /** Continues writing. See `writeMore` in value.ts. */
-  static more(enough: u32): bool {
-    while (left != 0 && Out.length() < enough) {
+  static more(budget: u32): bool {
+    while (left != 0 && Out.length() < budget) {
       if (cell == 0) {
         leaf = Leaf.previous(leaf);
         cell = Leaf.count(leaf);
       }
       const item = Leaf.item(leaf, cell - 1);
-      if (!writeText(Item.key(item), Item.keyLength(item), enough) || !reserve(8)) return false;
+      if (!writeText(Item.key(item), Item.keyLength(item), budget) || !reserve(8)) return false;
       if (LongText.isOpen()) return true;
       cell--;
       left--;

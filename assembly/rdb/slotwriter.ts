@@ -111,13 +111,13 @@ export function rdbSlotOpen(database: u32, slot: u32): usize {
  * @returns RDB_SLOT_WHOLE, RDB_SLOT_OPEN, RDB_SLOT_INSIDE (stopped inside a value, whose rest must be the
  * next output) or REFUSED_OUT_OF_MEMORY
  */
-export function rdbSlotMore(writer: usize, enough: u32): i32 {
+export function rdbSlotMore(writer: usize, budget: u32): i32 {
   beginWriting(COMPRESS_LIMIT);
   let isWritten = true;
-  if (load<u32>(writer, ENTRY) != 0) isWritten = continueWriting(writer, enough);
+  if (load<u32>(writer, ENTRY) != 0) isWritten = continueWriting(writer, budget);
   else LongText.resume(0, 0, 0);
-  while (isWritten && !isInside() && load<u64>(writer, RANK) != ALL && Out.length() < enough)
-    isWritten = writeFamily(writer, enough);
+  while (isWritten && !isInside() && load<u64>(writer, RANK) != ALL && Out.length() < budget)
+    isWritten = writeFamily(writer, budget);
   return endStep(writer, isWritten);
 }
 
@@ -155,11 +155,11 @@ export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
  * partially written.
  * @returns the same codes as `rdbSlotMore`
  */
-export function rdbSlotLong(writer: usize, key: usize, length: u32, enough: u32): i32 {
+export function rdbSlotLong(writer: usize, key: usize, length: u32, budget: u32): i32 {
   beginWriting(COMPRESS_LIMIT);
   LongText.resume(0, 0, 0);
   const entry = dueEntry(writer, key, length);
-  return endStep(writer, entry == 0 || writeLong(writer, entry, enough));
+  return endStep(writer, entry == 0 || writeLong(writer, entry, budget));
 }
 
 /** Points the writer at another database index, after its database has been swapped. */
@@ -186,9 +186,9 @@ function isInside(): bool {
   return isWriting() || LongText.isOpen();
 }
 
-function continueWriting(writer: usize, enough: u32): bool {
+function continueWriting(writer: usize, budget: u32): bool {
   WriteCursor.resume(writer + CURSOR, load<u32>(writer, ENTRY));
-  const isWritten = writeMore(enough);
+  const isWritten = writeMore(budget);
   if (isWritten && !isInside()) unpinEntry(writer);
   return isWritten;
 }
@@ -237,7 +237,7 @@ function isBeingWritten(writer: usize, key: usize, length: u32): bool {
  * Writes the keys of the scan group at the current rank and advances the rank. If the group has an
  * unwritten large value, starts on only that value instead. Returns false if out of memory.
  */
-function writeFamily(writer: usize, enough: u32): bool {
+function writeFamily(writer: usize, budget: u32): bool {
   const record = tableOf(writer);
   if (record == 0) {
     store<u64>(writer, ALL, RANK);
@@ -254,7 +254,7 @@ function writeFamily(writer: usize, enough: u32): bool {
   const mayContainPassed = rank != start;
   let long = findLongEntry(writer, first, mayContainPassed);
   if (long == 0 && second != 0) long = findLongEntry(writer, second, mayContainPassed);
-  if (long != 0) return writeLong(writer, long, enough);
+  if (long != 0) return writeLong(writer, long, budget);
   if (
     !writeChain(writer, first, mayContainPassed) ||
     (second != 0 && !writeChain(writer, second, mayContainPassed))
@@ -300,9 +300,9 @@ function writeChain(writer: usize, first: usize, mayContainPassed: bool): bool {
  * Starts writing a large entry, and pins it if it is not finished, so that deleting the key does not free it.
  * If no pin is available, writes the whole value now.
  */
-function writeLong(writer: usize, entry: usize, enough: u32): bool {
+function writeLong(writer: usize, entry: usize, budget: u32): bool {
   if (!Early.add(writer, Entry.key(entry), Entry.keyLength(entry))) return false;
-  if (!writeEntry(entry) || !writeMore(enough)) return false;
+  if (!writeEntry(entry) || !writeMore(budget)) return false;
   if (!isInside()) return true;
   if (pin(entry)) store<u32>(writer, <u32>entry, ENTRY);
   else while (isInside()) if (!writeMore(u32.MAX_VALUE)) return false;

@@ -73,11 +73,11 @@ export abstract class LongText {
  * Writes a string. For a long string, performs one step, which fills the output buffer to about `budget`
  * bytes. Returns false if out of memory.
  */
-export function writeText(ptr: usize, size: u32, enough: u32): bool {
+export function writeText(ptr: usize, size: u32, budget: u32): bool {
   if (!isStepping || size <= WHOLE_TEXT) return writeString(ptr, size);
   if (phase == NOT_BEGUN) return beginText(size);
-  if (phase == COMPRESSING) return compressMore(ptr, size, enough);
-  return copyMore(ptr, size, enough);
+  if (phase == COMPRESSING) return compressMore(ptr, size, budget);
+  return copyMore(ptr, size, budget);
 }
 
 function beginText(size: u32): bool {
@@ -91,9 +91,9 @@ function beginText(size: u32): bool {
   return true;
 }
 
-function compressMore(ptr: usize, size: u32, enough: u32): bool {
+function compressMore(ptr: usize, size: u32, budget: u32): bool {
   const table = job + HEAD;
-  const packed = LzfSteps.more(job, ptr, table + LZF_TABLE, table, max(enough, WHOLE_TEXT));
+  const packed = LzfSteps.more(job, ptr, table + LZF_TABLE, table, max(budget, WHOLE_TEXT));
   if (packed == LZF_UNFINISHED) return true;
   if (packed == 0) {
     free(job);
@@ -113,10 +113,10 @@ function beginCopy(size: u32): bool {
   return true;
 }
 
-function copyMore(ptr: usize, size: u32, enough: u32): bool {
+function copyMore(ptr: usize, size: u32, budget: u32): bool {
   const from = job == 0 ? ptr : job + HEAD + LZF_TABLE;
   const length = job == 0 ? size : load<u32>(job, LZF_STEPS);
-  const remaining = enough > Out.length() ? enough - Out.length() : 0;
+  const remaining = budget > Out.length() ? budget - Out.length() : 0;
   const piece = min(length - copied, max(remaining, WHOLE_TEXT));
   if (!reserve(piece)) return false;
   Out.bytes(from + copied, piece);

@@ -98,8 +98,8 @@ export function writeValue(entry: usize): bool {
 }
 
 /** Writes a value that is a single string, or the next step of it if it is long. */
-function writeWhole(enough: u32): bool {
-  const isWritten = writeText(text, textLength, enough);
+function writeWhole(budget: u32): bool {
+  const isWritten = writeText(text, textLength, budget);
   writing = LongText.isOpen() ? TEXT : NOTHING;
   return isWritten;
 }
@@ -131,12 +131,12 @@ export function isWriting(): bool {
  * Continues the value in progress until it is finished, the output buffer contains at least `budget` bytes,
  * or one step of a long string has run. Returns false if out of memory.
  */
-export function writeMore(enough: u32): bool {
+export function writeMore(budget: u32): bool {
   if (writing == NOTHING) return true;
-  if (writing == TEXT) return writeWhole(enough);
-  if (writing == TYPE_LIST) return NodesOut.more(enough);
-  if (writing == TYPE_STREAM) return StreamOut.more(enough);
-  return writing == TYPE_ZSET ? ScoredOut.more(enough) : MembersOut.more(enough);
+  if (writing == TEXT) return writeWhole(budget);
+  if (writing == TYPE_LIST) return NodesOut.more(budget);
+  if (writing == TYPE_STREAM) return StreamOut.more(budget);
+  return writing == TYPE_ZSET ? ScoredOut.more(budget) : MembersOut.more(budget);
 }
 
 /** Discards the state of the value in progress, so that the value may change again. */

@@ -232,9 +232,9 @@ export class CommitTracker {
   #isObsolete({ inSyncReplicas, until }: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
     const own = this.ownId();
     const ids = [...inSyncReplicas.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
-    const having = ids.filter(
+    const informed = ids.filter(
       (id) => id === own || replicas.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),
     );
-    return having.length >= Math.min(inSyncReplicas.requiredAcks, ids.length);
+    return informed.length >= Math.min(inSyncReplicas.requiredAcks, ids.length);
   }
 }

@@ -37,7 +37,9 @@ export class PayloadReader {
 
   take(bytes: Uint8Array): PayloadPart {
     if (this.#form === undefined) return this.#readHeader(bytes);
-    return "mark" in this.#form ? this.#readUntilMark(this.#form, bytes) : this.#counted(this.#form, bytes);
+    return "mark" in this.#form
+      ? this.#readUntilMark(this.#form, bytes)
+      : this.#readCounted(this.#form, bytes);
   }
 
   #readHeader(bytes: Uint8Array): PayloadPart {
@@ -73,7 +75,7 @@ export class PayloadReader {
     return undefined;
   }
 
-  #counted(form: { left: number }, bytes: Uint8Array): PayloadPart {
+  #readCounted(form: { left: number }, bytes: Uint8Array): PayloadPart {
     const piece = bytes.subarray(0, form.left);
     form.left -= piece.length;
     this.#received += piece.length;

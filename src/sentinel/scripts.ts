@@ -62,9 +62,9 @@ export class ScriptQueue {
    * Returns the jobs that have exceeded their maximum run time, and marks them as killed so that each is
    * returned only once.
    */
-  takeTimedOutJobs(nowMs: number, longestMs: number): readonly ScriptJob[] {
+  takeTimedOutJobs(nowMs: number, maxRuntimeMs: number): readonly ScriptJob[] {
     const found = this.jobs.filter(
-      ({ running }) => running !== undefined && !running.isKilled && nowMs - running.sinceMs > longestMs,
+      ({ running }) => running !== undefined && !running.isKilled && nowMs - running.sinceMs > maxRuntimeMs,
     );
     for (const { running } of found) if (running !== undefined) running.isKilled = true;
     return found;

@@ -154,12 +154,12 @@ export class AckedStreams extends Replication {
       if (!link.isOpen || master.incarnation !== incarnation || !this.net.canReach(replica, master)) return;
       this.sim.dispatch(master, () => {
         link.ackOffset = Math.max(link.ackOffset, offset);
-        this.#count(master);
+        this.#updateAcked(master);
       });
     });
   }
 
-  #count(master: SimNode): void {
+  #updateAcked(master: SimNode): void {
     const data = this.#of(master);
     const { committedOffset } = data.writes;
     if (

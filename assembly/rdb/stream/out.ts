@@ -63,9 +63,9 @@ export abstract class StreamOut {
   }
 
   /** Continues writing. See `writeMore` in ../value.ts. */
-  static more(enough: u32): bool {
-    while (phase != DONE && Out.length() < enough) {
-      if (!writePart(enough)) return false;
+  static more(budget: u32): bool {
+    while (phase != DONE && Out.length() < budget) {
+      if (!writePart(budget)) return false;
       if (LongText.isOpen()) return true;
     }
     return true;
@@ -98,9 +98,9 @@ function goTo(cell: usize): void {
   seq = IdCell.seq(cell);
 }
 
-function writePart(enough: u32): bool {
+function writePart(budget: u32): bool {
   if (phase == PACK_ID) return writePackId();
-  if (phase == PACK) return writePack(enough);
+  if (phase == PACK) return writePack(budget);
   if (phase == GROUP) return writeGroup();
   if (phase == PENDING) return writePending();
   return phase == CONSUMER ? writeConsumer() : writeConsumerPending();
@@ -126,10 +126,10 @@ function writePackId(): bool {
   return true;
 }
 
-function writePack(enough: u32): bool {
+function writePack(budget: u32): bool {
   const index = Stream.index(stream);
   const lp = <usize>load<u32>(findId(index, ms, seq), 16);
-  if (!writeText(lp, Listpack.bytes(lp), enough)) return false;
+  if (!writeText(lp, Listpack.bytes(lp), budget)) return false;
   if (LongText.isOpen()) return true;
   const next = seekAfter(index, ms, seq);
   if (next == 0) return endPacks();

@@ -202,7 +202,7 @@ export class Cluster implements ClusterApi {
     const { acked } = replication;
     return {
       offset: replication.electionOffset,
-      masterLinkUp: replication.isReplicating && !replication.isCutOff,
+      masterLinkUp: replication.isReplicating && !replication.isMasterLinkDown,
       masterLastSeenAtMs: replication.masterSeenAtMs,
       // Keys in flight may still be deleted here, and a script that runs may write.
       writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,

@@ -56,7 +56,7 @@ export class ClusterEffects {
       case "emptyKeyspace":
         frame.run(() => databases.discard(false));
         databases.settled();
-        return replication.wasEmptied();
+        return replication.onDataDiscarded();
       case "deleteSlotKeys":
         return this.#onSlotsLost(effect.slots);
       case "disownSlotKeys":

@@ -93,7 +93,7 @@ export class Shutdown {
     node.frame.flushLog();
     // Nothing is added to the stream to hurry them: a replica that ends at the same time shall have all of it.
     let offset: number | undefined;
-    const lagging = (): number => node.replication.master.laggards((offset ??= node.replication.offset));
+    const lagging = (): number => node.replication.master.countLagging((offset ??= node.replication.offset));
     const { inFlight } = node.migration;
     const isReady = (): boolean => nowMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
     if (request.now || isReady()) return this.#saveAndExit(request, callbacks);

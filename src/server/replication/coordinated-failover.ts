@@ -41,7 +41,7 @@ export class CoordinatedFailover {
   }
 
   /** This node follows the replica, which does not know yet that it is to be master. */
-  get isOffered(): boolean {
+  get isAwaitingTarget(): boolean {
     return this.state === "failover-in-progress";
   }
 
@@ -87,7 +87,7 @@ export class CoordinatedFailover {
     if (refusal === undefined) return this.#end();
     // Not amid what the link does with the answer.
     soon(() => {
-      if (this.isOffered) this.#abortWith(`Failover target rejected psync request: ${refusal}`);
+      if (this.isAwaitingTarget) this.#abortWith(`Failover target rejected psync request: ${refusal}`);
     });
   }
 
@@ -103,7 +103,7 @@ export class CoordinatedFailover {
   }
 
   #syncedCandidate(): ReplicaLink | undefined {
-    return this.#candidates().find((link) => this.node.master.hasEverything(link));
+    return this.#candidates().find((link) => this.node.master.isCaughtUp(link));
   }
 
   #timedOut(isForced: boolean): void {
@@ -121,7 +121,7 @@ export class CoordinatedFailover {
 
   #abortWith(reason: string): void {
     this.host.log.warn(`FAILOVER to ${this.#name} aborted: ${reason}`);
-    if (this.isOffered) this.node.promote();
+    if (this.isAwaitingTarget) this.node.promote();
     this.#end();
   }
 

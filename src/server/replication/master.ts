@@ -44,7 +44,7 @@ export class ReplicationMaster {
   readonly #fullSyncs: FullSyncScheduler;
   readonly acks: WriteAcks;
   /** Bytes that may still be sent in this turn. */
-  #allowance = BYTES_PER_ITERATION;
+  #budgetBytes = BYTES_PER_ITERATION;
   /** They are used up: it goes on in the next. */
   #isBudgetExhausted = false;
 
@@ -57,7 +57,7 @@ export class ReplicationMaster {
     this.#fullSyncs = new FullSyncScheduler(host, history, {
       streamDatabase,
       inSyncReplicas: () => this.acks.inSyncReplicas,
-      produced: () => this.flush(),
+      onData: () => this.flush(),
     });
     this.acks = new WriteAcks(host, this);
   }
@@ -105,16 +105,16 @@ export class ReplicationMaster {
   }
 
   /** Whether a client has said that it is the replica of another node, whose address we have got. */
-  isAnothers(client: { readonly id: number }): boolean {
+  isReplicaOfOtherNode(client: { readonly id: number }): boolean {
     const masterId = this.#links.get(client.id)?.masterId;
     return masterId !== undefined && masterId !== this.host.cluster?.id;
   }
 
   /** Replicas that acknowledged lately enough for min-replicas-to-write. */
   get goodCount(): number {
-    const longestMs = this.host.config.number("min-replicas-max-lag") * 1000;
+    const maxLagMs = this.host.config.number("min-replicas-max-lag") * 1000;
     const now = nowMs();
-    return this.replicas.filter((link) => link.phase === "online" && now - link.ackAtMs <= longestMs + 999)
+    return this.replicas.filter((link) => link.phase === "online" && now - link.ackAtMs <= maxLagMs + 999)
       .length;
   }
 
@@ -181,16 +181,16 @@ export class ReplicationMaster {
     }
     stats.totals.fullSyncs++;
     this.#ensureBacklog();
-    let isLater = false;
+    let isDeferred = false;
     this.#fullSyncs.request(link, ({ replId, offset }) => {
       const line = `FULLRESYNC ${replId} ${offset}`;
-      if (isLater) {
+      if (isDeferred) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
         return this.#pump(link);
       }
       if (request !== undefined) reply.simple(line);
     });
-    isLater = true;
+    isDeferred = true;
     link.afterReply(() => this.#pump(link));
     if (!link.rdbOnly && link.port !== 0) this.#beginStream();
   }
@@ -254,7 +254,7 @@ export class ReplicationMaster {
     if (this.#isBudgetExhausted) return false;
     const { phase } = link;
     try {
-      this.#allowance -= link.pump(this.host.backlog, this.#allowance);
+      this.#budgetBytes -= link.pump(this.host.backlog, this.#budgetBytes);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       link.client.close(`full SYNC failed: ${error.message}`);
@@ -263,11 +263,11 @@ export class ReplicationMaster {
       if (link.phase !== "copying") this.#fullSyncs.leave(link);
       this.#fullSyncs.wake();
     }
-    if (this.#allowance > 0) return true;
+    if (this.#budgetBytes > 0) return true;
     this.#isBudgetExhausted = true;
     soon(() => {
       this.#isBudgetExhausted = false;
-      this.#allowance = BYTES_PER_ITERATION;
+      this.#budgetBytes = BYTES_PER_ITERATION;
       this.#flushAfter(link.client.id);
     });
     return false;
@@ -294,7 +294,7 @@ export class ReplicationMaster {
   }
 
   /** How many replicas that follow the stream have not acknowledged it up to here. */
-  laggards(offset: number): number {
+  countLagging(offset: number): number {
     return this.replicas.filter((link) => link.phase === "online" && link.ackOffset < offset).length;
   }
 
@@ -309,7 +309,7 @@ export class ReplicationMaster {
     const [offset, logged] = [backlog.end, aof.loggedTo];
     const needsDisk = config.flag("appendonly") && config.text("appendfsync") === "always";
     const isDone = (): boolean =>
-      this.laggards(offset) === 0 &&
+      this.countLagging(offset) === 0 &&
       this.acks.isAcknowledged(offset) &&
       (!needsDisk || aof.syncedTo >= logged);
     const notify = (): void => run(this.acks.isAcknowledged(offset));
@@ -341,7 +341,7 @@ export class ReplicationMaster {
   }
 
   /** Whether a replica that follows the stream has acknowledged all of it. */
-  hasEverything({ phase, ackOffset }: ReplicaLink): boolean {
+  isCaughtUp({ phase, ackOffset }: ReplicaLink): boolean {
     return phase === "online" && ackOffset === this.host.backlog.end;
   }
 
@@ -402,13 +402,13 @@ export class ReplicationMaster {
     const { aof, backlog, config } = this.host;
     const offset = client.offsetBeforeRequest(backlog.end);
     const loggedTo = client.offsetBeforeRequest(aof.loggedTo, client.aofOffset);
-    const lacksFile = (): boolean => local && !config.flag("appendonly");
+    const lacksAof = (): boolean => local && !config.flag("appendonly");
     const isSynced = (): boolean => aof.syncedTo >= loggedTo;
     const replicas = (): number => this.#countOnline((link) => link.syncedOffset >= offset);
     this.#wait(client, timeoutMs, reply, {
-      hasEnough: () => lacksFile() || ((!local || isSynced()) && replicas() >= count),
+      hasEnough: () => lacksAof() || ((!local || isSynced()) && replicas() >= count),
       notify: (out) => {
-        if (lacksFile()) throw WAITAOF_WITHOUT_FILE;
+        if (lacksAof()) throw WAITAOF_WITHOUT_FILE;
         out.array(2);
         out.integer(isSynced() ? 1 : 0);
         out.integer(replicas());
@@ -482,8 +482,8 @@ export class ReplicationMaster {
     const { config, backlog } = this.host;
     // A replica that loads its copy sends empty lines instead of acknowledgements.
     const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
-    const mustSpeak = link.phase === "online" || (link.phase === "awaiting" && !link.rdbOnly);
-    if (mustSpeak && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {
+    const expectsAcks = link.phase === "online" || (link.phase === "awaiting" && !link.rdbOnly);
+    if (expectsAcks && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );

@@ -41,7 +41,7 @@ export class FullSyncScheduler {
       /** Whom our own stream has named last, with cluster-write-acks. */
       inSyncReplicas(): InSyncReplicas | undefined;
       /** There is more to be sent. */
-      produced(): void;
+      onData(): void;
     },
   ) {}
 
@@ -58,7 +58,7 @@ export class FullSyncScheduler {
     this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
     if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#captureOrigin(NO_KEYS)), [link]);
     for (const fullSync of this.#fullSyncs)
-      if (this.#isShared(fullSync, link)) return this.#begin(fullSync, [link]);
+      if (this.#canJoin(fullSync, link)) return this.#begin(fullSync, [link]);
     this.#beginIfDue();
   }
 
@@ -97,24 +97,24 @@ export class FullSyncScheduler {
   }
 
   /** Somebody has waited for long. */
-  get #isPressing(): boolean {
+  get #hasOverdueReplica(): boolean {
     for (const { sinceMs } of this.#waiting.values()) return nowMs() - sinceMs > URGENT_MS;
     return false;
   }
 
   /** Somebody has waited for long, and no other copy can be begun. */
   get #isUrgent(): boolean {
-    return this.#fullSyncs.size >= MAX_FULL_SYNCS && this.#isPressing;
+    return this.#fullSyncs.size >= MAX_FULL_SYNCS && this.#hasOverdueReplica;
   }
 
   #beginIfDue(): void {
     if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.host.scripting.hasPartialWrites) return;
-    if (this.#producing().length > 0 && !this.#isPressing) return;
+    if (this.#producing().length > 0 && !this.#hasOverdueReplica) return;
     const { config } = this.host;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;
-    const enough = config.number("repl-diskless-sync-max-replicas");
+    const maxReplicas = config.number("repl-diskless-sync-max-replicas");
     for (const { sinceMs } of this.#waiting.values()) {
-      const isDue = nowMs() - sinceMs >= delayMs || (enough > 0 && this.#waiting.size >= enough);
+      const isDue = nowMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
       if (!isDue) return;
       const fullSync = new FullSync(this.host, this.#captureOrigin(this.host.snapshots.source));
       return this.#begin(fullSync, [...this.#waiting.keys()]);
@@ -138,10 +138,10 @@ export class FullSyncScheduler {
   }
 
   /** Whether a copy can still be had, and the log from its cut on. */
-  #isShared(fullSync: FullSync, link: ReplicaLink): boolean {
+  #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
     const { replId, offset, inSyncReplicas, source } = fullSync.origin;
     if (isInSync(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
-    if (!fullSync.isOpen || source === NO_KEYS || replId !== this.history.replId) return false;
+    if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.history.replId) return false;
     return link.rdbOnly || offset >= this.host.backlog.start;
   }
 
@@ -191,7 +191,7 @@ export class FullSyncScheduler {
       if (fullSync.isDone) this.host.snapshots.remove(fullSync.snapshot);
     }
     if (due.length === 0) return;
-    this.parts.produced();
+    this.parts.onData();
     this.wake();
   }
 

@@ -54,9 +54,9 @@ export class FullSync {
   readonly snapshot: Snapshot;
   /** How many bytes it has, as far as it is produced. */
   readonly bytes = new SharedBytes();
-  readonly #readers = new Map<ReplicaLink, MarkedReader | CountedReader>();
+  readonly #readers = new Map<ReplicaLink, EofMarkReader | SizePrefixedReader>();
   /** Keeps the beginning for those who come later. */
-  #door: LogReader | undefined = this.bytes.open("door");
+  #startPin: LogReader | undefined = this.bytes.open("door");
   #spool: Spool | undefined;
   /** How far the file has come. */
   #spooled: LogReader | undefined;
@@ -96,13 +96,13 @@ export class FullSync {
   }
 
   /** Whether the beginning is still here. */
-  get isOpen(): boolean {
-    return this.#door !== undefined;
+  get isJoinable(): boolean {
+    return this.#startPin !== undefined;
   }
 
   /** Gives a replica a share. To be called while the copy is open. Throws what the disk refuses. */
   addReplica(link: ReplicaLink): FullSyncReader {
-    const reader = link.supportsEof ? this.#marked() : this.#counted();
+    const reader = link.supportsEof ? this.#openEofMarkReader() : this.#openSizePrefixedReader();
     this.#readers.set(link, reader);
     return reader;
   }
@@ -116,8 +116,8 @@ export class FullSync {
 
   /** Nobody wants it any more. */
   close(): void {
-    if (this.#door !== undefined) this.bytes.close(this.#door);
-    this.#door = undefined;
+    if (this.#startPin !== undefined) this.bytes.close(this.#startPin);
+    this.#startPin = undefined;
     this.#spool?.close();
     this.#spool = undefined;
   }
@@ -139,23 +139,23 @@ export class FullSync {
   /** Whether there is room for more. */
   mayProduce(isUrgent: boolean): boolean {
     if (this.snapshot.isWaitedFor) return true;
-    let leastLag = Infinity;
-    let isAllCounted = true;
+    let minLag = Infinity;
+    let areAllSizePrefixed = true;
     for (const [link, reader] of this.#readers) {
-      if (reader instanceof CountedReader) continue;
-      isAllCounted = false;
+      if (reader instanceof SizePrefixedReader) continue;
+      areAllSizePrefixed = false;
       const isWaitedFor = !link.isStuck && !(isUrgent && link.isSlow);
       if (isWaitedFor && reader.lagBytes >= FULL_SYNC_WINDOW_BYTES) return false;
-      leastLag = Math.min(leastLag, reader.lagBytes);
+      minLag = Math.min(minLag, reader.lagBytes);
     }
-    return isAllCounted || isUrgent || leastLag < FULL_SYNC_WINDOW_BYTES;
+    return areAllSizePrefixed || isUrgent || minLag < FULL_SYNC_WINDOW_BYTES;
   }
 
   /** What was produced goes to the file, and leaves memory when it may. */
   spoolProduced(): void {
-    if (this.#door !== undefined && this.bytes.end >= FULL_SYNC_WINDOW_BYTES) {
-      this.bytes.close(this.#door);
-      this.#door = undefined;
+    if (this.#startPin !== undefined && this.bytes.end >= FULL_SYNC_WINDOW_BYTES) {
+      this.bytes.close(this.#startPin);
+      this.#startPin = undefined;
     }
     const { bytes } = this;
     if (this.#spool === undefined || this.#spooled === undefined) return;
@@ -167,24 +167,24 @@ export class FullSync {
     }
   }
 
-  #marked(): MarkedReader {
+  #openEofMarkReader(): EofMarkReader {
     const reader = this.bytes.open("copy", 0);
     if (reader === undefined) throw new Error("the start of the RDB transfer is no longer buffered");
-    return new MarkedReader(this, reader);
+    return new EofMarkReader(this, reader);
   }
 
-  #counted(): CountedReader {
+  #openSizePrefixedReader(): SizePrefixedReader {
     if (this.#spool === undefined) {
       this.#spool = new Spool(this.host.persistence.directory); // first: what the disk refuses must not keep the copy in memory
       this.#spooled = this.bytes.open("file", 0);
       this.spoolProduced();
     }
-    return new CountedReader(this, this.#spool);
+    return new SizePrefixedReader(this, this.#spool);
   }
 }
 
 /** `$EOF:<mark>`, the copy, the mark. */
-class MarkedReader implements FullSyncReader {
+class EofMarkReader implements FullSyncReader {
   isOver = false;
   readonly isWaiting = false;
   /** The head, and later the mark, as far as it was not taken. */
@@ -224,7 +224,7 @@ class MarkedReader implements FullSyncReader {
 }
 
 /** `$<size>`, the copy. */
-class CountedReader implements FullSyncReader {
+class SizePrefixedReader implements FullSyncReader {
   readonly lagBytes = 0;
   #head: Uint8Array | undefined;
   #readBytes = 0;

@@ -14,9 +14,9 @@ import type { Totals } from "../node/stats.ts";
 const STUCK_MS = 1000;
 /** One that takes less than this in a second is slow, bytes: no link that replicas can follow a master over is. */
 const SLOW_BYTES = 1 << 20;
-const RATED_EVERY_MS = 1000;
+const RATE_INTERVAL_MS = 1000;
 /** How often one that waits for its copy is shown that we live. */
-const SIGN_EVERY_MS = 1000;
+const KEEPALIVE_INTERVAL_MS = 1000;
 
 const LINE_BREAK = Uint8Array.of(10);
 
@@ -54,10 +54,10 @@ export class ReplicaLink implements ConnectedReplica {
   #progressAtMs = 0;
   #sentBytes = 0;
   #seenBytes = 0;
-  #signAtMs = 0;
+  #keepaliveAtMs = 0;
   /** When it was last looked at how much it takes in a second, and what it had taken by then. */
-  #ratedAtMs = 0;
-  #ratedBytes = 0;
+  #rateSampledAtMs = 0;
+  #rateSampleBytes = 0;
 
   constructor(
     readonly client: ClientConnection,
@@ -139,26 +139,31 @@ export class ReplicaLink implements ConnectedReplica {
    * @returns since when it has taken nothing, unix milliseconds
    */
   checkProgress(nowMs: number): number {
-    const isOwed = this.client.connection.queuedBytes > 0;
-    if (!isOwed || this.#sentBytes !== this.#seenBytes || this.#progressAtMs === 0)
+    const hasQueuedOutput = this.client.connection.queuedBytes > 0;
+    if (!hasQueuedOutput || this.#sentBytes !== this.#seenBytes || this.#progressAtMs === 0)
       this.#progressAtMs = nowMs;
     this.#seenBytes = this.#sentBytes;
     this.isStuck = nowMs - this.#progressAtMs > STUCK_MS;
-    this.#rate(nowMs, isOwed);
+    this.#sampleRate(nowMs, hasQueuedOutput);
     const waits = this.phase === "waiting" || this.#fullSync?.isWaiting === true;
-    if (waits && !isOwed && this.#buffered === undefined && nowMs - this.#signAtMs >= SIGN_EVERY_MS) {
-      this.#signAtMs = nowMs;
+    if (
+      waits &&
+      !hasQueuedOutput &&
+      this.#buffered === undefined &&
+      nowMs - this.#keepaliveAtMs >= KEEPALIVE_INTERVAL_MS
+    ) {
+      this.#keepaliveAtMs = nowMs;
       this.send(LINE_BREAK);
     }
     return this.#progressAtMs;
   }
 
-  #rate(nowMs: number, isOwed: boolean): void {
-    if (nowMs - this.#ratedAtMs < RATED_EVERY_MS) return;
+  #sampleRate(nowMs: number, hasQueuedOutput: boolean): void {
+    if (nowMs - this.#rateSampledAtMs < RATE_INTERVAL_MS) return;
     const taken = this.#sentBytes - this.client.connection.queuedBytes;
-    this.isSlow = isOwed && taken - this.#ratedBytes < SLOW_BYTES;
-    this.#ratedAtMs = nowMs;
-    this.#ratedBytes = taken;
+    this.isSlow = hasQueuedOutput && taken - this.#rateSampleBytes < SLOW_BYTES;
+    this.#rateSampledAtMs = nowMs;
+    this.#rateSampleBytes = taken;
   }
 
   onClosed(backlog: Backlog): void {

@@ -38,8 +38,8 @@ export class ReplicaLoader {
   /** Where the copy waits until it is complete; undefined = it is loaded as it comes. */
   #spool: Spool | undefined;
   /** The beginning of a copy that may yet turn out to be small. */
-  #gathered: Uint8Array[] | undefined;
-  #gatheredBytes = 0;
+  #buffered: Uint8Array[] | undefined;
+  #bufferedBytes = 0;
   #hasReplaced = false;
   #isOver = false;
   #streamDatabase = 0;
@@ -75,7 +75,7 @@ export class ReplicaLoader {
     this.#checker = new RdbReader(new KeyspaceSink(host, check), codec);
     for (const reader of [this.#reader, this.#checker]) reader.expect(size ?? Infinity);
     if (hasData) this.#attempt(() => (this.#spool = new Spool(host.persistence.directory)));
-    else this.#gathered = [];
+    else this.#buffered = [];
   }
 
   /** How much of the copy is in memory; its size is known when it was put aside first. */
@@ -92,7 +92,7 @@ export class ReplicaLoader {
     const spool = this.#spool;
     this.#aofBase?.write(bytes);
     this.#attempt(() => {
-      if (this.#gathered !== undefined) return this.#buffer(this.#gathered, bytes);
+      if (this.#buffered !== undefined) return this.#buffer(this.#buffered, bytes);
       if (spool === undefined) return this.#feed(bytes);
       this.#checker.feed(bytes);
       spool.write(bytes);
@@ -104,7 +104,7 @@ export class ReplicaLoader {
   end(): void {
     if (this.#isOver) return;
     const spool = this.#spool;
-    if (this.#gathered !== undefined) this.#attempt(() => this.#loadGathered());
+    if (this.#buffered !== undefined) this.#attempt(() => this.#loadBuffered());
     if (this.#isOver) return;
     if (spool === undefined) return this.#finish();
     this.#attempt(() => this.#checker.finish());
@@ -145,17 +145,17 @@ export class ReplicaLoader {
     this.listener.replacing();
   }
 
-  #buffer(gathered: Uint8Array[], bytes: Uint8Array): void {
-    gathered.push(bytes);
-    this.#gatheredBytes += bytes.length;
-    if (this.#gatheredBytes > SMALL) this.#loadGathered();
+  #buffer(buffered: Uint8Array[], bytes: Uint8Array): void {
+    buffered.push(bytes);
+    this.#bufferedBytes += bytes.length;
+    if (this.#bufferedBytes > SMALL) this.#loadBuffered();
   }
 
-  #loadGathered(): void {
-    const gathered = this.#gathered ?? [];
-    this.#gathered = undefined;
+  #loadBuffered(): void {
+    const buffered = this.#buffered ?? [];
+    this.#buffered = undefined;
     this.#replace();
-    for (const bytes of gathered) this.#feed(bytes);
+    for (const bytes of buffered) this.#feed(bytes);
   }
 
   #feed(bytes: Uint8Array): void {

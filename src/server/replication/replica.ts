@@ -27,7 +27,7 @@ import { SyncedOffset } from "./synced-offset.ts";
 /** What the rest of replication does when this side changes. */
 export interface ReplicaListener {
   /** Replicas of ours must ask anew: the data or its history is another now. */
-  replicasMustReturn(reason: string): void;
+  disconnectReplicas(reason: string): void;
   /** The log has more. */
   logged(): void;
   /** Loading, link or role changed. */
@@ -81,7 +81,7 @@ export class ReplicationReplica {
     const session = this.#session;
     const suppressesAcks = (): boolean => this.isFenced || this.#awaitsDisk;
     const masterId = (): string | undefined => this.#masterId;
-    const filled = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
+    const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
       get replId() {
         return hasHistory() ? history.replId : undefined;
@@ -99,13 +99,13 @@ export class ReplicationReplica {
         return host.config.number("replica-announce-port") || host.port;
       },
       get announceIp() {
-        return filled(host.config.text("replica-announce-ip"));
+        return bytesIfSet(host.config.text("replica-announce-ip"));
       },
       get user() {
-        return filled(host.config.text("masteruser"));
+        return bytesIfSet(host.config.text("masteruser"));
       },
       get password() {
-        return filled(host.config.text("masterauth"));
+        return bytesIfSet(host.config.text("masterauth"));
       },
       get timeoutMs() {
         return host.config.number("repl-timeout") * 1000;
@@ -271,7 +271,7 @@ export class ReplicationReplica {
       case "rdbEnd":
         return this.#loader?.end();
       case "partialResync":
-        return this.#continues(effect.replId);
+        return this.#onPartialResync(effect.replId);
       case "failoverResult":
         return this.listener.onFailoverReply(effect.refusal);
       case "stream":
@@ -338,7 +338,7 @@ export class ReplicationReplica {
         this.host.frame.run(() => this.host.databases.discard(true));
         this.#hasHistory = false;
         this.inSyncReplicas = undefined;
-        this.listener.replicasMustReturn("this node is loading a full sync from its own master");
+        this.listener.disconnectReplicas("this node is loading a full sync from its own master");
         this.listener.changed();
       },
       loaded: (database: number, inSyncReplicas: InSyncReplicas | undefined): void => {
@@ -378,10 +378,10 @@ export class ReplicationReplica {
     this.#loader = new ReplicaLoader(this.host, listener, hasData, size);
   }
 
-  #continues(replId: string | undefined): void {
+  #onPartialResync(replId: string | undefined): void {
     if (replId === undefined || replId === this.history.replId) return;
     this.history.shift(replId, this.host.backlog.end);
-    this.listener.replicasMustReturn("the master's replication ID changed");
+    this.listener.disconnectReplicas("the master's replication ID changed");
   }
 
   /** Runs the stream's commands and counts those that came whole. */
@@ -406,7 +406,7 @@ export class ReplicationReplica {
     }
     this.#database = client.database;
     // A transaction counts once all of it is here: a link that breaks within it must bring it from its beginning.
-    this.#count(client.input.bufferedBytes + (client.transaction?.streamBytes ?? 0));
+    this.#advanceOffset(client.input.bufferedBytes + (client.transaction?.streamBytes ?? 0));
     this.listener.logged();
     if (!this.#mustAcknowledge) {
       if (this.inSyncReplicas !== undefined) this.feed({ type: "acknowledge" }); // clients wait for it
@@ -418,7 +418,7 @@ export class ReplicationReplica {
   }
 
   /** The append-only file has more on disk. */
-  fileSynced(): void {
+  onAofSynced(): void {
     if (this.#getAckOffset !== undefined) this.#sendAck();
   }
 
@@ -429,7 +429,7 @@ export class ReplicationReplica {
   }
 
   /** All of the unapplied bytes but the last `kept` have been applied. */
-  #count(unappliedBytes: number): void {
+  #advanceOffset(unappliedBytes: number): void {
     let index = 0;
     while (this.#unappliedBytes > unappliedBytes) {
       const piece = this.#unapplied[index];

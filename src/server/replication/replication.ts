@@ -37,16 +37,16 @@ export class NodeReplication implements Replication {
     const failover = new CoordinatedFailover(host, this);
     this.#failover = failover;
     this.replica = new ReplicationReplica(host, this.history, {
-      replicasMustReturn: (reason) => this.master.dropReplicas(reason),
-      logged: () => this.#streamed(),
+      disconnectReplicas: (reason) => this.master.dropReplicas(reason),
+      logged: () => this.#onStreamApplied(),
       changed: () => this.host.replicationChanged(),
       onFailoverReply: (refusal) => failover.onPsyncReply(refusal),
       get isFailingOver() {
-        return failover.isOffered;
+        return failover.isAwaitingTarget;
       },
     });
     host.aof.onSynced = () => {
-      this.replica.fileSynced();
+      this.replica.onAofSynced();
       this.master.checkWaiters();
     };
     host.config.onChange("repl-backlog-size", (size) => {
@@ -117,7 +117,7 @@ export class NodeReplication implements Replication {
   }
 
   /** More of the master's stream was applied. That there is any data at all is told at once. */
-  #streamed(): void {
+  #onStreamApplied(): void {
     this.master.flush();
     if (!this.#reportedZeroOffset) return;
     this.#reportedZeroOffset = this.electionOffset === 0;
@@ -137,7 +137,7 @@ export class NodeReplication implements Replication {
   }
 
   /** A replica that does not hear its master. */
-  get isCutOff(): boolean {
+  get isMasterLinkDown(): boolean {
     return this.isReplicating && !this.replica.machine.isOnline;
   }
 
@@ -146,7 +146,7 @@ export class NodeReplication implements Replication {
   }
 
   get isStale(): boolean {
-    return this.isCutOff && !this.host.config.flag("replica-serve-stale-data");
+    return this.isMasterLinkDown && !this.host.config.flag("replica-serve-stale-data");
   }
 
   get hasTooFewReplicas(): boolean {
@@ -195,7 +195,7 @@ export class NodeReplication implements Replication {
     this.replica.follow(host, port, sharesHistory);
     this.host.config.recordMaster({ host, port });
     this.master.dropReplicas("this node now replicates a different master");
-    this.master.acks.retire();
+    this.master.acks.onDemoted();
     this.host.blockedClients.disconnect();
     this.#reportedZeroOffset = true;
     this.host.replicationChanged();
@@ -215,7 +215,7 @@ export class NodeReplication implements Replication {
   }
 
   /** The data was emptied behind the log's back: it is part of no history any more, and neither are copies of it. */
-  wasEmptied(): void {
+  onDataDiscarded(): void {
     this.replica.forgetHistory();
     this.master.dropReplicas("this node's data was flushed");
   }
@@ -255,11 +255,12 @@ export class NodeReplication implements Replication {
   }
 
   refusal(client: Client): string | undefined {
-    if (this.master.isAnothers(client)) return "NOMASTERLINK Can't SYNC with the replica of another node";
+    if (this.master.isReplicaOfOtherNode(client))
+      return "NOMASTERLINK Can't SYNC with the replica of another node";
     if (this.isFailingOver) return "NOMASTERLINK Can't SYNC while failing over";
     if (this.host.cluster?.isRecovering === true)
       return "NOMASTERLINK Can't SYNC while recovering from a restart: a replica may have newer data";
-    return this.isCutOff ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;
+    return this.isMasterLinkDown ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;
   }
 
   applyReplicaSetting(client: Client, fact: ReplicaSetting): void {

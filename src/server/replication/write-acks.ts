@@ -40,7 +40,7 @@ export class WriteAcks implements OutputBuffer {
   readonly #bufferedReplies = new BufferedReplies(() => this.#scheduleRelease());
   #isScheduled = false;
   /** Since when there have been too few replicas; undefined = there are enough. */
-  #shortSinceMs: number | undefined;
+  #tooFewSinceMs: number | undefined;
   /** Where the log ended when it was first seen with so many writes. */
   #lastWrite = { count: 0, logEnd: 0 };
   /** There have been for so long that nobody waits for them any more. */
@@ -60,7 +60,7 @@ export class WriteAcks implements OutputBuffer {
       () => host.cluster?.state.myself.configEpoch ?? 0,
     );
     this.#requiredAcks = config.number("cluster-write-acks");
-    if (this.#requiredAcks > 0) this.#shortSinceMs = nowMs();
+    if (this.#requiredAcks > 0) this.#tooFewSinceMs = nowMs();
     clients.setAckBuffer(this.#requiredAcks > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (requiredAcks) => {
       if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
@@ -79,7 +79,7 @@ export class WriteAcks implements OutputBuffer {
 
   /** Writes are refused: their replies would wait for replicas that are not there. */
   get hasTooFewReplicas(): boolean {
-    return this.#shortSinceMs !== undefined;
+    return this.#tooFewSinceMs !== undefined;
   }
 
   /** What is here may be lost, and nobody can tell when that ends: nothing of it is shown. */
@@ -90,8 +90,8 @@ export class WriteAcks implements OutputBuffer {
   /** Whether replicas have the stream up to there, as many as must. */
   isAcknowledged(offset: number): boolean {
     if (this.#requiredAcks === 0) return true;
-    const having = this.master.eligibleReplicas.filter(({ ackOffset }) => ackOffset >= offset);
-    return having.length >= this.#requiredAcks && this.#writes.committedOffset >= offset;
+    const acknowledging = this.master.eligibleReplicas.filter(({ ackOffset }) => ackOffset >= offset);
+    return acknowledging.length >= this.#requiredAcks && this.#writes.committedOffset >= offset;
   }
 
   // --- Replies -------------------------------------------------------------------------------------------------
@@ -110,7 +110,7 @@ export class WriteAcks implements OutputBuffer {
   }
 
   #isAllAcknowledged(): boolean {
-    if (this.hasTooFewReplicas) this.#passExpiries();
+    if (this.hasTooFewReplicas) this.#exemptExpiries();
     return this.#writes.committedOffset >= this.host.backlog.end;
   }
 
@@ -118,7 +118,7 @@ export class WriteAcks implements OutputBuffer {
    * Reads go on without replicas, though keys expire. New writes are refused then, but one that had begun may still come: of a long script,
    * or of a blocked client.
    */
-  #passExpiries(): void {
+  #exemptExpiries(): void {
     const { backlog, changes } = this.host;
     changes.flush();
     if (changes.loggedWrites !== this.#lastWrite.count) {
@@ -157,13 +157,13 @@ export class WriteAcks implements OutputBuffer {
   acknowledged(link: ReplicaLink): void {
     if (this.#requiredAcks === 0) return;
     if (!this.#writes.isAnnounced(link)) this.refresh();
-    else this.#count();
+    else this.#countAcks();
   }
 
-  #count(): void {
+  #countAcks(): void {
     if (!this.#writes.updateCommittedOffset(this.master.eligibleReplicas)) return;
     this.#release(this.#writes.committedOffset);
-    if (this.#hasTimedOut) this.#notice();
+    if (this.#hasTimedOut) this.#updateAvailability();
   }
 
   /** Replicas may have come or gone. To be called now and then too. */
@@ -180,27 +180,27 @@ export class WriteAcks implements OutputBuffer {
       this.#writes.onAnnounced(inSyncReplicas, replicas, backlog.end);
       this.master.flush();
     }
-    this.#count();
-    this.#notice();
+    this.#countAcks();
+    this.#updateAvailability();
   }
 
-  #notice(): void {
+  #updateAvailability(): void {
     const { config, gates } = this.host;
     const timeoutMs = config.number("cluster-node-timeout");
     const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
-    const wasShort = this.hasTooFewReplicas;
+    const hadTooFew = this.hasTooFewReplicas;
     const responsive = this.master.eligibleReplicas.filter(isResponsive);
     if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
-      this.#shortSinceMs = undefined;
-    else this.#shortSinceMs ??= nowMs();
-    const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
+      this.#tooFewSinceMs = undefined;
+    else this.#tooFewSinceMs ??= nowMs();
+    const isOverdue = nowMs() - (this.#tooFewSinceMs ?? Infinity) > timeoutMs;
     const hadTimedOut = this.#hasTimedOut;
-    this.#hasTimedOut = this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isLong);
+    this.#hasTimedOut = this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);
     if (this.#hasTimedOut && !hadTimedOut)
       this.#abandon(
         "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
       );
-    if (wasShort !== this.hasTooFewReplicas || hadTimedOut !== this.#hasTimedOut) gates.refresh();
+    if (hadTooFew !== this.hasTooFewReplicas || hadTimedOut !== this.#hasTimedOut) gates.refresh();
   }
 
   /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
@@ -216,8 +216,8 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** This node follows another from here on, which may lack what clients wait for. */
-  retire(): void {
-    this.#shortSinceMs = undefined;
+  onDemoted(): void {
+    this.#tooFewSinceMs = undefined;
     this.#hasTimedOut = false;
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }

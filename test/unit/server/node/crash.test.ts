@@ -97,7 +97,11 @@ describe("a trap in what a node does by itself ends it", () => {
   test("the stream of its master", async () => {
     const master = await serving();
     const { node, report } = await serving({ replicaof: `127.0.0.1 ${master.node.port}` });
-    await eventually(() => node.replication.isReplicating && !node.replication.isCutOff, 5000, "it follows");
+    await eventually(
+      () => node.replication.isReplicating && !node.replication.isMasterLinkDown,
+      5000,
+      "it follows",
+    );
     await eventually(() => !node.replication.isLoading, 5000, "it is in step");
     await master.client.ok("SET", "k", "v");
     node.keys.rename = () => trap(node);
