@@ -14,9 +14,9 @@ export function hscan(): i32 {
   for (let at = Listpack.first(Entry.value(hash)); !Listpack.isEnd(at); at = skipElements(at, 2)) {
     readField(hash, at);
     if (!Scan.matches(textPtr, textLength)) continue;
-    if (!Scan.show(textPtr, textLength)) return Scan.fail();
+    if (!Scan.append(textPtr, textLength)) return Scan.fail();
     readValue(hash, at);
-    if (!Scan.show(textPtr, textLength)) return Scan.fail();
+    if (!Scan.append(textPtr, textLength)) return Scan.fail();
   }
   return endScan(0);
 }

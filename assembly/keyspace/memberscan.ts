@@ -65,7 +65,7 @@ export abstract class Scan {
     return pattern == 0 || matchesGlob(pattern, patternLength, ptr, length);
   }
   /** Appends one element to the reply. Returns false if out of memory. */
-  static show(ptr: usize, length: u32): bool {
+  static append(ptr: usize, length: u32): bool {
     if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;
     replyBulk(ptr, length);
     replyCount++;
@@ -132,9 +132,9 @@ function appendChain(first: usize, type: u32): void {
 }
 
 function appendItem(item: usize, type: u32): bool {
-  if (!Scan.show(Item.key(item), Item.keyLength(item))) return false;
-  if (type == TYPE_HASH) return Scan.show(Item.value(item), Item.valueLength(item));
-  return type != TYPE_ZSET || Scan.show(SCORE, renderDouble(Item.score(item), SCORE));
+  if (!Scan.append(Item.key(item), Item.keyLength(item))) return false;
+  if (type == TYPE_HASH) return Scan.append(Item.value(item), Item.valueLength(item));
+  return type != TYPE_ZSET || Scan.append(SCORE, renderDouble(Item.score(item), SCORE));
 }
 
 function readOptions(): i32 {

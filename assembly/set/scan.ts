@@ -14,7 +14,7 @@ export function sscan(): i32 {
   if (SetValue.isTable(set)) return scanTable(Entry.value(set));
   for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
     if (!Scan.matches(Member.ptr(), Member.length())) continue;
-    if (!Scan.show(Member.ptr(), Member.length())) return Scan.fail();
+    if (!Scan.append(Member.ptr(), Member.length())) return Scan.fail();
   }
   return endScan(0);
 }

@@ -15,9 +15,9 @@ export function zscan(): i32 {
   for (let at = Listpack.first(value); !Listpack.isEnd(at); at = Pack.next(at)) {
     readText(at);
     if (!Scan.matches(elementPtr, elementLength)) continue;
-    if (!Scan.show(elementPtr, elementLength)) return Scan.fail();
+    if (!Scan.append(elementPtr, elementLength)) return Scan.fail();
     readText(Pack.scoreOf(at));
-    if (!Scan.show(elementPtr, elementLength)) return Scan.fail();
+    if (!Scan.append(elementPtr, elementLength)) return Scan.fail();
   }
   return endScan(0);
 }

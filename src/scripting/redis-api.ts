@@ -56,14 +56,14 @@ export function pushRedisApi(
     return api.lua_error(at);
   };
 
-  const running = (at: Pointer, name: string): void => {
+  const requireRunning = (at: Pointer, name: string): void => {
     if (!host.isRunning) raise(at, `ERR ${name} can only be called inside a script invocation`);
   };
 
   const call =
     (raises: boolean): HostFunction =>
     (at) => {
-      running(at, "redis.call/pcall");
+      requireRunning(at, "redis.call/pcall");
       lua.enterServer(at);
       const problem = callArgs.copyFromStack(at, lua);
       const isLong = requests.memory.u32[ARGC]! > MAX_ARGUMENTS_KEPT_ON_STACK;
@@ -127,7 +127,7 @@ export function pushRedisApi(
       return 0;
     },
     setresp: (at) => {
-      running(at, "redis.setresp");
+      requireRunning(at, "redis.setresp");
       if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.setresp() requires one argument.");
       const protocol = Math.trunc(api.lua_tonumber(at, 1));
       if (protocol !== 2 && protocol !== 3) return raise(at, "ERR RESP version must be 2 or 3.");
@@ -135,7 +135,7 @@ export function pushRedisApi(
       return 0;
     },
     set_repl: (at) => {
-      running(at, "redis.set_repl");
+      requireRunning(at, "redis.set_repl");
       if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.set_repl() requires two arguments.");
       const targets = Math.trunc(api.lua_tonumber(at, 1));
       if ((targets & ~REPLICATE_ALL) !== 0)
@@ -144,7 +144,7 @@ export function pushRedisApi(
       return 0;
     },
     acl_check_cmd: (at) => {
-      running(at, "redis.acl_check_cmd");
+      requireRunning(at, "redis.acl_check_cmd");
       const problem = lua.inServer(at, () => callArgs.copyFromStack(at, lua));
       if (problem !== undefined) raise(at, BAD_ARGUMENTS[problem]);
       if (!lua.inServer(at, () => host.commandExists()))

@@ -7,7 +7,7 @@ import { RdbWriter } from "../../src/rdb/writer.ts";
 import { NO_SUCH_KEY } from "../../src/resp/errors.ts";
 import type { ClientConnection } from "../../src/server/client/client.ts";
 import type { Node } from "../../src/server/node/node.ts";
-import { adoptStream } from "../../src/server/request/stream-client.ts";
+import { createStreamClient } from "../../src/server/request/stream-client.ts";
 import type { Peer } from "./node.ts";
 import type { Random } from "./random.ts";
 import { encodeRequest } from "./resp.ts";
@@ -47,7 +47,7 @@ export function runAll(peer: Peer, requests: Iterable<Words>): void {
  * request that cannot run fails the test.
  */
 export function streamTo(node: Node): ClientConnection {
-  const stream = adoptStream(node.clients, unconnected(), {
+  const stream = createStreamClient(node.clients, unconnected(), {
     failed: (text) => {
       if (text !== NO_SUCH_KEY.message) throw new Error(`a command in the migration stream failed: ${text}`);
     },

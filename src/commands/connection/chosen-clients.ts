@@ -84,7 +84,7 @@ export function killClients<Client extends FilterableClient>(
 ): void {
   const isOldForm = args.count === 3;
   const filter = isOldForm ? { address: args.latin1(2), skipMe: false } : readKillFilter(args);
-  const matching = [...clients.all()].filter((client) => isMeant(filter, client, me));
+  const matching = [...clients.all()].filter((client) => matchesFilter(filter, client, me));
   for (const client of matching) {
     if (client === me) client.finish();
     else client.close("killed by CLIENT KILL");
@@ -120,7 +120,7 @@ function readKillFilter(args: Args): KillFilter {
   return filter;
 }
 
-function isMeant(filter: KillFilter, client: FilterableClient, me: FilterableClient): boolean {
+function matchesFilter(filter: KillFilter, client: FilterableClient, me: FilterableClient): boolean {
   if (filter.skipMe && client === me) return false;
   if (filter.id !== undefined && filter.id !== BigInt(client.id)) return false;
   if (filter.kind !== undefined && filter.kind !== client.kind) return false;

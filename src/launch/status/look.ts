@@ -30,7 +30,7 @@ export interface ClusterStatus {
   readonly stats: ReadonlyMap<string, NodeStats | string>;
 }
 
-export class Observer {
+export class StatusCollector {
   #view: NodeView;
 
   constructor(private readonly cluster: LiveCluster) {

@@ -7,7 +7,7 @@ import { Flags, usageError } from "../command-line/flags.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import { LiveCluster, parseAddress } from "../reshard/live-cluster.ts";
 import { readEntry } from "../reshard/options.ts";
-import { Observer } from "./look.ts";
+import { StatusCollector } from "./look.ts";
 import { statusJson, statusTable } from "./texts.ts";
 
 /** Request timeout. A node that takes longer is shown as down. */
@@ -24,7 +24,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
     const target =
       address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
     const cluster = await LiveCluster.connect(target, REPLY_TIMEOUT_MS);
-    const collector = new Observer(cluster);
+    const collector = new StatusCollector(cluster);
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
     onOutputClosed(() => exit(0));
     while (flags.has("watch")) {

@@ -13,13 +13,13 @@ export class SlotCounters {
   /** Adds what whoever counts has noted and not added yet. */
   flushPending: () => void = () => {};
 
-  get(slot: number, what: number): number {
+  get(slot: number, counter: number): number {
     this.flushPending();
-    return Math.floor(this.words[(slot << SLOT_SHIFT) + what]!);
+    return Math.floor(this.words[(slot << SLOT_SHIFT) + counter]!);
   }
 
-  add(slot: number, what: number, n: number): void {
-    this.words[(slot << SLOT_SHIFT) + what]! += n;
+  add(slot: number, counter: number, n: number): void {
+    this.words[(slot << SLOT_SHIFT) + counter]! += n;
   }
 
   /** Slots from `from` to the one before `to` begin anew. */

@@ -5,7 +5,7 @@ import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import { type Keys, slotAt } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import type { KeyAudience } from "../request/key-feed.ts";
+import type { KeyChangeSink } from "../request/key-feed.ts";
 
 /** Keys told of in one step: some hundred microseconds. */
 const STEP_KEYS = 128;
@@ -22,11 +22,11 @@ export class SlotKeyInvalidator {
 
   constructor(
     private readonly parts: SlotKeyInvalidatorParts,
-    private readonly audience: KeyAudience,
+    private readonly audience: KeyChangeSink,
   ) {}
 
   add(slots: readonly number[]): void {
-    if (!this.audience.awaitsKeys) return;
+    if (!this.audience.hasWatchedKeys) return;
     for (const slot of slots) this.#slots.add(slot);
     this.#cursor = 0n; // perhaps the slot at hand has come again
   }
@@ -34,7 +34,7 @@ export class SlotKeyInvalidator {
   /** Tells of a few keys; whether there are more. */
   step(): boolean {
     if (this.#slots.size === 0) return false;
-    if (!this.audience.awaitsKeys) this.#slots.clear();
+    if (!this.audience.hasWatchedKeys) this.#slots.clear();
     const { first } = this.#slots;
     if (first === undefined) return false;
     const cursor = slotAt(this.#cursor) === first ? this.#cursor : BigInt(first);

@@ -15,7 +15,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { POSTPONE } from "../client/gates.ts";
 import { PostponedClients } from "../client/held-clients.ts";
-import type { Detour, SlotAuthority, SlotRequest } from "../request/router.ts";
+import type { RouteRejection, SlotAuthority, SlotRequest } from "../request/router.ts";
 
 export interface SlotRoutingParts {
   readonly table: CommandTable;
@@ -48,7 +48,7 @@ export class SlotRouting implements SlotAuthority {
   refusal(
     { slot, isCrossSlot, id, flags, eachKey }: SlotRequest,
     client: ClientConnection,
-  ): Detour | undefined {
+  ): RouteRejection | undefined {
     const { table, keys, memory } = this.parts;
     const row = table.rows[id]!;
     const verdict = route(this.state, {

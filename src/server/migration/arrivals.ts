@@ -183,13 +183,13 @@ export class ImportStaging {
     slotDeletions.resume();
     if (keys.size(IMPORTING_DATABASE) === 0) return;
     const owned: number[] = [];
-    const others: number[] = [];
+    const unowned: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
-      (cluster?.holderOf(slot) === "self" ? owned : others).push(slot);
+      (cluster?.holderOf(slot) === "self" ? owned : unowned).push(slot);
     }
     this.commit(owned);
-    this.discard(others);
+    this.discard(unowned);
   }
 
   /** This node is to be a replica: its master decides what becomes of the keys. */

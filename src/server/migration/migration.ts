@@ -138,7 +138,7 @@ export class NodeMigration implements Migration {
     if (!snapshots.isEmpty) for (const key of keys.sent()) snapshots.prepare(key, true);
     memory.database = database;
     const count = keys.drop(replyCount);
-    if (count > 0) feed.running = client;
+    if (count > 0) feed.currentClient = client;
     changes.handleEvents();
     if (count === 0) return;
     changes.sinceSave += count;
@@ -147,7 +147,7 @@ export class NodeMigration implements Migration {
       memory.slot = this.parts.keys.slotOf(deleted[0]!); // in a cluster, that of all
       changes.propagate(database, ["DEL", ...deleted]);
     }
-    feed.running = undefined;
+    feed.currentClient = undefined;
   }
 
   /** Keys that were in flight no longer are: who waited for them is served, and a failover may have waited as well. */

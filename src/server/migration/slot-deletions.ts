@@ -97,7 +97,7 @@ export class SlotDeletions {
     this.#propagatePending();
     const { database } = this;
     const { memory, keys, changes, feed } = this.parts;
-    const hasListeners = feed.awaitsKeys && database !== IMPORTING_DATABASE;
+    const hasListeners = feed.hasWatchedKeys && database !== IMPORTING_DATABASE;
     memory.database = database;
     memory.slot = slot;
     // The log of the next slots that leave has no use for these: their keys need not be looked at.

@@ -146,11 +146,11 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   cancel(id: string | undefined): number {
-    const isMeant = (migration: SlotSource | SlotTarget): boolean =>
+    const isSelected = (migration: SlotSource | SlotTarget): boolean =>
       id === undefined || migration.spec.id === id;
-    const targets = [...this.#targets].filter(isMeant);
+    const targets = [...this.#targets].filter(isSelected);
     for (const target of targets) target.handleEvent({ type: "cancelled" });
-    return this.#cancel([...this.#sources].filter(isMeant)) + targets.length;
+    return this.#cancel([...this.#sources].filter(isSelected)) + targets.length;
   }
 
   #cancel(sources: readonly SlotSource[]): number {
@@ -163,13 +163,13 @@ export class NodeSlotMigrations implements SlotMigrations {
   sync(client: Client, words: readonly string[], reply: Reply): void {
     const connection = connectionOf(client);
     const target = [...this.#targets].find((candidate) => candidate.client === connection);
-    const [what = "", id = ""] = words;
-    if (target !== undefined && what === "MARK")
+    const [subcommand = "", id = ""] = words;
+    if (target !== undefined && subcommand === "MARK")
       return target.handleEvent({ type: "marked", mark: readNumber(id) });
-    if (target !== undefined && what === "TAKE")
+    if (target !== undefined && subcommand === "TAKE")
       return target.handleEvent({ type: "takeRequested", epoch: readNumber(id) });
     if (target !== undefined || client.cannotBlock || !ID.test(id)) throw SYNTAX;
-    switch (what) {
+    switch (subcommand) {
       case "BEGIN":
         return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
       case "EXPORT": {
@@ -196,7 +196,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   /** All keys are about to be deleted here: what is on its way stays with its source. */
-  flushing(): void {
+  beforeFlush(): void {
     this.#flushes++;
     for (const target of this.#targets) target.handleEvent({ type: "flushed" });
   }
@@ -333,7 +333,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   #onPhaseChanged(migration: SlotSource | SlotTarget): void {
-    if (migration instanceof SlotSource) this.#settle(migration);
+    if (migration instanceof SlotSource) this.#resolveStartRequests(migration);
     if (!migration.machine.isOver) return;
     const isKnown =
       migration instanceof SlotSource ? this.#sources.delete(migration) : this.#targets.delete(migration);
@@ -354,7 +354,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   /** A client may have what it waits for: all have agreed, or one has not, and then none is begun. */
-  #settle(source: SlotSource): void {
+  #resolveStartRequests(source: SlotSource): void {
     const { phase, message } = source.machine;
     if (phase === "connecting" || phase === "asking") return;
     for (const startRequest of this.#startRequests) {

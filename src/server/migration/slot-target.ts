@@ -13,7 +13,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Pauses } from "../node/pauses.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
-import { adoptStream } from "../request/stream-client.ts";
+import { createStreamClient } from "../request/stream-client.ts";
 import { JobTimes } from "./job-times.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./arrivals.ts";
 
@@ -57,9 +57,9 @@ export class SlotTarget {
     // A source may be heard dead and replaced after half the node timeout at the earliest.
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
     importStaging.clearNow(spec.slots);
-    this.client = adoptStream(clients, connection, {
+    this.client = createStreamClient(clients, connection, {
       failed: () => {}, // as it did at the source
-      stopped: (what) => this.#feed({ type: "closed", reason: `the source sent ${what}` }),
+      stopped: (cause) => this.#feed({ type: "closed", reason: `the source sent ${cause}` }),
     });
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));

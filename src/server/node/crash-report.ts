@@ -74,11 +74,11 @@ function stackLines(cause: unknown): string[] {
 }
 
 /** What the lines cannot be made of is no reason not to tell the rest. */
-function safeSection(what: string, lines: () => readonly string[]): readonly string[] {
+function safeSection(title: string, lines: () => readonly string[]): readonly string[] {
   try {
     return lines();
   } catch (error) {
-    return [`${what}: unavailable, ${String(error)}`];
+    return [`${title}: unavailable, ${String(error)}`];
   }
 }
 

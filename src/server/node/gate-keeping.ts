@@ -58,7 +58,7 @@ export class NodeGateContext implements GateContext {
 
   postponeForSnapshot(id: number, client: ClientConnection): boolean {
     const { snapshots, transactions } = this.node;
-    if (client.transaction !== undefined && !transactions.executes(id)) return false;
+    if (client.transaction !== undefined && !transactions.isExec(id)) return false;
     return snapshots.postpones(id, client);
   }
 
@@ -66,7 +66,7 @@ export class NodeGateContext implements GateContext {
     const { migration, router, table, transactions } = this.node;
     const { inFlight } = migration;
     const { transaction } = client;
-    if (transaction !== undefined && !transactions.executes(id)) return false;
+    if (transaction !== undefined && !transactions.isExec(id)) return false;
     // A script may use keys that it does not declare, and cannot wait for one once it runs.
     let runsScript = false;
     router.eachRequest(id, transaction, (row) => {
@@ -74,7 +74,7 @@ export class NodeGateContext implements GateContext {
     });
     if (runsScript) inFlight.isDraining = true;
     let waits = runsScript || (inFlight.isDraining && table.rows[id]!.command.name === "migrate");
-    router.eachWritten(id, transaction, (key) => {
+    router.eachWrittenKey(id, transaction, (key) => {
       waits ||= key === undefined || inFlight.has(key);
     });
     if (waits) inFlight.postpone(client);

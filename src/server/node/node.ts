@@ -68,7 +68,7 @@ import { ExportTracker } from "../migration/departures.ts";
 import { NodeMigration } from "../migration/migration.ts";
 import { NodeSlotMigrations } from "../migration/slot-migrations.ts";
 import { Notifications } from "../subscribe/notifications.ts";
-import { Observer } from "../request/observer.ts";
+import { CommandObserver } from "../request/observer.ts";
 import { NodePubSub } from "../subscribe/pubsub.ts";
 import { Pushes } from "../subscribe/pushes.ts";
 import { RequestContext } from "../request/request-context.ts";
@@ -176,7 +176,7 @@ export class Node implements ClientHost, Server {
 
   readonly router: Router;
   readonly context: RequestContext;
-  readonly observer: Observer;
+  readonly observer: CommandObserver;
   /** A new one when it is to count requests by slot, or no more: either way it does no more than it must. */
   dispatcher: Dispatcher;
   readonly admin: Admin;
@@ -259,15 +259,15 @@ export class Node implements ClientHost, Server {
     this.admin = new Admin(this);
     this.router = new Router(this.table, this.requests, this.args, this.cluster?.routing, this.declared);
     this.context = new RequestContext(this);
-    this.observer = new Observer(this);
+    this.observer = new CommandObserver(this);
     this.dispatcher = this.#newDispatcher();
     this.#watchConfig();
-    this.changes.listener = (happened) => {
-      if (happened.database === IMPORTING_DATABASE) return;
+    this.changes.listener = (change) => {
+      if (change.database === IMPORTING_DATABASE) return;
       // Our master deletes a key of a slot that has left: to others it is where it was.
-      const event = happened.database === EXPORTED_DATABASE ? { ...happened, database: 0 } : happened;
+      const event = change.database === EXPORTED_DATABASE ? { ...change, database: 0 } : change;
       if (event.kind < CLASS_NEW) return this.blocking.signal(event);
-      if (this.feed.isOn && isChange(event.kind)) this.feed.happened(event);
+      if (this.feed.isActive && isChange(event.kind)) this.feed.onEngineEvent(event);
       this.notifications.notify(event);
     };
   }

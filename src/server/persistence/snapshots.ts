@@ -85,7 +85,7 @@ export class Snapshots {
    */
   postpones(id: number, client: ClientConnection): boolean {
     let mayRun = true;
-    this.parts.router.eachWritten(id, client.transaction, (key) => {
+    this.parts.router.eachWrittenKey(id, client.transaction, (key) => {
       if (key !== undefined && !this.prepare(key)) mayRun = false;
     });
     if (!mayRun) this.#postponed.add(client);
@@ -94,13 +94,13 @@ export class Snapshots {
 
   /** As `holds` for a request that cannot wait: one of our master's stream. */
   beforeWrite(id: number): void {
-    this.parts.router.eachWritten(id, undefined, (key) => {
+    this.parts.router.eachWrittenKey(id, undefined, (key) => {
       if (key !== undefined) this.prepare(key, true);
     });
   }
 
   /** A database is about to lose its keys, or each is: what takes too long to be written before fails. */
-  flushing(database?: number): void {
+  beforeFlush(database?: number): void {
     const endUs = monotonicUs() + this.patienceUs;
     this.#each((snapshot) => {
       if (snapshot.writeDatabase(database, () => monotonicUs() < endUs)) return;

@@ -61,9 +61,9 @@ export class Pool {
   constructor(
     settings: PoolSettings,
     private readonly log: Log,
-    others: (pool: string) => Promise<readonly StatsTree[]>,
+    workerCounters: (pool: string) => Promise<readonly StatsTree[]>,
   ) {
-    this.#stats = new StatsServer(this, () => others(this.settings.name));
+    this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
     this.set = this.#createShardSet(settings);
     this.hub = new PubSubHub(this.set);
   }

@@ -13,7 +13,8 @@ export class Proxy {
   /** @param others what other processes know of the pool of this name */
   constructor(
     private readonly log: Log,
-    private readonly others: (pool: string) => Promise<readonly StatsTree[]> = () => Promise.resolve([]),
+    private readonly workerCounters: (pool: string) => Promise<readonly StatsTree[]> = () =>
+      Promise.resolve([]),
   ) {}
 
   /** What this process knows, by pool. */
@@ -42,7 +43,7 @@ export class Proxy {
         const known = sameAddress ?? sameName;
         if (sameAddress === undefined && sameName !== undefined)
           moved.set(sameName, await listenTo(settings.listen));
-        const pool = known ?? new Pool(settings, this.log, this.others);
+        const pool = known ?? new Pool(settings, this.log, this.workerCounters);
         pools.push(pool);
         if (known !== undefined) continue;
         added.push(pool);

@@ -30,7 +30,7 @@ export class StatsServer {
   /** @param others what other processes know of the same pool */
   constructor(
     private readonly pool: Pool,
-    private readonly others: () => Promise<readonly StatsTree[]>,
+    private readonly workerCounters: () => Promise<readonly StatsTree[]>,
   ) {}
 
   /** Rejects with a StartError when it cannot listen. */
@@ -95,7 +95,7 @@ export class StatsServer {
       version: VERSION,
       uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
       timestamp: Math.floor(nowMs() / 1000),
-      ...aggregateStats([pool.counters(), ...(await this.others())]),
+      ...aggregateStats([pool.counters(), ...(await this.workerCounters())]),
     };
     const text = `${JSON.stringify(counters)}\n`;
     sendAndClose(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));

@@ -19,7 +19,7 @@ import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-even
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
-import { adoptStream } from "../request/stream-client.ts";
+import { createStreamClient } from "../request/stream-client.ts";
 import { ReplicaLoader } from "./replica-loader.ts";
 import type { ReplicationHost } from "./host.ts";
 import { SyncedOffset } from "./synced-offset.ts";
@@ -445,7 +445,7 @@ export class ReplicationReplica {
 
   #masterClient(): ClientConnection | undefined {
     if (this.#client === undefined && this.#connection !== undefined) {
-      const client = adoptStream(this.host.clients, this.#connection, {
+      const client = createStreamClient(this.host.clients, this.#connection, {
         failed: (text) =>
           this.host.log.warn(
             `== CRITICAL == A command from the master failed on this replica, so their data may differ: ${text}`,

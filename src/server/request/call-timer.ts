@@ -4,27 +4,27 @@ import { UNKNOWN } from "../../commands/table.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Transaction } from "../client/transaction.ts";
-import type { Observer } from "./observer.ts";
+import type { CommandObserver } from "./observer.ts";
 import type { Stats } from "../node/stats.ts";
 
 export class CallTimer {
   /** Since when calls are timed: the end of the last that were. Microseconds, monotonic. */
   sinceUs = 0;
   /** What the clock said a moment ago, for the next `stop`: reading it costs as much as a short command. 0 = it is to be read. */
-  readUs = 0;
+  cachedNowUs = 0;
   /** The row whose calls are being timed together, and how many there were. */
   #id = UNKNOWN;
   #calls = 0;
 
   constructor(
     private readonly stats: Stats,
-    private readonly observer: Observer,
+    private readonly observer: CommandObserver,
   ) {}
 
   /** What went before was no call; those that follow are this client's. */
   restart(_client: ClientConnection): void {
     this.sinceUs = monotonicUs();
-    this.readUs = 0;
+    this.cachedNowUs = 0;
   }
 
   /** A call begins that may share its readings of the clock with those before and behind it. */
@@ -44,7 +44,7 @@ export class CallTimer {
   }
 
   /** EXEC begins: its requests are calls by themselves. */
-  execute(_transaction: Transaction): void {
+  beginExec(_transaction: Transaction): void {
     this.stop();
   }
 
@@ -56,12 +56,12 @@ export class CallTimer {
 
   /** @param client who sent the request timed last, when that still lies in the argv table */
   stop(client?: ClientConnection): void {
-    const now = this.readUs > 0 ? this.readUs : monotonicUs();
-    this.readUs = 0;
+    const now = this.cachedNowUs > 0 ? this.cachedNowUs : monotonicUs();
+    this.cachedNowUs = 0;
     if (this.#calls > 0) {
       const us = now - this.sinceUs;
       this.stats.recordCall(this.#id, us, this.#calls);
-      if (client !== undefined) this.observer.timed(client, this.#id, us / this.#calls);
+      if (client !== undefined) this.observer.recordDuration(client, this.#id, us / this.#calls);
     }
     this.#id = UNKNOWN;
     this.#calls = 0;

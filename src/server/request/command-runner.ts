@@ -34,7 +34,7 @@ import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { KeyFeed } from "./key-feed.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
-import type { Observer } from "./observer.ts";
+import type { CommandObserver } from "./observer.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
 import type { RequestErrors } from "./refusals.ts";
 import type { RequestContext } from "./request-context.ts";
@@ -58,7 +58,7 @@ export interface RunnerParts {
   readonly table: CommandTable;
   readonly context: RequestContext;
   readonly changes: Changes;
-  readonly observer: Observer;
+  readonly observer: CommandObserver;
   readonly feed: KeyFeed;
   readonly tracking: KeyTracking;
   readonly pushes: Pushes;
@@ -116,14 +116,14 @@ export class CommandRunner {
     const { u32, wasm } = requests.memory;
     const engineArgc = this.#engineArgc[id]!;
     let replyAt = u32[REPLY_END]! - u32[REPLY]!;
-    if (engineArgc !== 0 && engineArgc !== u32[ARGC]) return this.#handle(client, id, source, replyAt);
+    if (engineArgc !== 0 && engineArgc !== u32[ARGC]) return this.#runHandler(client, id, source, replyAt);
     const command = this.#firstCommand + id;
     this.timer.join(id);
     let status = wasm.runCommand(command);
     if (status < 0) {
       if (status === LEFT_TO_HANDLER) {
         this.timer.leave();
-        return this.#handle(client, id, source, replyAt);
+        return this.#runHandler(client, id, source, replyAt);
       }
       if (client.isMaster && (status === REFUSED_STRING_TOO_LONG || status === REFUSED_BIT_OFFSET))
         status = this.#runUnlimited(command);
@@ -140,10 +140,10 @@ export class CommandRunner {
     }
     if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
     const { observer, feed } = this.parts;
-    if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isOn || observer.hasMonitors)
+    if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
-    this.#log(client, source, status);
-    if (observer.timesEach) this.timer.stop(client);
+    this.#propagate(client, source, status);
+    if (observer.isTimingEachCall) this.timer.stop(client);
   }
 
   /** What a master has done is done here too, whatever proto-max-bulk-len is here. */
@@ -165,20 +165,20 @@ export class CommandRunner {
     replyAt: number,
   ): void {
     const { changes, feed, pushes, requests } = this.parts;
-    if (feed.isOn) feed.running = client;
+    if (feed.isActive) feed.currentClient = client;
     if (!client.isExecuting) pushes.begin(client, replyAt);
     const hasEvents = requests.memory.u32[EVENT_COUNT] !== 0;
     // A key that had expired and what came in its place are told together.
     const isUnit = hasEvents && !client.isExecuting;
     if (isUnit) changes.together();
     if (hasEvents) this.#handleEvents(id);
-    this.#log(client, source, status);
+    this.#propagate(client, source, status);
     if (isUnit) changes.endUnit();
-    this.conclude(client, id, true);
+    this.afterCommand(client, id, true);
   }
 
   /** Logs what an engine command did, by what it returned. */
-  #log(client: ClientConnection, { start, at, multibulk }: Decoder, status: number): void {
+  #propagate(client: ClientConnection, { start, at, multibulk }: Decoder, status: number): void {
     const { changes } = this.parts;
     if (status >= RECORDED) changes.rewritten(status - RECORDED, client.database);
     else if (status > 0) changes.applied(status, client.database, multibulk ? start : at, at);
@@ -195,16 +195,16 @@ export class CommandRunner {
   }
 
   /** A command that TypeScript runs. */
-  #handle(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {
+  #runHandler(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {
     const { args, reply, context, changes, feed, observer, pushes } = this.parts;
     const { database } = client;
     if (!client.isExecuting) pushes.begin(client, replyAt);
     this.timer.start(id);
     context.begin(client);
-    if (observer.hasMonitors) observer.showCaller(client, id);
+    if (observer.hasMonitors) observer.feedMonitorsBeforeRun(client, id);
     const isUnit = !client.isExecuting && this.parts.table.rows[id]!.command.deletesExpiredKeys !== true;
     if (isUnit) changes.together();
-    if (feed.isOn) feed.running = client;
+    if (feed.isActive) feed.currentClient = client;
     reply.protocol = client.replyProtocol;
     const handler = this.#handlers[id];
     try {
@@ -219,17 +219,17 @@ export class CommandRunner {
     context.end(database, multibulk ? start : at, at);
     if (isUnit) changes.endUnit();
     this.timer.stop(client);
-    this.conclude(client, id, false);
+    this.afterCommand(client, id, false);
   }
 
   /** A request has run: monitors and those who cache keys are told. */
-  conclude(client: ClientConnection, id: number, isEngine: boolean): void {
+  afterCommand(client: ClientConnection, id: number, isEngine: boolean): void {
     const { observer, feed, tracking, pushes } = this.parts;
-    if (observer.timesEach) this.timer.stop(client);
-    if (observer.hasMonitors) observer.show(client, id, isEngine);
-    if (tracking.isOn) tracking.ran(client, id);
+    if (observer.isTimingEachCall) this.timer.stop(client);
+    if (observer.hasMonitors) observer.feedMonitors(client, id, isEngine);
+    if (tracking.isActive) tracking.ran(client, id);
     if (client.isExecuting) return; // whoever waits for the end of EXEC
-    feed.running = undefined;
+    feed.currentClient = undefined;
     pushes.end();
   }
 }

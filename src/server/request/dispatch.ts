@@ -34,7 +34,7 @@ const PIPELINE_BYTES = 128;
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
 
 /** Gates asked before routing. */
-const ADMISSION = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
+const PRE_ROUTING_GATES = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
 
 const DB = STATE_DB >> 2;
 
@@ -102,11 +102,11 @@ export class Dispatcher {
       const found = decoder.next(requests, input.end);
       if (found === INCOMPLETE) break;
       if (found === MALFORMED) {
-        this.#requestErrors.malformed(client);
+        this.#requestErrors.rejectMalformed(client);
         break;
       }
-      this.#request(client);
-      if (this.parts.blocking.hasReady) this.#serve(client);
+      this.#processRequest(client);
+      if (this.parts.blocking.hasReady) this.#serveBlockedClients(client);
       this.#replyOutput.ensureCapacity(client);
     }
     this.timer.stop(client);
@@ -123,7 +123,7 @@ export class Dispatcher {
   }
 
   /** Keys have come to be that clients wait for. */
-  #serve(client: ClientConnection): void {
+  #serveBlockedClients(client: ClientConnection): void {
     this.timer.stop(client);
     this.parts.frame.serveBlocked();
     this.parts.tracking.flush();
@@ -131,17 +131,17 @@ export class Dispatcher {
   }
 
   /** The request in the argv table. */
-  #request(client: ClientConnection): void {
+  #processRequest(client: ClientConnection): void {
     const { table, gates, router, transactions } = this.parts;
     const { decoder, transaction } = client;
     const id = this.#runner.prepareRequest(client, decoder.argc);
     client.lastCommand = id; // though it may be refused or have to wait
-    if (id === UNKNOWN) return this.#requestErrors.unknown(client);
+    if (id === UNKNOWN) return this.#requestErrors.rejectUnknown(client);
     if (!table.acceptsCount(id, decoder.argc))
       return this.#requestErrors.reject(client, id, wrongArity(table, id));
     let needs = gates.needs[id]!;
     if (transaction !== undefined) needs |= transactions.needs(transaction, id);
-    if ((needs & (client.closedGates | gates.closed) & ADMISSION) !== 0) {
+    if ((needs & (client.closedGates | gates.closed) & PRE_ROUTING_GATES) !== 0) {
       const refusal = gates.checkBeforeRouting(id, client);
       if (refusal !== undefined) return this.#requestErrors.reject(client, id, refusal);
       if ((needs & NEEDS_SCRIPT_FLAGS) !== 0) {
@@ -166,7 +166,7 @@ export class Dispatcher {
       if (verdict === PREPARING) return;
       if (verdict !== undefined) return this.#requestErrors.reject(client, id, verdict);
     }
-    if (transaction !== undefined) return this.#runInside(client, transaction, id, closedGates);
+    if (transaction !== undefined) return this.#runInTransaction(client, transaction, id, closedGates);
     if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
     const { asking } = client;
     this.#runner.run(client, id, decoder);
@@ -176,9 +176,14 @@ export class Dispatcher {
   }
 
   /** A request after MULTI: it waits, unless it is one of those that do not. */
-  #runInside(client: ClientConnection, transaction: Transaction, id: number, closedGates: number): void {
+  #runInTransaction(
+    client: ClientConnection,
+    transaction: Transaction,
+    id: number,
+    closedGates: number,
+  ): void {
     const { transactions, gates, reply } = this.parts;
-    if (transactions.executes(id)) {
+    if (transactions.isExec(id)) {
       if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
       this.#exec.run(client, transaction, id);
     } else if (!transactions.isQueued(id)) {

@@ -43,13 +43,13 @@ export class Exec {
   /** EXEC: what was queued runs, and its replies are the elements of one. */
   run(client: ClientConnection, transaction: Transaction, id: number): void {
     const { pushes, replies, requests, stats, transactions } = this.parts;
-    const isMute = client.replyMode !== "on";
+    const isReplySuppressed = client.replyMode !== "on";
     const replyAt = replies.length;
-    this.timer.execute(transaction);
+    this.timer.beginExec(transaction);
     const sinceUs = this.timer.sinceUs;
     pushes.begin(client, replyAt);
     try {
-      requests.within(() => this.#runAll(client, transaction, isMute));
+      requests.within(() => this.#runAll(client, transaction, isReplySuppressed));
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       this.requestErrors.fail(client, id, replyAt, error);
@@ -57,28 +57,28 @@ export class Exec {
     this.timer.stop(client);
     stats.recordCall(id, this.timer.sinceUs - sinceUs, 1);
     transactions.discard(client);
-    if (isMute) this.replyOutput.suppressReply(client, replyAt);
+    if (isReplySuppressed) this.replyOutput.suppressReply(client, replyAt);
     else if (client.replyMode === "skip") client.consumeReplySuppression(); // CLIENT REPLY SKIP was about the next request
-    this.runner.conclude(client, id, true);
+    this.runner.afterCommand(client, id, true);
   }
 
-  #runAll(client: ClientConnection, transaction: Transaction, isMute: boolean): void {
+  #runAll(client: ClientConnection, transaction: Transaction, isReplySuppressed: boolean): void {
     const { changes, notifications, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) return reply.nullArray();
-    if (!isMute) reply.array(transaction.queue.count);
+    if (!isReplySuppressed) reply.array(transaction.queue.count);
     const { writtenBytes } = client;
     transaction.isExecuting = true;
     changes.together();
     notifications.isTogether = true;
-    transaction.queue.each((decoder) => this.#runQueued(client, decoder, isMute));
+    transaction.queue.each((decoder) => this.#runQueued(client, decoder, isReplySuppressed));
     notifications.isTogether = false;
     changes.endUnit();
     if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
   }
 
   /** One request of a transaction that EXEC runs. */
-  #runQueued(client: ClientConnection, decoder: Decoder, isMute: boolean): void {
+  #runQueued(client: ClientConnection, decoder: Decoder, isReplySuppressed: boolean): void {
     const { gates, replies, router } = this.parts;
     const id = this.runner.prepareRequest(client, decoder.argc);
     if (router.hasKeys[id] === 1) router.locate(id);
@@ -87,7 +87,7 @@ export class Exec {
     const replyAt = replies.length;
     this.runner.run(client, id, decoder);
     // CLIENT REPLY OFF among them silences what follows, itself included.
-    if (isMute || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
+    if (isReplySuppressed || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
     if (!client.isFinishing) this.replyOutput.ensureCapacity(client);
   }
 }

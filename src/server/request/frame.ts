@@ -79,7 +79,7 @@ export class ExecutionFrame {
   end(): void {
     if (--this.#depth > 0) return;
     const { pushes, tracking } = this.parts;
-    if (tracking.isOn) tracking.flush();
+    if (tracking.isActive) tracking.flush();
     pushes.endBatch();
   }
 

@@ -6,23 +6,23 @@ import { byteText } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../client/client.ts";
 
 /** Somebody who is told of keys. */
-export interface KeyAudience {
+export interface KeyChangeSink {
   /** Whether there is any key it waits for. */
-  readonly awaitsKeys: boolean;
+  readonly hasWatchedKeys: boolean;
   /** @param key one character per byte @param by id of the client that changed it; 0 = none, it expired */
-  changed(database: number, key: string, by: number): void;
+  changed(database: number, key: string, changedBy: number): void;
 }
 
 /** Somebody who waits for changes of keys. */
-export interface KeyListener extends KeyAudience {
+export interface KeyListener extends KeyChangeSink {
   /** Whether requests are to be looked at for its sake. */
-  readonly isOn: boolean;
+  readonly isActive: boolean;
 }
 
-export class KeyFeed implements KeyAudience {
-  isOn = false;
+export class KeyFeed implements KeyChangeSink {
+  isActive = false;
   /** Whose request runs; kept up to date only while `isOn`. */
-  running: ClientConnection | undefined;
+  currentClient: ClientConnection | undefined;
   readonly #listeners: KeyListener[] = [];
 
   constructor(private readonly memory: Memory) {}
@@ -33,23 +33,24 @@ export class KeyFeed implements KeyAudience {
 
   /** To be called when a listener begins or ceases to listen. */
   refresh(): void {
-    this.isOn = this.#listeners.some((listener) => listener.isOn);
-    this.memory.enableEvents(CLASS_MODIFIED, this.isOn);
-    if (!this.isOn) this.running = undefined;
+    this.isActive = this.#listeners.some((listener) => listener.isActive);
+    this.memory.enableEvents(CLASS_MODIFIED, this.isActive);
+    if (!this.isActive) this.currentClient = undefined;
   }
 
-  get awaitsKeys(): boolean {
-    return this.#listeners.some((listener) => listener.awaitsKeys);
+  get hasWatchedKeys(): boolean {
+    return this.#listeners.some((listener) => listener.hasWatchedKeys);
   }
 
   /** The engine tells of a change. */
-  happened({ kind, database, key }: EngineEvent): void {
-    if (!this.awaitsKeys) return;
-    const isByItself = kind === EVENT_EXPIRED || kind === EVENT_EVICTED;
-    this.changed(database, byteText(key), isByItself ? 0 : (this.running?.id ?? 0));
+  onEngineEvent({ kind, database, key }: EngineEvent): void {
+    if (!this.hasWatchedKeys) return;
+    const isExpiryOrEviction = kind === EVENT_EXPIRED || kind === EVENT_EVICTED;
+    this.changed(database, byteText(key), isExpiryOrEviction ? 0 : (this.currentClient?.id ?? 0));
   }
 
-  changed(database: number, key: string, by: number): void {
-    for (const listener of this.#listeners) if (listener.awaitsKeys) listener.changed(database, key, by);
+  changed(database: number, key: string, changedBy: number): void {
+    for (const listener of this.#listeners)
+      if (listener.hasWatchedKeys) listener.changed(database, key, changedBy);
   }
 }

@@ -10,13 +10,13 @@ import type { Config } from "../config/config.ts";
 import type { LatencyMonitor } from "../node/latency-monitor.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
 import type { RequestContext } from "./request-context.ts";
-import { abridged, type Copyable, type Slowlog } from "./slowlog.ts";
+import { truncateArgs, type SlowlogArgs, type Slowlog } from "./slowlog.ts";
 
 /**
  * Below this a slow log threshold is about single quick calls: each is timed by itself, though that costs. So it is while
  * latency is watched.
  */
-const FINE_US = 1000;
+const PER_CALL_TIMING_BELOW_US = 1000;
 
 /** Who a script is to the slow log. */
 const SCRIPT_CALLER = ["?:0", ""] as const;
@@ -32,15 +32,16 @@ export interface ObserverParts {
   readonly pushes: Pushes;
 }
 
-export class Observer implements Copyable {
+export class CommandObserver implements SlowlogArgs {
   /** Whether calls in a row that would be timed together must be timed one by one. */
-  timesEach = false;
+  isTimingEachCall = false;
 
   constructor(private readonly parts: ObserverParts) {
     const { config } = parts;
     const updateTiming = (): void => {
       const slowUs = config.number("slowlog-log-slower-than");
-      this.timesEach = (slowUs >= 0 && slowUs < FINE_US) || config.number("latency-monitor-threshold") > 0;
+      this.isTimingEachCall =
+        (slowUs >= 0 && slowUs < PER_CALL_TIMING_BELOW_US) || config.number("latency-monitor-threshold") > 0;
     };
     config.watch("slowlog-log-slower-than", updateTiming);
     config.watch("latency-monitor-threshold", updateTiming);
@@ -51,42 +52,43 @@ export class Observer implements Copyable {
   }
 
   /** A call took so many microseconds; its arguments still lie in the argv table. */
-  timed(client: ClientConnection, id: number, us: number): void {
+  recordDuration(client: ClientConnection, id: number, us: number): void {
     const { admin, latencyMonitor, table } = this.parts;
     const flags = table.flags[id]!;
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
     if (client.isBlockedOnKeys) {
-      client.pendingSlowlogEntry = admin.slowlog.thresholdUs < 0 ? undefined : { args: abridged(this), us };
+      client.pendingSlowlogEntry =
+        admin.slowlog.thresholdUs < 0 ? undefined : { args: truncateArgs(this), us };
       return;
     }
-    if (!admin.slowlog.concerns(us) || (flags & flagBit.skip_slowlog) !== 0) return;
+    if (!admin.slowlog.isSlow(us) || (flags & flagBit.skip_slowlog) !== 0) return;
     const [address, name] = client.isInScript ? SCRIPT_CALLER : [client.address, client.name];
     admin.slowlog.add(this, us, nowMs(), address, name);
   }
 
   /** A client has got what it waited for, which took so many microseconds more; of the time it waited nothing counts. */
-  served(client: ClientConnection, moreUs: number): void {
+  recordUnblocked(client: ClientConnection, extraUs: number): void {
     const { slowlog } = this.parts.admin;
     const { args, us } = client.pendingSlowlogEntry ?? { args: [], us: 0 };
     client.pendingSlowlogEntry = undefined;
-    if (args.length > 0 && slowlog.concerns(us + moreUs))
-      slowlog.addTruncated(args, us + moreUs, nowMs(), client.address, client.name);
+    if (args.length > 0 && slowlog.isSlow(us + extraUs))
+      slowlog.addTruncated(args, us + extraUs, nowMs(), client.address, client.name);
   }
 
   /** A request is about to run: one that calls others is shown to monitors before them. */
-  showCaller(client: ClientConnection, id: number): void {
-    if ((this.parts.table.flags[id]! & flagBit.skip_monitor) !== 0) this.#show(client);
+  feedMonitorsBeforeRun(client: ClientConnection, id: number): void {
+    if ((this.parts.table.flags[id]! & flagBit.skip_monitor) !== 0) this.#sendToMonitors(client);
   }
 
   /** Shows the request that has just run to every monitor. Administration is not shown. */
-  show(client: ClientConnection, id: number, isEngine: boolean): void {
+  feedMonitors(client: ClientConnection, id: number, isEngine: boolean): void {
     if ((this.parts.table.flags[id]! & (flagBit.admin | flagBit.skip_monitor)) !== 0) return;
     if (isEngine) this.parts.context.begin(client); // forgets what an earlier handler kept secret
-    this.#show(client);
+    this.#sendToMonitors(client);
   }
 
-  #show(client: ClientConnection): void {
+  #sendToMonitors(client: ClientConnection): void {
     if (client.database >= DATABASE_COUNT) return; // of slots on their way here, or that have left
     const us = nowUs();
     const at = `${Math.floor(us / 1e6)}.${String(Math.floor(us % 1e6)).padStart(6, "0")}`;
@@ -94,7 +96,7 @@ export class Observer implements Copyable {
     const from = client.isInScript ? "lua" : path === undefined ? client.address : `unix:${path}`;
     let line = `+${at} [${client.database} ${from}]`;
     for (let i = 0; i < this.parts.args.count; i++) {
-      line += ` ${this.isRedacted(i) ? '"(redacted)"' : represent(this.parts.args.latin1(i))}`;
+      line += ` ${this.isRedacted(i) ? '"(redacted)"' : quote(this.parts.args.latin1(i))}`;
     }
     const bytes = new TextEncoder().encode(`${line}\r\n`);
     this.parts.pushes.relieve();
@@ -127,7 +129,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /** Text of one character per byte, quoted, so that only printable ASCII is left. */
-function represent(text: string): string {
+function quote(text: string): string {
   const body = text.replace(/[^ !#-[\]-~]/g, (char) => {
     return ESCAPES[char] ?? `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
   });

@@ -7,7 +7,7 @@ import type { Args } from "../../engine/args.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { ReplyOutput } from "../client/answers.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { Observer } from "./observer.ts";
+import type { CommandObserver } from "./observer.ts";
 import type { Stats } from "../node/stats.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import type { NodeTransactions } from "./transactions.ts";
@@ -17,7 +17,7 @@ export interface RequestErrorsParts {
   readonly args: Args;
   readonly replies: ReplyArena;
   readonly stats: Stats;
-  readonly observer: Observer;
+  readonly observer: CommandObserver;
   readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
 }
@@ -29,7 +29,7 @@ export class RequestErrors {
   ) {}
 
   /** No row has the name of the request at hand. */
-  unknown(client: ClientConnection): void {
+  rejectUnknown(client: ClientConnection): void {
     const { table, args, replies, stats, tracking } = this.parts;
     // What a browser sends: no client of ours, and maybe one that was tricked into talking to us.
     if (args.is(0, "POST") || args.is(0, "HOST:"))
@@ -39,7 +39,7 @@ export class RequestErrors {
     if (client.onUnknownCommand?.(args.text(0)) === true) return;
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
-    if (tracking.isOn) tracking.onRejected(client, undefined);
+    if (tracking.isActive) tracking.onRejected(client, undefined);
     const refusal = notFound(table, args);
     client.onError?.(refusal.message);
     stats.recordErrorReply(refusal.message);
@@ -51,8 +51,8 @@ export class RequestErrors {
   /** Refused before it ran, and with it the transaction it was to be part of. */
   reject(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { transactions, observer } = this.parts;
-    this.replyRejection(client, id, transactions.rejected(client, id, refusal));
-    if (observer.hasMonitors && transactions.executes(id)) observer.show(client, id, true);
+    this.replyRejection(client, id, transactions.onRejected(client, id, refusal));
+    if (observer.hasMonitors && transactions.isExec(id)) observer.feedMonitors(client, id, true);
   }
 
   /** Refused before it ran. */
@@ -64,7 +64,7 @@ export class RequestErrors {
     this.replyOutput.error(refusal.message);
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
       client.asking = false;
-    if (tracking.isOn) tracking.onRejected(client, id);
+    if (tracking.isActive) tracking.onRejected(client, id);
     if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
   }
 
@@ -78,7 +78,7 @@ export class RequestErrors {
   }
 
   /** What the client sends is no request: nothing behind it can be read. */
-  malformed(client: ClientConnection): void {
+  rejectMalformed(client: ClientConnection): void {
     const text = `ERR ${client.decoder.error}`;
     this.parts.stats.recordErrorReply(text);
     this.replyOutput.error(text);

@@ -18,7 +18,7 @@ const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
 
 /** Why a request does not run here and now: it is refused, or its slot changes hands and it waits to be routed anew. */
-export type Detour = ReplyError | typeof POSTPONE;
+export type RouteRejection = ReplyError | typeof POSTPONE;
 
 /** What decides about slots that are not simply served here; undefined = the node is not part of a cluster. */
 export interface SlotAuthority {
@@ -29,7 +29,7 @@ export interface SlotAuthority {
   /** Whether a request of one key of the slot is served after ASKING; false = not for that alone. */
   servesAsking(slot: number): boolean;
   /** Decides for all else. */
-  refusal(request: SlotRequest, client: ClientConnection): Detour | undefined;
+  refusal(request: SlotRequest, client: ClientConnection): RouteRejection | undefined;
   /** Returns an authority that keeps deciding as this one does now. */
   pinned(): SlotAuthority;
 }
@@ -69,7 +69,7 @@ export class Router {
   }
 
   /** Finds the slot of the request in the argv table. @returns why it is not served here now, if it is not */
-  route(id: number, argc: number, client: ClientConnection): Detour | undefined {
+  route(id: number, argc: number, client: ClientConnection): RouteRejection | undefined {
     const { memory } = this.requests;
     const only = this.#onlyKey[id]!;
     if (only === 0) return this.#routeMultiKey(id, client);
@@ -112,7 +112,11 @@ export class Router {
   }
 
   /** As `place` for all requests of a transaction. */
-  routeTransaction(transaction: Transaction, id: number, client: ClientConnection): Detour | undefined {
+  routeTransaction(
+    transaction: Transaction,
+    id: number,
+    client: ClientConnection,
+  ): RouteRejection | undefined {
     const { authority } = this;
     const { slot, isCrossSlot } = transaction;
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
@@ -127,16 +131,16 @@ export class Router {
    * and may write any, such as FLUSHALL.
    * @param transaction what EXEC is about to run; undefined = the request at hand alone
    */
-  eachWritten(
+  eachWrittenKey(
     id: number,
     transaction: Transaction | undefined,
     visit: (key: Slice | undefined) => void,
   ): void {
-    if (transaction === undefined) this.#eachWrittenBy(id, visit);
-    else this.eachRequest(id, transaction, (row) => this.#eachWrittenBy(row, visit));
+    if (transaction === undefined) this.#eachKeyWrittenBy(id, visit);
+    else this.eachRequest(id, transaction, (row) => this.#eachKeyWrittenBy(row, visit));
   }
 
-  #eachWrittenBy(id: number, visit: (key: Slice | undefined) => void): void {
+  #eachKeyWrittenBy(id: number, visit: (key: Slice | undefined) => void): void {
     const mayWrite =
       (this.table.flags[id]! & flagBit.write) !== 0 || this.table.rows[id]!.command.runs !== undefined;
     if (mayWrite && !this.eachKey(id, visit)) visit(undefined);
@@ -165,7 +169,7 @@ export class Router {
     return this.#keyPositions.count > 0;
   }
 
-  #routeMultiKey(id: number, client: ClientConnection): Detour | undefined {
+  #routeMultiKey(id: number, client: ClientConnection): RouteRejection | undefined {
     const { args, authority } = this;
     const { memory } = this.requests;
     const positions = this.#keyPositions;

@@ -27,19 +27,19 @@ import type { Notifications } from "../subscribe/notifications.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
-import type { Detour, Router } from "./router.ts";
+import type { RouteRejection, Router } from "./router.ts";
 
 const STATE = [STATE_ARGC, STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL, STATE_SLOT].map((at) => at >> 2);
 const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
 
 const UNKNOWN_COMMAND = "ERR Unknown Redis command called from script";
-const WRONG_COUNT = "ERR Wrong number of args calling Redis command from script";
+const WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
 const NOT_ALLOWED = "ERR This Redis command is not allowed from script";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
 const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
-const OTHER_SLOT = "ERR Script attempted to access keys that do not hash to the same slot";
-const ELSEWHERE = "ERR Script attempted to access a non local key in a cluster node";
+const CROSS_SLOT = "ERR Script attempted to access keys that do not hash to the same slot";
+const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a cluster node";
 const DOWN = "ERR Script attempted to execute a command while the cluster is down";
 const DOWN_FOR_WRITES =
   "ERR Script attempted to execute a write command while the cluster is down and readonly";
@@ -59,11 +59,11 @@ export interface ScriptCallParts {
 }
 
 /** What a script may do. */
-export interface ScriptRights {
+export interface ScriptPermissions {
   readonly isReadOnly: boolean;
   /** It may take memory beyond maxmemory. */
-  readonly ignoresMemory: boolean;
-  readonly crossesSlots: boolean;
+  readonly allowsOom: boolean;
+  readonly allowsCrossSlot: boolean;
 }
 
 export class ScriptCalls {
@@ -72,21 +72,21 @@ export class ScriptCalls {
   /** The script has changed something, or tried to. */
   hasWritten = false;
   #client: ClientConnection | undefined;
-  #rights!: ScriptRights;
+  #permissions!: ScriptPermissions;
   /** There was no room below maxmemory when the script began. */
   #lacksMemory = false;
   /** Slot of its keys; NO_SLOT = it has named none yet. */
   #slot = NO_SLOT;
   /** Of the request that sent the script: its words, the state it runs in, and what the client was set to. */
   #savedArgv = new Uint32Array(64);
-  readonly #state = new Uint32Array(STATE.length);
-  #database = 0;
+  readonly #savedState = new Uint32Array(STATE.length);
+  #savedDatabase = 0;
   /** What the script has selected. */
   #scriptDatabase = 0;
   /** ASKING was said before the script: it holds for all that it calls. */
   #wasAsking = false;
-  #asking = false;
-  #replyMode: ClientConnection["replyMode"] = "on";
+  #savedAsking = false;
+  #savedReplyMode: ClientConnection["replyMode"] = "on";
   /** Its bytes are no RESP: what is logged is put together from the words. */
   readonly #source = new Decoder();
   /** Routes by the cluster's state at an earlier time; see `pinRoutes`. */
@@ -104,15 +104,15 @@ export class ScriptCalls {
     return this.#client;
   }
 
-  begin(client: ClientConnection, rights: ScriptRights): void {
+  begin(client: ClientConnection, permissions: ScriptPermissions): void {
     const { gates, requests } = this.parts;
     const { u32 } = requests.memory;
     const length = u32[ARGC]! * 2;
     if (length > this.#savedArgv.length) this.#savedArgv = new Uint32Array(length * 2);
     const { argv } = requests;
     for (let i = 0; i < length; i++) this.#savedArgv[i] = u32[argv + i]!;
-    for (let i = 0; i < STATE.length; i++) this.#state[i] = u32[STATE[i]!]!;
-    this.#rights = rights;
+    for (let i = 0; i < STATE.length; i++) this.#savedState[i] = u32[STATE[i]!]!;
+    this.#permissions = permissions;
     this.#lacksMemory = !client.isMaster && gates.lacksMemory(client);
     this.#slot = u32[SLOT]!;
     this.hasWritten = false;
@@ -123,7 +123,7 @@ export class ScriptCalls {
 
   /** The script of this client goes on after `end`: it had not ended. */
   resume(client: ClientConnection): void {
-    this.#state.fill(0); // what sent it is no more
+    this.#savedState.fill(0); // what sent it is no more
     this.#enter(client, this.#scriptDatabase);
     this.timer.restart(client);
   }
@@ -137,20 +137,20 @@ export class ScriptCalls {
   }
 
   /** What went before was the script's own time: no command that it calls is said to have taken it. */
-  setTimeAside(): void {
+  excludeScriptTime(): void {
     this.timer.stop();
   }
 
   #enter(client: ClientConnection, database: number): void {
     const { notifications } = this.parts;
     this.#client = client;
-    this.#database = client.database;
+    this.#savedDatabase = client.database;
     client.database = database;
-    this.#replyMode = client.replyMode;
+    this.#savedReplyMode = client.replyMode;
     client.replyMode = "on";
     client.replyProtocol = 2;
     client.isInScript = true;
-    this.#asking = client.asking;
+    this.#savedAsking = client.asking;
     client.asking = this.#wasAsking;
     if (!notifications.isTogether) notifications.isBeforeReply = true;
     this.timer.sinceUs = this.outer.sinceUs;
@@ -160,17 +160,17 @@ export class ScriptCalls {
     const { changes, notifications, reply, requests } = this.parts;
     const client = this.#client!;
     this.timer.stop();
-    this.outer.readUs = this.timer.sinceUs;
+    this.outer.cachedNowUs = this.timer.sinceUs;
     this.#client = undefined;
-    client.asking = this.#asking;
+    client.asking = this.#savedAsking;
     client.isInScript = false;
     client.replyProtocol = client.protocol;
-    client.replyMode = this.#replyMode;
+    client.replyMode = this.#savedReplyMode;
     this.#scriptDatabase = client.database;
-    client.database = this.#database;
+    client.database = this.#savedDatabase;
     notifications.isBeforeReply = false;
     const { memory } = requests;
-    for (let i = 0; i < STATE.length; i++) memory.u32[STATE[i]!] = this.#state[i]!;
+    for (let i = 0; i < STATE.length; i++) memory.u32[STATE[i]!] = this.#savedState[i]!;
     const { argv } = requests;
     const length = memory.u32[ARGC]! * 2;
     for (let i = 0; i < length; i++) memory.u32[argv + i] = this.#savedArgv[i]!;
@@ -198,10 +198,10 @@ export class ScriptCalls {
       return refusal;
     }
     if (router.hasKeys[id] === 1) {
-      const detour = this.#detour(client, id, argc);
-      if (detour !== undefined) {
-        stats.recordRejection(id, detour);
-        return detour;
+      const rejection = this.#routingError(client, id, argc);
+      if (rejection !== undefined) {
+        stats.recordRejection(id, rejection);
+        return rejection;
       }
     }
     if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
@@ -214,20 +214,21 @@ export class ScriptCalls {
 
   #refusal(client: ClientConnection, id: number, argc: number, closedGates: number): string | undefined {
     const { gates, table } = this.parts;
-    if (!table.acceptsCount(id, argc)) return WRONG_COUNT;
+    if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
     const flags = table.flags[id]!;
     if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
     if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
     if (isChecked && gates.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
-    if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#rights.isReadOnly) return READ_ONLY;
+    if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#permissions.isReadOnly)
+      return READ_ONLY;
     if (isChecked) {
       const refusal = gates.checkInScript(closedGates);
       if (refusal !== undefined) return refusal.message;
     }
     if ((flags & flagBit.write) === 0) return undefined;
-    const isDenyOom = (flags & flagBit.denyoom) !== 0 && !this.#rights.ignoresMemory;
+    const isDenyOom = (flags & flagBit.denyoom) !== 0 && !this.#permissions.allowsOom;
     if (this.#lacksMemory && isDenyOom && !this.hasWritten) return OUT_OF_MEMORY;
     this.hasWritten = true;
     return undefined;
@@ -241,21 +242,22 @@ export class ScriptCalls {
   }
 
   /** Why the keys of the request cannot be used here. */
-  #detour(client: ClientConnection, id: number, argc: number): string | undefined {
+  #routingError(client: ClientConnection, id: number, argc: number): string | undefined {
     const { requests } = this.parts;
     const router = this.#pinnedRouter ?? this.parts.router;
-    const detour = router.route(id, argc, client);
-    if (detour !== undefined) return detourText(detour);
+    const rejection = router.route(id, argc, client);
+    if (rejection !== undefined) return routingErrorText(rejection);
     if (!router.bindsKeys) return undefined;
     const slot = requests.memory.u32[SLOT]!;
-    if (slot === NO_SLOT || slot === this.#slot || this.#rights.crossesSlots) return undefined;
-    if (this.#slot !== NO_SLOT) return OTHER_SLOT;
+    if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
+    if (this.#slot !== NO_SLOT) return CROSS_SLOT;
     this.#slot = slot;
     return undefined;
   }
 }
 
-function detourText(detour: Detour): string {
-  if (detour === POSTPONE || !detour.message.startsWith("CLUSTERDOWN The cluster is down")) return ELSEWHERE;
-  return detour.message.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
+function routingErrorText(rejection: RouteRejection): string {
+  if (rejection === POSTPONE || !rejection.message.startsWith("CLUSTERDOWN The cluster is down"))
+    return NON_LOCAL_KEY;
+  return rejection.message.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
 }

@@ -14,14 +14,14 @@ import type { NodeReplication } from "../replication/replication.ts";
 import type { BlockedClients } from "../subscribe/waiting.ts";
 import type { Changes } from "../writes/changes.ts";
 import { CallTimer } from "./call-timer.ts";
-import type { Observer } from "./observer.ts";
+import type { CommandObserver } from "./observer.ts";
 
 const ARENA = STATE_REPLY >> 2;
 const ARENA_END = STATE_REPLY_END >> 2;
 const SLOT = STATE_SLOT >> 2;
 
 /** Calls noted at most before they are added up. */
-const CALLS = 1024;
+const MAX_SAMPLES = 1024;
 /**
  * Words of a note, as a power of two: the call's slot, the bytes of its request, and where its reply begins; once it has run,
  * the bytes sent for it.
@@ -35,7 +35,7 @@ export interface SlotTimerParts {
   readonly backlog: Backlog;
   readonly changes: Changes;
   readonly memory: Memory;
-  readonly observer: Observer;
+  readonly observer: CommandObserver;
   readonly replication: NodeReplication;
   readonly slotStats: NodeSlotStats;
   readonly stats: Stats;
@@ -44,13 +44,13 @@ export interface SlotTimerParts {
 
 export class SlotTimer extends CallTimer {
   /** One more than there are calls: it says where the last reply ends. */
-  readonly #samples = new Int32Array((CALLS + 1) << SAMPLE_SHIFT);
-  readonly #us = new Float64Array(CALLS);
+  readonly #samples = new Int32Array((MAX_SAMPLES + 1) << SAMPLE_SHIFT);
+  readonly #us = new Float64Array(MAX_SAMPLES);
   #count = 0;
   /** Of the notes, those whose calls have been timed. */
-  #timed = 0;
+  #timedCount = 0;
   /** Where the log ended before each call; only while replicas follow. */
-  readonly #loggedTo = new Float64Array(CALLS + 1);
+  readonly #logOffsets = new Float64Array(MAX_SAMPLES + 1);
   #replicaCount = 0;
   /** Whose calls they are, and what it had been sent before the first of its batch. */
   #client!: ClientConnection;
@@ -61,7 +61,7 @@ export class SlotTimer extends CallTimer {
     private readonly counters: SlotCounters,
   ) {
     super(parts.stats, parts.observer);
-    counters.flushPending = () => this.#settle();
+    counters.flushPending = () => this.#aggregate();
   }
 
   override restart(client: ClientConnection): void {
@@ -73,7 +73,7 @@ export class SlotTimer extends CallTimer {
   }
 
   override join(id: number): void {
-    if (this.#count === CALLS) this.stop();
+    if (this.#count === MAX_SAMPLES) this.stop();
     super.join(id);
     this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
   }
@@ -84,13 +84,13 @@ export class SlotTimer extends CallTimer {
   }
 
   override start(id: number): void {
-    if (this.#count === CALLS) this.stop();
+    if (this.#count === MAX_SAMPLES) this.stop();
     super.start(id);
     this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
   }
 
-  override execute(transaction: Transaction): void {
-    super.execute(transaction);
+  override beginExec(transaction: Transaction): void {
+    super.beginExec(transaction);
     const { at, start } = this.#client.decoder;
     if (transaction.slot >= 0) this.#addSample(transaction.slot, transaction.streamBytes + at - start);
   }
@@ -98,8 +98,8 @@ export class SlotTimer extends CallTimer {
   override stop(client?: ClientConnection): void {
     const { sinceUs } = this;
     super.stop(client);
-    if (this.#count > this.#timed) this.#complete(this.sinceUs - sinceUs);
-    if (this.#count === CALLS) this.#settle();
+    if (this.#count > this.#timedCount) this.#complete(this.sinceUs - sinceUs);
+    if (this.#count === MAX_SAMPLES) this.#aggregate();
   }
 
   /** Of the request at hand; EXEC is counted for those of its transaction. */
@@ -120,30 +120,30 @@ export class SlotTimer extends CallTimer {
     samples[at] = slot;
     samples[at + REQUEST_BYTES] = requestBytes;
     samples[at + REPLY] = this.#replyAt;
-    if (this.#replicaCount > 0) this.#loggedTo[this.#count] = this.parts.changes.loggedBytes;
+    if (this.#replicaCount > 0) this.#logOffsets[this.#count] = this.parts.changes.loggedBytes;
     this.#count++;
   }
 
   /** The calls noted last have run. @param us what they took together */
   #complete(us: number): void {
-    const [from, to] = [this.#timed, this.#count];
+    const [from, to] = [this.#timedCount, this.#count];
     if (this.#client.isPostponedOrBlocked && this.parts.blockedClients.has(this.#client))
-      return this.#postpone(us);
+      return this.#deferBlockedCall(us);
     const samples = this.#samples;
     samples[(to << SAMPLE_SHIFT) + REPLY] = this.#replyAt;
-    const each = us / (to - from);
+    const usPerCall = us / (to - from);
     for (let i = from; i < to; i++) {
       const at = i << SAMPLE_SHIFT;
       samples[at + REPLY] = samples[at + NEXT_REPLY]! - samples[at + REPLY]!;
-      this.#us[i] = each;
+      this.#us[i] = usPerCall;
     }
-    this.#timed = to;
+    this.#timedCount = to;
     if (this.#replicaCount > 0) this.#addLogged(from, to);
   }
 
   /** Every replica is sent what the calls have changed. */
   #addLogged(from: number, to: number): void {
-    const logOffsets = this.#loggedTo;
+    const logOffsets = this.#logOffsets;
     logOffsets[to] = this.parts.changes.loggedBytes;
     for (let i = from; i < to; i++)
       this.#samples[(i << SAMPLE_SHIFT) + REPLY]! +=
@@ -151,27 +151,27 @@ export class SlotTimer extends CallTimer {
   }
 
   /** The call noted last waits for its answer, and is counted when that comes. */
-  #postpone(us: number): void {
+  #deferBlockedCall(us: number): void {
     const at = --this.#count << SAMPLE_SHIFT;
     const [slot, bytesIn] = [this.#samples[at]!, this.#samples[at + REQUEST_BYTES]!];
     this.parts.slotStats.postponed(this.#client, { slot, us, bytesIn });
   }
 
   /** Adds up the calls that have been timed; what is asked for may be those of the call that runs. */
-  #settle(): void {
-    const [timed, samples, us] = [this.#timed, this.#samples, this.#us];
-    if (timed === 0) return;
+  #aggregate(): void {
+    const [timedCount, samples, us] = [this.#timedCount, this.#samples, this.#us];
+    if (timedCount === 0) return;
     const { words } = this.counters;
-    for (let i = 0; i < timed; i++) {
+    for (let i = 0; i < timedCount; i++) {
       const at = i << SAMPLE_SHIFT;
       const word = samples[at]! << SLOT_SHIFT;
       words[word + CPU_US]! += us[i]!;
       words[word + BYTES_IN]! += samples[at + REQUEST_BYTES]!;
       words[word + BYTES_OUT]! += samples[at + REPLY]!;
     }
-    samples.copyWithin(0, timed << SAMPLE_SHIFT, this.#count << SAMPLE_SHIFT);
-    this.#loggedTo.copyWithin(0, timed, this.#count);
-    this.#count -= timed;
-    this.#timed = 0;
+    samples.copyWithin(0, timedCount << SAMPLE_SHIFT, this.#count << SAMPLE_SHIFT);
+    this.#logOffsets.copyWithin(0, timedCount, this.#count);
+    this.#count -= timedCount;
+    this.#timedCount = 0;
   }
 }

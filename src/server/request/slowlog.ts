@@ -3,12 +3,12 @@
 import type { SlowEntries, SlowEntry } from "../../commands/administration.ts";
 
 /** Arguments kept of one request, the last of them a note on how many more there were. */
-const ARGUMENTS = 32;
+const MAX_ARGUMENTS = 32;
 /** Bytes kept of one argument. */
-const ARGUMENT_BYTES = 128;
+const MAX_ARGUMENT_BYTES = 128;
 
 /** The arguments of a request as they can be copied. */
-export interface Copyable {
+export interface SlowlogArgs {
   readonly count: number;
   /** In place: one may be hundreds of megabytes long, and little of it is kept. */
   view(index: number): Uint8Array;
@@ -34,12 +34,12 @@ export class Slowlog implements SlowEntries {
   }
 
   /** Whether a request of this duration is to be added: the one check the hot path makes. */
-  concerns(us: number): boolean {
+  isSlow(us: number): boolean {
     return this.thresholdUs >= 0 && us >= this.thresholdUs;
   }
 
-  add(args: Copyable, us: number, nowMs: number, address: string, clientName: string): void {
-    this.addTruncated(abridged(args), us, nowMs, address, clientName);
+  add(args: SlowlogArgs, us: number, nowMs: number, address: string, clientName: string): void {
+    this.addTruncated(truncateArgs(args), us, nowMs, address, clientName);
   }
 
   /** @param args what `abridged` made of them */
@@ -76,20 +76,20 @@ const encoder = new TextEncoder();
 const REDACTED = encoder.encode("(redacted)");
 
 /** What is kept of arguments. */
-export function abridged(args: Copyable): readonly Uint8Array[] {
-  const shown = args.count > ARGUMENTS ? ARGUMENTS - 1 : args.count;
+export function truncateArgs(args: SlowlogArgs): readonly Uint8Array[] {
+  const shown = args.count > MAX_ARGUMENTS ? MAX_ARGUMENTS - 1 : args.count;
   const kept = Array.from({ length: shown }, (_, i) =>
-    args.isRedacted(i) ? REDACTED : abridgedArgument(args.view(i)),
+    args.isRedacted(i) ? REDACTED : truncateArgument(args.view(i)),
   );
   if (shown < args.count) kept.push(encoder.encode(`... (${args.count - shown} more arguments)`));
   return kept;
 }
 
-function abridgedArgument(bytes: Uint8Array): Uint8Array {
-  if (bytes.length <= ARGUMENT_BYTES) return bytes.slice();
-  const note = encoder.encode(`... (${bytes.length - ARGUMENT_BYTES} more bytes)`);
-  const kept = new Uint8Array(ARGUMENT_BYTES + note.length);
-  kept.set(bytes.subarray(0, ARGUMENT_BYTES));
-  kept.set(note, ARGUMENT_BYTES);
+function truncateArgument(bytes: Uint8Array): Uint8Array {
+  if (bytes.length <= MAX_ARGUMENT_BYTES) return bytes.slice();
+  const note = encoder.encode(`... (${bytes.length - MAX_ARGUMENT_BYTES} more bytes)`);
+  const kept = new Uint8Array(MAX_ARGUMENT_BYTES + note.length);
+  kept.set(bytes.subarray(0, MAX_ARGUMENT_BYTES));
+  kept.set(note, MAX_ARGUMENT_BYTES);
   return kept;
 }

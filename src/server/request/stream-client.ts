@@ -10,7 +10,7 @@ import type { Clients } from "../client/clients.ts";
 import { NEEDS_NORMAL_CLIENT } from "../client/gates.ts";
 
 /** What may be among them that leaves our keys alone whether we know it or not. */
-const HARMLESS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
+const IGNORABLE_COMMANDS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
 const NO_DATABASE = "keys for a database that this server does not have";
 /** Errors after which nothing that follows can be right, as what the requests hold. */
@@ -29,10 +29,10 @@ export interface StreamListener {
   /** A request ended in an error. */
   failed(text: string): void;
   /** Nothing more runs. @param what the requests hold that cannot be run here */
-  stopped(what: string): void;
+  stopped(cause: string): void;
 }
 
-export function adoptStream(
+export function createStreamClient(
   clients: Clients,
   connection: Connection,
   listener: StreamListener,
@@ -40,18 +40,18 @@ export function adoptStream(
   const client = clients.adoptMaster(connection);
   client.closedGates |= NEEDS_NORMAL_CLIENT;
   client.replyMode = "off";
-  const stop = (what: string): void => {
-    listener.stopped(what);
+  const stop = (cause: string): void => {
+    listener.stopped(cause);
     client.finish();
   };
   client.onUnknownCommand = (name) => {
-    if (!HARMLESS.has(name.toUpperCase())) stop(`the unknown command '${name}'`);
+    if (!IGNORABLE_COMMANDS.has(name.toUpperCase())) stop(`the unknown command '${name}'`);
     return true;
   };
   client.onError = (text) => {
     listener.failed(toUnicode(text));
-    const what = FATAL_ERRORS.get(text);
-    if (what !== undefined) stop(what);
+    const cause = FATAL_ERRORS.get(text);
+    if (cause !== undefined) stop(cause);
   };
   return client;
 }

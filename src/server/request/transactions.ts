@@ -11,7 +11,7 @@ import { type ClientConnection, connectionOf, type Logs } from "../client/client
 import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING, type Gates } from "../client/gates.ts";
 import type { KeyFeed } from "./key-feed.ts";
 import type { DeclaredFlags } from "../scripting/declared-flags.ts";
-import type { Detour, Router } from "./router.ts";
+import type { RouteRejection, Router } from "./router.ts";
 import { Transaction } from "../client/transaction.ts";
 import { Watches } from "./watches.ts";
 
@@ -20,7 +20,7 @@ const QUEUED = 0;
 const REFUSED = 1;
 const ENDS = 2;
 const EXECUTES = 3;
-const PARTS = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
+const ROLES = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
 
 export interface TransactionParts extends Logs {
   readonly table: CommandTable;
@@ -36,14 +36,14 @@ export interface TransactionParts extends Logs {
 export class NodeTransactions implements Transactions {
   readonly #watches: Watches;
   /** By row id: one of the constants above. */
-  readonly #part: Uint8Array;
+  readonly #roles: Uint8Array;
 
   constructor(private readonly parts: TransactionParts) {
     const { table, requests, keys, feed } = parts;
     this.#watches = new Watches(requests.memory, keys, () => feed.refresh());
     feed.add(this.#watches);
-    this.#part = Uint8Array.from(table.rows, ({ command: { duringMulti } }) =>
-      duringMulti === undefined ? QUEUED : PARTS[duringMulti],
+    this.#roles = Uint8Array.from(table.rows, ({ command: { duringMulti } }) =>
+      duringMulti === undefined ? QUEUED : ROLES[duringMulti],
     );
   }
 
@@ -72,17 +72,17 @@ export class NodeTransactions implements Transactions {
     connection.isDirty = false;
   }
 
-  flushing(database?: number): void {
-    this.#watches.flushing(database);
+  beforeFlush(database?: number): void {
+    this.#watches.beforeFlush(database);
   }
 
-  swapping(a: number, b: number): void {
-    this.#watches.swapping(a, b);
+  beforeSwap(a: number, b: number): void {
+    this.#watches.beforeSwap(a, b);
   }
 
   /** The data is replaced by another server's. */
-  replacing(): void {
-    this.#watches.replacing();
+  beforeReplace(): void {
+    this.#watches.beforeReplace();
   }
 
   /** A client is gone; one whose requests run goes when they have. */
@@ -91,36 +91,36 @@ export class NodeTransactions implements Transactions {
   }
 
   /** Whether the row runs a transaction that was begun. */
-  executes(id: number): boolean {
-    return this.#part[id] === EXECUTES;
+  isExec(id: number): boolean {
+    return this.#roles[id] === EXECUTES;
   }
 
   /** Whether the request waits for EXEC. */
   isQueued(id: number): boolean {
-    return this.#part[id] === QUEUED;
+    return this.#roles[id] === QUEUED;
   }
 
   /** Gates a request needs open beyond its own because a transaction was begun. */
   needs(transaction: Transaction, id: number): number {
-    const role = this.#part[id];
+    const role = this.#roles[id];
     if (role === EXECUTES) return transaction.needs;
     return role === ENDS ? 0 : NEEDS_MEMORY; // what waits takes memory, whatever it will do
   }
 
   /** Why a request cannot be part of a transaction, or the transaction cannot run here. */
-  refusal(client: ClientConnection, id: number): Detour | undefined {
+  refusal(client: ClientConnection, id: number): RouteRejection | undefined {
     if ((this.parts.table.flags[id]! & flagBit.no_multi) !== 0)
-      return this.rejected(client, id, NOT_IN_TRANSACTION);
+      return this.onRejected(client, id, NOT_IN_TRANSACTION);
     const { transaction } = client;
-    if (this.#part[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
+    if (this.#roles[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
     const refusal = this.parts.router.routeTransaction(transaction, id, client);
     if (refusal !== undefined && refusal !== POSTPONE) this.discard(client);
     return refusal;
   }
 
   /** A request was refused before it ran: what the client is told, and what that does to its transaction. */
-  rejected(client: ClientConnection, id: number, refusal: ReplyError): ReplyError {
-    if (this.#part[id] === EXECUTES) {
+  onRejected(client: ClientConnection, id: number, refusal: ReplyError): ReplyError {
+    if (this.#roles[id] === EXECUTES) {
       this.discard(client);
       return abortedBy(refusal);
     }

@@ -30,15 +30,15 @@ export class Watches implements KeyListener {
   constructor(
     private readonly memory: Memory,
     private readonly keys: Keys,
-    private readonly switched: () => void,
+    private readonly onActiveChanged: () => void,
   ) {}
 
-  get isOn(): boolean {
+  get isActive(): boolean {
     return this.#byClient.size > 0;
   }
 
-  get awaitsKeys(): boolean {
-    return this.isOn;
+  get hasWatchedKeys(): boolean {
+    return this.isActive;
   }
 
   add(client: ClientConnection, key: Slice): void {
@@ -47,16 +47,16 @@ export class Watches implements KeyListener {
     const { database } = client;
     const qualifiedKey = qualifyKey(database, byteText(bytes));
     const clientWatches = this.#byClient.get(client.id) ?? [];
-    const others = this.#byKey.get(qualifiedKey) ?? [];
-    if (others.some((watch) => watch.client === client)) return;
+    const keyWatches = this.#byKey.get(qualifiedKey) ?? [];
+    if (keyWatches.some((watch) => watch.client === client)) return;
     const existed = this.keys.hasIn(database, bytes, LOOKUP_PEEK);
     const hadExpired = !existed && this.keys.isStored(database, bytes);
     const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
-    others.push(watch);
+    keyWatches.push(watch);
     client.watchedCount = clientWatches.push(watch);
-    this.#byKey.set(qualifiedKey, others);
+    this.#byKey.set(qualifiedKey, keyWatches);
     this.#byClient.set(client.id, clientWatches);
-    if (this.#byClient.size === 1 && clientWatches.length === 1) this.switched();
+    if (this.#byClient.size === 1 && clientWatches.length === 1) this.onActiveChanged();
   }
 
   /** Forgets what a client watches. */
@@ -70,12 +70,13 @@ export class Watches implements KeyListener {
       if (remaining.length > 0) this.#byKey.set(qualifiedKey, remaining);
       else this.#byKey.delete(qualifiedKey);
     }
-    if (!this.isOn) this.switched();
+    if (!this.isActive) this.onActiveChanged();
   }
 
   changed(database: number, key: string): void {
     const watches = this.#byKey.get(qualifyKey(database, key));
-    if (watches !== undefined) this.#spoil(watches, (watch) => !watch.hadExpired || this.#exists(watch));
+    if (watches !== undefined)
+      this.#markDirtyIf(watches, (watch) => !watch.hadExpired || this.#exists(watch));
   }
 
   /**
@@ -84,30 +85,33 @@ export class Watches implements KeyListener {
    */
   recheck(client: ClientConnection): void {
     const clientWatches = this.#byClient.get(client.id) ?? [];
-    if (clientWatches.some((watch) => watch.existed !== this.#exists(watch))) this.#fail(client);
+    if (clientWatches.some((watch) => watch.existed !== this.#exists(watch))) this.#markDirty(client);
   }
 
   /** A database, or each, is about to lose its keys. */
-  flushing(database?: number): void {
+  beforeFlush(database?: number): void {
     for (const watches of Array.from(this.#byKey.values())) {
-      const isMeant = database === undefined || watches[0]?.database === database;
-      if (isMeant) this.#spoil(watches, (watch) => this.#exists(watch));
+      const isAffected = database === undefined || watches[0]?.database === database;
+      if (isAffected) this.#markDirtyIf(watches, (watch) => this.#exists(watch));
     }
   }
 
   /** Two databases are about to change places. */
-  swapping(a: number, b: number): void {
+  beforeSwap(a: number, b: number): void {
     for (const watches of Array.from(this.#byKey.values())) {
       const { database } = watches[0]!;
       if (database !== a && database !== b) continue;
       const other = database === a ? b : a;
-      this.#spoil(watches, (watch) => this.#exists(watch) || this.keys.hasIn(other, watch.key, LOOKUP_PEEK));
+      this.#markDirtyIf(
+        watches,
+        (watch) => this.#exists(watch) || this.keys.hasIn(other, watch.key, LOOKUP_PEEK),
+      );
     }
   }
 
   /** The data is replaced by another server's. */
-  replacing(): void {
-    for (const watches of Array.from(this.#byKey.values())) this.#spoil(watches, () => true);
+  beforeReplace(): void {
+    for (const watches of Array.from(this.#byKey.values())) this.#markDirtyIf(watches, () => true);
   }
 
   #exists({ database, key }: Watch): boolean {
@@ -115,14 +119,14 @@ export class Watches implements KeyListener {
   }
 
   /** @param differs whether what happened made a difference to a key that was not there */
-  #spoil(watches: readonly Watch[], differs: (watch: Watch) => boolean): void {
+  #markDirtyIf(watches: readonly Watch[], hasChanged: (watch: Watch) => boolean): void {
     for (const watch of Array.from(watches)) {
-      if (!watch.existed && !differs(watch)) continue;
-      this.#fail(watch.client);
+      if (!watch.existed && !hasChanged(watch)) continue;
+      this.#markDirty(watch.client);
     }
   }
 
-  #fail(client: ClientConnection): void {
+  #markDirty(client: ClientConnection): void {
     client.isDirty = true;
     this.drop(client);
   }

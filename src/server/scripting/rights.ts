@@ -14,10 +14,10 @@ import {
 import type { ScriptFlag } from "../../scripting/shebang.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Node } from "../node/node.ts";
-import type { ScriptRights } from "../request/script-calls.ts";
+import type { ScriptPermissions } from "../request/script-calls.ts";
 
-const ANYTHING: ScriptRights = { isReadOnly: false, ignoresMemory: false, crossesSlots: true };
-const READS: ScriptRights = { ...ANYTHING, isReadOnly: true };
+const ANYTHING: ScriptPermissions = { isReadOnly: false, allowsOom: false, allowsCrossSlot: true };
+const READS: ScriptPermissions = { ...ANYTHING, isReadOnly: true };
 
 /**
  * Throws a ReplyError when the script may not begin.
@@ -29,7 +29,7 @@ export function rightsOf(
   client: ClientConnection,
   flags: ReadonlySet<ScriptFlag> | undefined,
   isReadOnly: boolean,
-): ScriptRights {
+): ScriptPermissions {
   const { isStale } = node.replication;
   if (flags === undefined) {
     if (isStale) throw MASTER_DOWN;
@@ -39,12 +39,12 @@ export function rightsOf(
   if (flags.has("no-cluster") && node.requiresSameSlot) throw NOT_IN_CLUSTER;
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
   if (writes) checkWriting(node, client, isReadOnly);
-  const ignoresMemory = flags.has("allow-oom");
-  if (writes && !ignoresMemory && node.gates.lacksMemory(client)) throw OOM_FOR_SCRIPT;
+  const allowsOom = flags.has("allow-oom");
+  if (writes && !allowsOom && node.gates.lacksMemory(client)) throw OOM_FOR_SCRIPT;
   return {
     isReadOnly: isReadOnly || !writes,
-    ignoresMemory,
-    crossesSlots: flags.has("allow-cross-slot-keys"),
+    allowsOom,
+    allowsCrossSlot: flags.has("allow-cross-slot-keys"),
   };
 }
 

@@ -130,7 +130,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   checkProgress(canSuspend: boolean): Verdict {
-    this.#calls?.setTimeAside();
+    this.#calls?.excludeScriptTime();
     return this.#long.checkProgress(canSuspend);
   }
 
@@ -158,7 +158,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   ): void {
     const { args, changes, dispatcher, replies, reply } = this.node;
     const client = connectionOf(ctx.client);
-    const rights = rightsOf(this.node, client, code.flags, isReadOnly);
+    const permissions = rightsOf(this.node, client, code.flags, isReadOnly);
     const calls = (this.#calls = dispatcher.scriptCalls);
     const replyAt = replies.length;
     const { writtenBytes } = client;
@@ -166,10 +166,10 @@ export class NodeScripting implements Scripting, ScriptHost {
       client.scriptKeys = Array.from({ length: args.number(KEYS_AT - 1)! }, (_, i) =>
         args.latin1(KEYS_AT + i),
       );
-    calls.begin(client, rights);
+    calls.begin(client, permissions);
     changes.deferUnit();
     this.#long.begin(client, kind);
-    if (!byDigest) calls.setTimeAside(); // it may have been compiled
+    if (!byDigest) calls.excludeScriptTime(); // it may have been compiled
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(calls, stop);
     if (stop === SUSPENDED) {

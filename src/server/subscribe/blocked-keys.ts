@@ -23,7 +23,7 @@ import { type ClientConnection, connectionOf, type Logs } from "../client/client
 import type { Cluster } from "../cluster/cluster.ts";
 import type { NodeMigration } from "../migration/migration.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
-import type { Observer } from "../request/observer.ts";
+import type { CommandObserver } from "../request/observer.ts";
 import type { RequestContext } from "../request/request-context.ts";
 import type { BlockedClients } from "./waiting.ts";
 
@@ -39,7 +39,7 @@ interface Awaited {
   readonly database: number;
   readonly key: Uint8Array;
   /** In the order they began to wait. */
-  readonly by: Set<Blocked>;
+  readonly clients: Set<Blocked>;
 }
 
 export interface BlockedKeysParts extends Logs {
@@ -51,7 +51,7 @@ export interface BlockedKeysParts extends Logs {
   readonly migration: NodeMigration;
   readonly snapshots: Snapshots;
   readonly cluster: Cluster | undefined;
-  readonly observer: Observer;
+  readonly observer: CommandObserver;
 }
 
 const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
@@ -135,13 +135,13 @@ export class BlockedKeys implements Blocking {
   /** Slots may have gone to another node: whoever waits for their keys is told. */
   recheck(): void {
     const { cluster, keys, table, blockedClients } = this.parts;
-    for (const { key, by } of Array.from(this.#awaited.values())) {
+    for (const { key, clients } of Array.from(this.#awaited.values())) {
       const slot = keys.slotOf(key);
-      for (const { client, keys: all, want } of Array.from(by)) {
+      for (const { client, keys: all, want } of Array.from(clients)) {
         const isWrite = (table.flags[client.lastCommand]! & flagBit.write) !== 0;
         const mayRead = client.readsReplica && !isWrite;
-        const others = want.target === undefined ? all : [...all, want.target];
-        const crossSlot = others.some((other) => keys.slotOf(other) !== slot);
+        const allKeys = want.target === undefined ? all : [...all, want.target];
+        const crossSlot = allKeys.some((other) => keys.slotOf(other) !== slot);
         const refusal = cluster?.errorForBlockedClient({ slot, crossSlot, mayRead });
         if (refusal !== undefined) blockedClients.unblockWithError(client, refusal);
       }
@@ -151,8 +151,8 @@ export class BlockedKeys implements Blocking {
   #await(blocked: Blocked, key: Uint8Array): void {
     const { database } = blocked;
     const qualifiedKey = qualifyKey(database, key);
-    const awaited = this.#awaited.get(qualifiedKey) ?? { database, key, by: new Set() };
-    awaited.by.add(blocked);
+    const awaited = this.#awaited.get(qualifiedKey) ?? { database, key, clients: new Set() };
+    awaited.clients.add(blocked);
     this.#awaited.set(qualifiedKey, awaited);
   }
 
@@ -160,7 +160,8 @@ export class BlockedKeys implements Blocking {
     for (const key of blocked.keys) {
       const qualifiedKey = qualifyKey(blocked.database, key);
       const awaited = this.#awaited.get(qualifiedKey);
-      if (awaited?.by.delete(blocked) === true && awaited.by.size === 0) this.#awaited.delete(qualifiedKey);
+      if (awaited?.clients.delete(blocked) === true && awaited.clients.size === 0)
+        this.#awaited.delete(qualifiedKey);
     }
     if (this.#awaited.size === 0) this.parts.memory.enableEvents(CLASS_READY, false);
     this.#count[blocked.want.type]!--;
@@ -173,8 +174,8 @@ export class BlockedKeys implements Blocking {
 
   #serveKey(awaited: Awaited): void {
     const { memory, keys } = this.parts;
-    const { database, key, by } = awaited;
-    for (const blocked of Array.from(by)) {
+    const { database, key, clients } = awaited;
+    for (const blocked of Array.from(clients)) {
       const { target } = blocked.want;
       // The key itself may have set out while its clients waited for the target of one of them.
       if (!this.#mayWrite(key) || (target !== undefined && !this.#mayWrite(target))) {
@@ -213,6 +214,6 @@ export class BlockedKeys implements Blocking {
     };
     blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), resume);
     context.end(client.database, 0, 0);
-    this.parts.observer.served(client, monotonicUs() - startUs);
+    this.parts.observer.recordUnblocked(client, monotonicUs() - startUs);
   }
 }

@@ -36,25 +36,25 @@ export class Broadcasts {
   }
 
   /** @param by id of the client that changed the key; 0 = none */
-  changed(key: string, by: number): void {
+  changed(key: string, changedBy: number): void {
     for (const [prefix, entry] of this.#prefixes) {
       if (!key.startsWith(prefix)) continue;
-      entry.changed.set(key, by);
+      entry.changed.set(key, changedBy);
       this.#hasChanges = true;
     }
   }
 
   /** Hands out what has changed, prefix by prefix, and forgets it. Keys are in the order of their bytes. */
-  take(visit: (id: number, keys: readonly string[], by: ReadonlyMap<string, number>) => void): void {
+  take(visit: (id: number, keys: readonly string[], changedBy: ReadonlyMap<string, number>) => void): void {
     if (!this.#hasChanges) return;
     this.#hasChanges = false;
     const prefixes = [...this.#prefixes].toSorted(([a], [b]) => (a < b ? -1 : 1));
     for (const [, { clients, changed }] of prefixes) {
       if (changed.size === 0) continue;
-      const by = new Map(changed);
+      const changedBy = new Map(changed);
       changed.clear();
-      const keys = [...by.keys()].toSorted();
-      for (const id of clients) visit(id, keys, by);
+      const keys = [...changedBy.keys()].toSorted();
+      for (const id of clients) visit(id, keys, changedBy);
     }
   }
 }

@@ -37,7 +37,7 @@ const broken = (id: number): string => `>2\r\n$21\r\ntracking-redir-broken\r\n:$
 interface Change {
   readonly key: string | typeof ALL;
   /** Id of the client that made it; 0 = none, the key expired. */
-  readonly by: number;
+  readonly changedBy: number;
 }
 
 export interface TrackingParts {
@@ -52,7 +52,7 @@ export interface TrackingParts {
 
 export class KeyTracking implements Tracking, KeyListener {
   /** Whether requests are looked at. */
-  isOn = false;
+  isActive = false;
   /** Clients that have tracking on. */
   clientCount = 0;
   /** tracking-table-max-keys; 0 = no limit. */
@@ -122,11 +122,11 @@ export class KeyTracking implements Tracking, KeyListener {
 
   /** All keys are gone, or all of a database. */
   flushed(): void {
-    if (this.isOn) this.#changes.push({ key: ALL, by: 0 });
+    if (this.isActive) this.#changes.push({ key: ALL, changedBy: 0 });
   }
 
-  changed(_database: number, key: string, by: number): void {
-    if (this.#table.has(key) || this.#broadcasts.concern(key)) this.#changes.push({ key, by });
+  changed(_database: number, key: string, changedBy: number): void {
+    if (this.#table.has(key) || this.#broadcasts.concern(key)) this.#changes.push({ key, changedBy });
   }
 
   /** A request has run, and its reply stands or, if it is one of a transaction, its part of one. */
@@ -150,7 +150,7 @@ export class KeyTracking implements Tracking, KeyListener {
 
   /** Tells what changed outside of requests; what a running request does waits for its reply. */
   flush(): void {
-    if (!this.isOn || this.parts.feed.running !== undefined) return;
+    if (!this.isActive || this.parts.feed.currentClient !== undefined) return;
     this.#invalidateChanged();
     this.broadcast();
   }
@@ -162,24 +162,24 @@ export class KeyTracking implements Tracking, KeyListener {
 
   /** Tells changed keys to those who are told by prefix. To be called between batches of requests. */
   broadcast(): void {
-    this.#broadcasts.take((id, keys, by) => {
+    this.#broadcasts.take((id, keys, changedBy) => {
       const client = this.parts.clients.get(id);
       if (client?.tracking === undefined) return;
-      const invalidated = client.tracking.noLoop ? keys.filter((key) => by.get(key) !== id) : keys;
+      const invalidated = client.tracking.noLoop ? keys.filter((key) => changedBy.get(key) !== id) : keys;
       if (invalidated.length > 0) this.#sendInvalidation(client, client.tracking, listOf(invalidated));
     });
   }
 
   /** Whether anybody could be told of any key. */
-  get awaitsKeys(): boolean {
+  get hasWatchedKeys(): boolean {
     return this.#table.keyCount > 0 || this.#broadcasts.prefixCount > 0;
   }
 
   #switch(): void {
-    this.isOn = this.#members.size > 0;
-    this.parts.gates.set(NEEDS_TRACKING, this.isOn);
+    this.isActive = this.#members.size > 0;
+    this.parts.gates.set(NEEDS_TRACKING, this.isActive);
     this.parts.feed.refresh();
-    if (this.isOn) return;
+    if (this.isActive) return;
     this.#table.clear();
     this.#changes = [];
   }
@@ -201,9 +201,13 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** @param others where the client is told what it is to hear on behalf of others, `own` where its own */
-  #invalidateForCaller(client: ClientConnection, others: PushPosition, callerPosition: PushPosition): void {
+  #invalidateForCaller(
+    client: ClientConnection,
+    redirectPosition: PushPosition,
+    callerPosition: PushPosition,
+  ): void {
     this.#current = client;
-    this.#position = others;
+    this.#position = redirectPosition;
     this.#invalidateChanged();
     this.#current = undefined;
     this.#position = callerPosition;
@@ -224,12 +228,12 @@ export class KeyTracking implements Tracking, KeyListener {
   #invalidateChanged(): void {
     const changes = this.#changes;
     this.#changes = [];
-    for (const { key, by } of changes) {
+    for (const { key, changedBy } of changes) {
       if (key === ALL) {
         this.#invalidateAll();
         continue;
       }
-      this.#broadcasts.changed(key, by);
+      this.#broadcasts.changed(key, changedBy);
       this.#invalidate(key);
     }
   }

@@ -20,7 +20,7 @@ export interface BlockHandlers {
 interface BlockedEntry {
   readonly handlers: BlockHandlers;
   /** CLIENT REPLY mutes the reply. */
-  readonly isMute: boolean;
+  readonly isReplySuppressed: boolean;
   readonly timer: Timer | undefined;
 }
 
@@ -55,7 +55,7 @@ export class BlockedClients {
       timeoutMs > 0 && timedOut !== undefined
         ? after(timeoutMs, () => this.unblockWithReply(client, timedOut))
         : undefined;
-    this.#entries.set(client, { handlers, isMute: client.replyMode !== "on", timer });
+    this.#entries.set(client, { handlers, isReplySuppressed: client.replyMode !== "on", timer });
     client.block();
   }
 
@@ -76,8 +76,8 @@ export class BlockedClients {
     this.#write(client, write, from);
     const bytes = replies.written().slice(from);
     replies.truncate(from);
-    if (!entry.isMute) pushes.send(client, bytes);
-    slotStats.answered(client, entry.isMute ? 0 : bytes.length);
+    if (!entry.isReplySuppressed) pushes.send(client, bytes);
+    slotStats.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
     client.unblock();
     soon(resume);
   }

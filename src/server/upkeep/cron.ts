@@ -153,8 +153,8 @@ export class Cron {
     this.#closeOverfull(now);
     parts.clients.eviction.evictIfNeeded(parts.clients.all());
     parts.clients.resetReplyPeaksIfDue(now);
-    if (parts.tracking.isOn) parts.tracking.limit();
-    if (parts.replicaExpiries.isOn && this.activeExpire && !parts.pauses.areWritesPaused)
+    if (parts.tracking.isActive) parts.tracking.limit();
+    if (parts.replicaExpiries.isActive && this.activeExpire && !parts.pauses.areWritesPaused)
       parts.replicaExpiries.expireCycle();
     parts.persistence.tick();
     parts.aof.tick();

@@ -30,10 +30,10 @@ export class NodeDatabases implements Databases {
   flush(database?: number): number {
     const { blocking, keys, persistence, slotMigrations, snapshots, tracking, transactions } = this.parts;
     const isOfSlots = database === undefined || database === 0;
-    if (isOfSlots) slotMigrations.flushing();
+    if (isOfSlots) slotMigrations.beforeFlush();
     if (database === undefined) persistence.abandonSave();
-    transactions.flushing(database);
-    snapshots.flushing(database);
+    transactions.beforeFlush(database);
+    snapshots.beforeFlush(database);
     // Replicas are told even when nothing was there: they may hold keys that have expired here.
     const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
     if (isOfSlots) for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
@@ -45,7 +45,7 @@ export class NodeDatabases implements Databases {
 
   swap(a: number, b: number): void {
     const { blocking, keys, snapshots, transactions } = this.parts;
-    transactions.swapping(a, b);
+    transactions.beforeSwap(a, b);
     keys.swap(a, b);
     snapshots.swapped(a, b);
     blocking.swapped(a, b);
@@ -61,8 +61,8 @@ export class NodeDatabases implements Databases {
     aof.interrupt();
     persistence.abandon();
     snapshots.abandon();
-    if (isReplaced) transactions.replacing();
-    else transactions.flushing();
+    if (isReplaced) transactions.beforeReplace();
+    else transactions.beforeFlush();
     keys.flushAll();
     keys.flush(IMPORTING_DATABASE);
     keys.flush(EXPORTED_DATABASE);

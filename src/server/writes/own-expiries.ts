@@ -22,7 +22,7 @@ export interface ReplicaExpiriesParts {
 }
 
 export class ReplicaExpiries implements KeyListener {
-  isOn = false;
+  isActive = false;
   /** By place: a key's database and its name. */
   readonly #changed = new Map<string, readonly [database: number, key: string]>();
 
@@ -31,22 +31,22 @@ export class ReplicaExpiries implements KeyListener {
     parts.config.onChange("replica-read-only", () => this.refresh());
   }
 
-  get awaitsKeys(): boolean {
-    return this.isOn;
+  get hasWatchedKeys(): boolean {
+    return this.isActive;
   }
 
   /** The node may follow a master now, or none any more. */
   refresh(): void {
     const { config, feed, replication } = this.parts;
     const isOn = replication.isReplicating && !config.flag("replica-read-only");
-    if (isOn === this.isOn) return;
-    this.isOn = isOn;
+    if (isOn === this.isActive) return;
+    this.isActive = isOn;
     this.#changed.clear();
     feed.refresh();
   }
 
-  changed(database: number, key: string, by: number): void {
-    if (this.parts.clients.get(by)?.isMaster === false)
+  changed(database: number, key: string, changedBy: number): void {
+    if (this.parts.clients.get(changedBy)?.isMaster === false)
       this.#changed.set(`${database} ${key}`, [database, key]);
   }
 

@@ -14,7 +14,7 @@ import type { ImportStaging } from "../../migration/arrivals.ts";
 import type { Dispatcher } from "../../request/dispatch.ts";
 import type { DataReader } from "../stepped-load.ts";
 import type { NodeFunctions } from "../../scripting/functions.ts";
-import { adoptStream } from "../../request/stream-client.ts";
+import { createStreamClient } from "../../request/stream-client.ts";
 
 /** A file of commands starts with a RESP array or an annotation. */
 const FIRST_BYTES = "*#";
@@ -139,7 +139,7 @@ export class AofReplay implements DataReader {
   }
 
   #createClient(): ClientConnection {
-    const client = adoptStream(this.host.clients, unconnected(), {
+    const client = createStreamClient(this.host.clients, unconnected(), {
       failed: (text) => this.host.log.warn(`A command from the append only file failed: ${text}`),
       stopped: (what) => {
         this.#unsupported ??= { what, bytesBeforeEnd: client.input.end - client.decoder.start };

@@ -192,8 +192,10 @@ export class ClusterShards implements ShardSet, Redirects {
    * else says anything else.
    */
   #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
-    const others = ranges.some(({ nodes }) => nodes.some((address) => nameOf(address) !== sender.name));
-    const isSuspect = !others && this.revision > 0 && this.shards.some((shard) => shard !== sender);
+    const listsOtherNodes = ranges.some(({ nodes }) =>
+      nodes.some((address) => nameOf(address) !== sender.name),
+    );
+    const isSuspect = !listsOtherNodes && this.revision > 0 && this.shards.some((shard) => shard !== sender);
     this.#isolatedReplyCount = isSuspect ? this.#isolatedReplyCount + 1 : 0;
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
     if (this.#isolatedReplyCount > 0) return this.#refresh();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { Histogram } from "../../../../src/server/node/histogram.ts";
 import { humanBytes } from "../../../../src/server/node/info.ts";
-import { Slowlog, type Copyable } from "../../../../src/server/request/slowlog.ts";
+import { Slowlog, type SlowlogArgs } from "../../../../src/server/request/slowlog.ts";
 import { Stats } from "../../../../src/server/node/stats.ts";
 
 describe("histogram", () => {
@@ -92,7 +92,7 @@ describe("stats", () => {
 });
 
 describe("slow log", () => {
-  const request = (...args: string[]): Copyable => ({
+  const request = (...args: string[]): SlowlogArgs => ({
     count: args.length,
     view: (index) => Buffer.from(args[index] ?? ""),
     isRedacted: (index) => args[index] === "secret",
@@ -120,11 +120,11 @@ describe("slow log", () => {
 
   test("what concerns it", () => {
     const log = new Slowlog();
-    expect([log.concerns(9999), log.concerns(10_000)]).toEqual([false, true]);
+    expect([log.isSlow(9999), log.isSlow(10_000)]).toEqual([false, true]);
     log.thresholdUs = 0;
-    expect(log.concerns(0)).toBe(true);
+    expect(log.isSlow(0)).toBe(true);
     log.thresholdUs = -1;
-    expect(log.concerns(1e9)).toBe(false);
+    expect(log.isSlow(1e9)).toBe(false);
   });
 
   test("long requests are cut, secrets not kept", () => {
