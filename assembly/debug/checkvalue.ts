@@ -46,7 +46,7 @@ const SMALL: u32 = 128;
 const SHARE: u32 = 64;
 
 /** Accumulated credit for a full check of a large value, in elements. */
-let saved: u32 = 0;
+let credit: u32 = 0;
 
 /** The highest encoding limits configured so far. Values created under a higher limit may still exist. */
 let hashEntries: u32 = 0;
@@ -67,9 +67,9 @@ export function updateLimits(): void {
 /** Returns true if a value with `count` elements should be fully checked now. */
 function isDue(count: u32): bool {
   if (count <= SMALL) return true;
-  saved += SHARE;
-  if (saved < count) return false;
-  saved = 0;
+  credit += SHARE;
+  if (credit < count) return false;
+  credit = 0;
   return true;
 }
 

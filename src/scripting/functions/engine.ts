@@ -94,8 +94,8 @@ export class FunctionEngine {
    * Validates a library without adding it. Throws the same errors as `load`, except for conflicts between
    * function names.
    */
-  check(code: Uint8Array, isAdded: boolean): void {
-    this.#forget(this.#compile(code, isAdded ? this.#catalogue : undefined, NO_DEADLINE));
+  check(code: Uint8Array, keepsExisting: boolean): void {
+    this.#forget(this.#compile(code, keepsExisting ? this.#catalogue : undefined, NO_DEADLINE));
   }
 
   /** Loads several libraries atomically. On failure, throws a ReplyError and adds none of them. */

@@ -369,7 +369,7 @@ export class NodePersistence implements Persistence {
     this.#abandonFullSyncSave();
     return new SnapshotFile(host, this.path, {
       isAofBase: false,
-      history: () => host.replication.present(),
+      history: () => host.replication.currentHistory(),
       newerThan: host.aof.staleFingerprint,
       syncsIncrementally: host.config.flag("rdb-save-incremental-fsync"),
     });

@@ -76,7 +76,7 @@ export class SnapshotFile {
       createdAtMs: this.startedAtMs,
       usedMemory: memory.usedBytes,
       aofBase: options.isAofBase,
-      libraries: host.functions.saved,
+      libraries: host.functions.serializedLibraries,
       ...(replication === undefined ? {} : { replication }),
       ...(newerThan === undefined ? {} : { newerThan }),
     };

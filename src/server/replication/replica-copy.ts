@@ -83,7 +83,7 @@ export class FullSync {
         ...host.exportTracker.controlRecords,
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
-      libraries: host.functions.saved,
+      libraries: host.functions.serializedLibraries,
     });
   }
 

@@ -55,7 +55,7 @@ export class NodeReplication implements Replication {
   }
 
   /** The history the data is part of at this moment, for a file that is to hold both; undefined = none that is kept. */
-  present(): RdbOrigin["replication"] {
+  currentHistory(): RdbOrigin["replication"] {
     const { backlog } = this.host;
     if (backlog.window === 0 || !this.replica.hasHistory) return undefined;
     const database = this.replica.streamDatabase;

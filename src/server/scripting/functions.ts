@@ -34,7 +34,7 @@ export class NodeFunctions implements Functions {
   }
 
   /** The texts of all libraries as files and copies hold them. */
-  get saved(): readonly Uint8Array[] {
+  get serializedLibraries(): readonly Uint8Array[] {
     return Array.from(this.catalogue.libraries, ({ code }) => this.rdb.text(code));
   }
 
@@ -44,15 +44,15 @@ export class NodeFunctions implements Functions {
 
   /** Takes a library out of a file or a copy. Throws an RdbError. */
   loadFromRdb(code: Uint8Array, replaces = false): void {
-    asRdb(() => this.#engine.load(code, replaces));
+    withRdbErrors(() => this.#engine.load(code, replaces));
   }
 
   /**
    * Finds out whether a library could be taken, before others make room for it. Throws an RdbError.
    * @param isAdded those that are here stay
    */
-  check(code: Uint8Array, isAdded = false): void {
-    asRdb(() => this.#engine.check(code, isAdded));
+  check(code: Uint8Array, keepsExisting = false): void {
+    withRdbErrors(() => this.#engine.check(code, keepsExisting));
   }
 
   restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void {
@@ -87,7 +87,7 @@ function deadlineIn(ms: number): () => boolean {
 }
 
 /** What is wrong with a library is wrong with the file or copy that holds it. */
-function asRdb(run: () => void): void {
+function withRdbErrors(run: () => void): void {
   try {
     run();
   } catch (error) {

@@ -90,11 +90,11 @@ export class LongScripts {
     const { frame, isStopped, memory, pauses, replication } = this.node;
     if (isStopped) return;
     frame.begin();
-    const { nowMs: present } = memory;
+    const { nowMs: realNowMs } = memory;
     memory.nowMs = this.#startMs;
-    this.#sliceEndMs = present + SLICE_MS;
+    this.#sliceEndMs = realNowMs + SLICE_MS;
     const isOver = runSlice();
-    memory.nowMs = present;
+    memory.nowMs = realNowMs;
     if (isOver) {
       this.busy = undefined;
       this.#isKilled = false;
@@ -114,7 +114,7 @@ export class LongScripts {
   }
 
   /** The script has written on a master that has become a replica since. */
-  get isOverruled(): boolean {
+  get wasDemotedAfterWrite(): boolean {
     return this.#wasMaster && this.hasPartialWrites && this.node.replication.isReplicating;
   }
 

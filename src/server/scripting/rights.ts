@@ -16,15 +16,15 @@ import type { ClientConnection } from "../client/client.ts";
 import type { Node } from "../node/node.ts";
 import type { ScriptPermissions } from "../request/script-calls.ts";
 
-const ANYTHING: ScriptPermissions = { isReadOnly: false, allowsOom: false, allowsCrossSlot: true };
-const READS: ScriptPermissions = { ...ANYTHING, isReadOnly: true };
+const UNRESTRICTED: ScriptPermissions = { isReadOnly: false, allowsOom: false, allowsCrossSlot: true };
+const READ_ONLY: ScriptPermissions = { ...UNRESTRICTED, isReadOnly: true };
 
 /**
  * Throws a ReplyError when the script may not begin.
  * @param flags of its first line; undefined = there is none
  * @param isReadOnly EVAL_RO or EVALSHA_RO was said
  */
-export function rightsOf(
+export function permissionsOf(
   node: Node,
   client: ClientConnection,
   flags: ReadonlySet<ScriptFlag> | undefined,
@@ -33,12 +33,12 @@ export function rightsOf(
   const { isStale } = node.replication;
   if (flags === undefined) {
     if (isStale) throw MASTER_DOWN;
-    return isReadOnly ? READS : ANYTHING;
+    return isReadOnly ? READ_ONLY : UNRESTRICTED;
   }
   const writes = !flags.has("no-writes");
   if (flags.has("no-cluster") && node.requiresSameSlot) throw NOT_IN_CLUSTER;
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
-  if (writes) checkWriting(node, client, isReadOnly);
+  if (writes) checkCanWrite(node, client, isReadOnly);
   const allowsOom = flags.has("allow-oom");
   if (writes && !allowsOom && node.gates.lacksMemory(client)) throw OOM_FOR_SCRIPT;
   return {
@@ -49,7 +49,7 @@ export function rightsOf(
 }
 
 /** The script says that it writes. */
-function checkWriting(
+function checkCanWrite(
   { aof, persistence, replication }: Node,
   { isMaster }: ClientConnection,
   isReadOnly: boolean,

@@ -24,7 +24,7 @@ import { type ClientConnection, connectionOf } from "../client/client.ts";
 import type { Node } from "../node/node.ts";
 import type { ScriptCalls } from "../request/script-calls.ts";
 import { LongScripts, type ScriptKind } from "./long-scripts.ts";
-import { rightsOf } from "./rights.ts";
+import { permissionsOf } from "./rights.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Where the keys of a script or function begin in its request, behind their number. */
@@ -39,7 +39,7 @@ interface Engine<Code> {
 }
 
 /** A script or a function that is to run. */
-interface Executed {
+interface Executable {
   /** As error texts call it. */
   readonly name: string;
   /** Undefined = it says nothing of itself. */
@@ -59,7 +59,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
   #protocol: 2 | 3 = 2;
-  readonly #long: LongScripts;
+  readonly #longScripts: LongScripts;
 
   constructor(private readonly node: Node) {
     this.parts = {
@@ -77,7 +77,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       },
     };
     this.#engine = new ScriptEngine(this.parts);
-    this.#long = new LongScripts(
+    this.#longScripts = new LongScripts(
       node,
       () => this.#calls?.hasWritten ?? node.dispatcher.scriptCalls.hasWritten,
     );
@@ -106,32 +106,32 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   kill(kind: ScriptKind = "SCRIPT"): void {
-    this.#long.kill(kind);
+    this.#longScripts.kill(kind);
   }
 
   /** Undefined = nothing runs. Throws a ReplyError when a script does. */
   get runningFunction(): RunningFunction | undefined {
-    return this.#long.runningFunction;
+    return this.#longScripts.runningFunction;
   }
 
   /** What requests are told while a script runs that was suspended for them; undefined = none is. */
   get busy(): ReplyError | undefined {
-    return this.#long.busy;
+    return this.#longScripts.busy;
   }
 
   /** See LongScripts. */
   get hasPartialWrites(): boolean {
-    return this.#long.hasPartialWrites;
+    return this.#longScripts.hasPartialWrites;
   }
 
   /** See LongScripts. */
   whenIdle(work: () => void): void {
-    this.#long.whenIdle(work);
+    this.#longScripts.whenIdle(work);
   }
 
   checkProgress(canSuspend: boolean): Verdict {
     this.#calls?.excludeScriptTime();
-    return this.#long.checkProgress(canSuspend);
+    return this.#longScripts.checkProgress(canSuspend);
   }
 
   run(ctx: Context, form: ScriptForm, keyCount: number): void {
@@ -148,7 +148,7 @@ export class NodeScripting implements Scripting, ScriptHost {
    * @param kind what ends it: SCRIPT KILL or FUNCTION KILL
    * @param form of the command; a function is there already, as a script is that is named by its digest
    */
-  execute<Code extends Executed>(
+  execute<Code extends Executable>(
     ctx: Context,
     kind: ScriptKind,
     engine: Engine<Code>,
@@ -158,7 +158,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   ): void {
     const { args, changes, dispatcher, replies, reply } = this.node;
     const client = connectionOf(ctx.client);
-    const permissions = rightsOf(this.node, client, code.flags, isReadOnly);
+    const permissions = permissionsOf(this.node, client, code.flags, isReadOnly);
     const calls = (this.#calls = dispatcher.scriptCalls);
     const replyAt = replies.length;
     const { writtenBytes } = client;
@@ -168,19 +168,19 @@ export class NodeScripting implements Scripting, ScriptHost {
       );
     calls.begin(client, permissions);
     changes.deferUnit();
-    this.#long.begin(client, kind);
+    this.#longScripts.begin(client, kind);
     if (!byDigest) calls.excludeScriptTime(); // it may have been compiled
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(calls, stop);
     if (stop === SUSPENDED) {
       const running = { name: code.name, words: copyArguments(args, 0, args.count) };
-      return this.#long.suspend(running, () => this.#resumeSlice(client, engine, code.name));
+      return this.#longScripts.suspend(running, () => this.#resumeSlice(client, engine, code.name));
     }
     client.scriptKeys = undefined;
     const failure = stop ?? engine.reply();
     if (failure === undefined) return;
     replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
-    const text = textOf(code.name, failure);
+    const text = formatFailure(code.name, failure);
     if (!failure.isCounted) throw new ReplyError(text);
     reply.error(text);
     this.#countFailure();
@@ -224,11 +224,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     client.recordLogOffsets(this.node);
     client.scriptKeys = undefined;
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
-    if (this.#long.isOverruled) blockedClients.unblockForRoleChange(client);
+    if (this.#longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
     else
       blockedClients.unblockWithReply(client, () => {
         const failure = stop ?? engine.reply();
-        if (failure !== undefined) throw new ReplyError(textOf(name, failure));
+        if (failure !== undefined) throw new ReplyError(formatFailure(name, failure));
       });
     return true;
   }
@@ -281,6 +281,6 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 }
 
-function textOf(name: string, { text, location }: ScriptFailure): string {
+function formatFailure(name: string, { text, location }: ScriptFailure): string {
   return location === undefined ? text : `${text} script: ${name}, on ${location}.`;
 }
