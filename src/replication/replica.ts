@@ -50,7 +50,7 @@ export class ReplicaMachine {
   #buffered: Uint8Array[] = [];
   #bufferedBytes = 0;
   /** Why the link was lost or must be closed. Handled after the RDB has been loaded. */
-  #lost: string | undefined;
+  #linkLostReason: string | undefined;
   #retryMs = RETRY_FIRST_MS;
   #receivedAtMs = 0;
   #ackAtMs = 0;
@@ -128,7 +128,7 @@ export class ReplicaMachine {
       case "closed":
         // Finish loading a completely received RDB: it may be the only remaining copy of a failed master's
         // data.
-        if (this.#phase.name === "loading") this.#lost ??= event.reason;
+        if (this.#phase.name === "loading") this.#linkLostReason ??= event.reason;
         else if (this.#hasLink()) this.#fail(event.reason, "warning");
         break;
       case "received":
@@ -220,10 +220,10 @@ export class ReplicaMachine {
    * after a reconnect.
    */
   #bufferStream(bytes: Uint8Array): void {
-    if (this.#lost !== undefined) return;
+    if (this.#linkLostReason !== undefined) return;
     this.#bufferedBytes += bytes.length;
     if (this.#bufferedBytes <= this.bufferLimitBytes) this.#buffered.push(bytes.slice());
-    else this.#lost = "the replication stream exceeded the buffer limit while the RDB was loading";
+    else this.#linkLostReason = "the replication stream exceeded the buffer limit while the RDB was loading";
   }
 
   #readLine(bytes: Uint8Array): Uint8Array {
@@ -347,7 +347,7 @@ export class ReplicaMachine {
     for (const bytes of this.#buffered) this.#effects.push({ type: "stream", bytes });
     this.#buffered = [];
     this.#bufferedBytes = 0;
-    if (this.#lost !== undefined) this.#fail(this.#lost, "warning");
+    if (this.#linkLostReason !== undefined) this.#fail(this.#linkLostReason, "warning");
   }
 
   #goOnline(): void {
@@ -385,7 +385,7 @@ export class ReplicaMachine {
     if (this.#phase.name === "online") this.#wentDownAtMs = this.#nowMs;
     this.#buffered = [];
     this.#bufferedBytes = 0;
-    this.#lost = undefined;
+    this.#linkLostReason = undefined;
     if (this.#hasLink()) this.#effects.push({ type: "disconnect" });
   }
 

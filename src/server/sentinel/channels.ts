@@ -26,7 +26,7 @@ export class Channels {
     const channel: Channel = { connection: undefined, queued: [] };
     this.#channels.set(id, channel);
     const opened = contained((connection: Connection) => this.#opened(id, channel, connection));
-    const refused = contained(() => this.#lost(id, channel));
+    const refused = contained(() => this.#onClosed(id, channel));
     connect(ip, port, CONNECT_TIMEOUT_MS).then(opened, refused);
   }
 
@@ -58,7 +58,7 @@ export class Channels {
     const reader = new ReplyReader(byteText); // master names are bytes, and hello messages must match them
     connection.handler = {
       received: (chunk) => this.#received(id, reader, chunk),
-      closed: () => this.#lost(id, channel),
+      closed: () => this.#onClosed(id, channel),
     };
     channel.connection = connection;
     for (const bytes of channel.queued.splice(0)) connection.send(bytes);
@@ -76,7 +76,7 @@ export class Channels {
     this.emit({ type: "closed", channel: id });
   }
 
-  #lost(id: ChannelId, channel: Channel): void {
+  #onClosed(id: ChannelId, channel: Channel): void {
     if (this.#channels.get(id) !== channel) return;
     this.#channels.delete(id);
     this.emit({ type: "closed", channel: id });
