@@ -41,7 +41,7 @@ export class CommandLink {
     const link = new CommandLink(await connect(target.host, target.port, timeoutMs), target);
     const { username, password } = target;
     if (password === undefined) return link;
-    const limit = after(timeoutMs, () => link.#fail(new Error("no answer")));
+    const timeout = after(timeoutMs, () => link.#fail(new Error("no answer")));
     try {
       await link.ask("AUTH", ...(username === undefined ? [] : [username]), password);
       return link;
@@ -49,7 +49,7 @@ export class CommandLink {
       link.close();
       throw reason;
     } finally {
-      limit.stop();
+      timeout.stop();
     }
   }
 

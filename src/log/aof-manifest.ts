@@ -53,12 +53,12 @@ export function parseManifest(text: string): AofManifest {
     if (!line.startsWith("#")) manifest = withLine(manifest, line, index + 1);
   }
   if (last !== "" && last?.startsWith("#") === false)
-    throw broken(lines.length + 1, "The last line does not end with a newline", last);
+    throw lineError(lines.length + 1, "The last line does not end with a newline", last);
   return manifest;
 }
 
 function withLine(manifest: AofManifest, line: string, number: number): AofManifest {
-  const fail = (reason: string): ManifestError => broken(number, reason, line);
+  const fail = (reason: string): ManifestError => lineError(number, reason, line);
   if (line.length >= LINE_LIMIT) throw fail("The AOF manifest file contains too long line");
   const words = splitWords(line);
   if (words === undefined || words.length < 6 || words.length % 2 !== 0)
@@ -87,7 +87,7 @@ function withLine(manifest: AofManifest, line: string, number: number): AofManif
   }
 }
 
-function broken(line: number, reason: string, text: string): ManifestError {
+function lineError(line: number, reason: string, text: string): ManifestError {
   return new ManifestError(`line ${line}: ${reason}: ${quote(text.slice(0, 100))}`);
 }
 

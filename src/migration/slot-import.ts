@@ -76,7 +76,7 @@ export class SlotImport {
   #receivedAtMs: number;
   #answeredAtMs = 0;
   /** The MARK or TAKE request that is waiting for the replicas. */
-  #awaited: { readonly mark: number } | { readonly epoch: number } | undefined;
+  #awaitingReplicas: { readonly mark: number } | { readonly epoch: number } | undefined;
   /** The MARK request that is waiting for an epoch, and the start of that wait. */
   #awaitingEpoch: { readonly mark: number; readonly sinceMs: number } | undefined;
   /** The epoch in the source's TAKE request. */
@@ -116,12 +116,12 @@ export class SlotImport {
         this.phase = "following";
         return;
       case "marked":
-        return this.#await({ mark: event.mark }, REPLICA_TIMEOUT_MS);
+        return this.#waitForReplicas({ mark: event.mark }, REPLICA_TIMEOUT_MS);
       case "takeRequested":
         if (this.#rejectIfLate(nowMs)) return;
         this.phase = "taking";
         this.#epoch = event.epoch;
-        return this.#await({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
+        return this.#waitForReplicas({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
       case "replicasCaughtUp":
         return this.#onReplicasCaughtUp(nowMs);
       case "reserved":
@@ -149,14 +149,14 @@ export class SlotImport {
     }
   }
 
-  #await(awaited: { readonly mark: number } | { readonly epoch: number }, withinMs: number): void {
-    this.#awaited = awaited;
+  #waitForReplicas(awaited: { readonly mark: number } | { readonly epoch: number }, withinMs: number): void {
+    this.#awaitingReplicas = awaited;
     this.#effects.push({ type: "waitForReplicas", withinMs });
   }
 
   #onReplicasCaughtUp(nowMs: number): void {
-    const awaited = this.#awaited;
-    this.#awaited = undefined;
+    const awaited = this.#awaitingReplicas;
+    this.#awaitingReplicas = undefined;
     if (awaited === undefined) return;
     if ("epoch" in awaited) {
       if (!this.#rejectIfLate(nowMs)) this.#effects.push({ type: "take", epoch: awaited.epoch });
@@ -184,7 +184,7 @@ export class SlotImport {
    * lack would be lost if this node failed.
    */
   #keepWaiting(nowMs: number): void {
-    const awaited = this.#awaited;
+    const awaited = this.#awaitingReplicas;
     if (awaited === undefined || ("epoch" in awaited && this.#rejectIfLate(nowMs))) return;
     this.#effects.push(
       { type: "send", line: "" },

@@ -83,7 +83,7 @@ interface DatabaseProgress {
 }
 
 /** A large value that a command is waiting to modify. */
-interface Awaited {
+interface AwaitedValue {
   readonly remaining: DatabaseProgress;
   readonly slot: number;
   readonly key: Uint8Array;
@@ -98,7 +98,7 @@ export class Snapshot {
   /** The slot whose last step ended in the middle of a value. */
   #partialValue: readonly [DatabaseProgress, number, SlotSource] | undefined;
   /** Large values to write next, by database and key. */
-  readonly #awaited = new Map<string, Awaited>();
+  readonly #awaited = new Map<string, AwaitedValue>();
   #isWaitedFor = false;
   #isDone = false;
 
@@ -161,7 +161,7 @@ export class Snapshot {
   }
 
   /** Called after SWAPDB. */
-  swapped(a: number, b: number): void {
+  onSwapped(a: number, b: number): void {
     const placeOf = (database: number): number => (database === a ? b : database === b ? a : database);
     for (const remaining of this.#remaining) {
       const { currentDatabases, open } = remaining;
@@ -254,7 +254,7 @@ export class Snapshot {
     return this.#writeNext(current);
   }
 
-  #writeAwaited({ remaining, slot, key }: Awaited): boolean {
+  #writeAwaited({ remaining, slot, key }: AwaitedValue): boolean {
     const source = remaining.open.get(slot);
     if (source !== undefined) this.#put(remaining, slot, source, source.beginLargeValue(key));
     this.#notifyWaiters();

@@ -20,7 +20,7 @@ type Phase =
    * the RDB.
    */
   | { readonly name: "loading"; readonly switchesMaster?: true }
-  | { readonly name: "replconf"; readonly awaited: string[] }
+  | { readonly name: "replconf"; readonly pendingReplies: string[] }
   | {
       readonly name: "transfer";
       readonly replId: string | undefined;
@@ -248,7 +248,7 @@ export class ReplicaMachine {
     if (line === "") return;
     const phase = this.#phase;
     if (phase.name === "ping") this.#onPingReply(line);
-    else if (phase.name === "replconf") this.#onHandshakeReply(phase.awaited, line);
+    else if (phase.name === "replconf") this.#onHandshakeReply(phase.pendingReplies, line);
     else if (phase.name === "psync") this.#onPsyncReply(line);
   }
 
@@ -256,9 +256,9 @@ export class ReplicaMachine {
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
     const { user, password, port, announceIp, member, masterId } = this.context;
-    const awaited: string[] = [];
+    const pendingReplies: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
-      awaited.push(name);
+      pendingReplies.push(name);
       this.#send(...parts);
     };
     if (password !== undefined) ask("AUTH", "AUTH", ...(user === undefined ? [] : [user]), password);
@@ -269,17 +269,17 @@ export class ReplicaMachine {
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
     ];
     ask("REPLCONF capa", "REPLCONF", "capa", "eof", "capa", "psync2", ...own);
-    this.#phase = { name: "replconf", awaited };
+    this.#phase = { name: "replconf", pendingReplies };
   }
 
-  #onHandshakeReply(awaited: string[], line: string): void {
-    const asked = awaited.shift();
+  #onHandshakeReply(pendingReplies: string[], line: string): void {
+    const asked = pendingReplies.shift();
     if (line.startsWith("-")) {
       if (asked === "AUTH")
         return this.#fail(`Unable to AUTH to MASTER (check masteruser and masterauth): ${line}`, "warning");
       this.#log("notice", `(Non critical) Master does not understand ${asked}: ${line}`);
     }
-    if (awaited.length > 0) return;
+    if (pendingReplies.length > 0) return;
     this.#phase = { name: "psync" };
     const { replId, offset, isFailingOver } = this.context;
     const asksFor = replId === undefined ? ["?", -1] : [replId, offset + 1];

@@ -6,7 +6,7 @@
 import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
-import { type Awaited, isConnected, type Link } from "./link.ts";
+import { type PendingReply, isConnected, type Link } from "./link.ts";
 import type { StepContext } from "./turn.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";
@@ -94,19 +94,19 @@ export function sendCommand(
   step: StepContext,
   instance: Instance,
   [command = "", ...words]: readonly string[],
-  awaited: Awaited = { type: "ignored" },
+  pending: PendingReply = { type: "ignored" },
 ): void {
-  send(step, instance, [renamedCommand(instance, command), ...words], awaited);
+  send(step, instance, [renamedCommand(instance, command), ...words], pending);
 }
 
 function send(
   step: StepContext,
   { link }: Instance,
   request: readonly string[],
-  awaited: Awaited = { type: "ignored" },
+  pending: PendingReply = { type: "ignored" },
 ): void {
   if (link.commands === undefined) return;
-  link.awaited.push(awaited);
+  link.pendingReplies.push(pending);
   step.addEffect({ type: "send", channel: link.commands, request });
 }
 
@@ -120,8 +120,9 @@ export function closeCommandConnection({ state, effects }: StepContext, link: Li
   if (!isClosed) effects.push({ type: "disconnect", channel: link.commands });
   link.commands = undefined;
   link.localIp = "";
-  for (const awaited of link.awaited) if (awaited.type === "state") awaited.peer.hasPendingQuery = false;
-  link.awaited = [];
+  for (const pending of link.pendingReplies)
+    if (pending.type === "state") pending.peer.hasPendingQuery = false;
+  link.pendingReplies = [];
 }
 
 export function closeHelloConnection({ state, effects }: StepContext, link: Link, isClosed = false): void {
@@ -141,10 +142,12 @@ export function release(step: StepContext, instance: Instance): void {
   const { link } = instance;
   link.owners.delete(instance);
   if (link.owners.size === 0) return disconnect(step, link);
-  const isForInstance = (awaited: Awaited): boolean =>
-    (awaited.type === "state" && awaited.peer === instance) ||
-    ("instance" in awaited && awaited.instance === instance);
-  link.awaited = link.awaited.map((awaited) => (isForInstance(awaited) ? { type: "ignored" } : awaited));
+  const isForInstance = (pending: PendingReply): boolean =>
+    (pending.type === "state" && pending.peer === instance) ||
+    ("instance" in pending && pending.instance === instance);
+  link.pendingReplies = link.pendingReplies.map((pending) =>
+    isForInstance(pending) ? { type: "ignored" } : pending,
+  );
 }
 
 function sendPing(step: StepContext, instance: Instance): void {
@@ -155,7 +158,7 @@ function sendPing(step: StepContext, instance: Instance): void {
 }
 
 export function requestInfo(step: StepContext, instance: Server): void {
-  if (instance.link.awaited.some(({ type }) => type === "info")) return;
+  if (instance.link.pendingReplies.some(({ type }) => type === "info")) return;
   sendCommand(step, instance, ["INFO"], { type: "info", instance });
 }
 
@@ -200,7 +203,8 @@ export function sendHellos(step: StepContext, master: Master): void {
 export function sendPeriodically(step: StepContext, instance: Instance): void {
   const { nowMs, state } = step;
   const { link } = instance;
-  if (link.commands === undefined || link.awaited.length >= MAX_PENDING_REPLIES * link.owners.size) return;
+  if (link.commands === undefined || link.pendingReplies.length >= MAX_PENDING_REPLIES * link.owners.size)
+    return;
   const { publishPeriod, pingPeriod } = state.timings;
   if (instance.kind !== "sentinel" && nowMs - instance.infoAtMs > infoPeriod(step, instance))
     requestInfo(step, instance);

@@ -119,7 +119,7 @@ function elect(step: StepContext, master: Master, failover: In<"electing">): voi
 /** Returns true if a reachable replica has a pending INFO request, whose reply will update its offset. */
 function awaitsOffsets({ replicas }: Master): boolean {
   return [...replicas.values()].some(
-    ({ isDown, link }) => !isDown && link.awaited.some(({ type }) => type === "info"),
+    ({ isDown, link }) => !isDown && link.pendingReplies.some(({ type }) => type === "info"),
   );
 }
 

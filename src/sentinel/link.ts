@@ -7,7 +7,7 @@ import type { Instance, Peer } from "./instance.ts";
 export type ChannelId = number;
 
 /** Describes how to handle the reply to a request. Replies arrive in request order. */
-export type Awaited =
+export type PendingReply =
   | { readonly type: "ignored" }
   | { readonly type: "ping" | "info" | "hello"; readonly instance: Instance }
   /** SENTINEL IS-MASTER-DOWN-BY-ADDR. */
@@ -32,7 +32,7 @@ export interface Link {
   /** Local IP address of the command connection. Empty until the connection is established. */
   localIp: string;
   /** The replies still expected on the command connection, oldest first. */
-  awaited: Awaited[];
+  pendingReplies: PendingReply[];
   /** Time of the last connection attempt. */
   lastConnectAttemptAtMs: number;
   /**
@@ -60,7 +60,7 @@ export function createLink(nowMs: number): Link {
     hellosSinceMs: 0,
     lastHelloAtMs: 0,
     localIp: "",
-    awaited: [],
+    pendingReplies: [],
     lastConnectAttemptAtMs: 0,
     pingPendingSinceMs: nowMs,
     pingSentAtMs: 0,

@@ -6,7 +6,7 @@ import { sendCommand, closeHelloConnection, HELLO_CHANNEL } from "./connections.
 import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
-import type { Awaited, Link } from "./link.ts";
+import type { PendingReply, Link } from "./link.ts";
 import type { StepContext } from "./turn.ts";
 
 /**
@@ -16,32 +16,32 @@ import type { StepContext } from "./turn.ts";
 const AVAILABLE = /^(PONG|LOADING|MASTERDOWN)/;
 
 export function handleReply(step: StepContext, link: Link, value: ReplyValue): void {
-  const awaited = link.awaited.shift();
-  if (awaited !== undefined) dispatchReply(step, awaited, value);
+  const pending = link.pendingReplies.shift();
+  if (pending !== undefined) dispatchReply(step, pending, value);
 }
 
-function dispatchReply(step: StepContext, awaited: Awaited, value: ReplyValue): void {
-  switch (awaited.type) {
+function dispatchReply(step: StepContext, pending: PendingReply, value: ReplyValue): void {
+  switch (pending.type) {
     case "ignored":
       return;
     case "ping":
       return handlePingReply(
         step,
-        awaited.instance,
+        pending.instance,
         value instanceof ReplyError ? value.message : String(value),
       );
     case "info":
-      if (typeof value === "string" && awaited.instance.kind !== "sentinel")
-        handleInfo(step, awaited.instance, value);
+      if (typeof value === "string" && pending.instance.kind !== "sentinel")
+        handleInfo(step, pending.instance, value);
       return;
     case "hello":
       // The hello was not published, so send the next one without waiting for the hello period.
-      if (value instanceof ReplyError) awaited.instance.helloSentAtMs = 0;
+      if (value instanceof ReplyError) pending.instance.helloSentAtMs = 0;
       return;
     case "state":
-      return handleMasterStateReply(step, awaited.peer, value);
+      return handleMasterStateReply(step, pending.peer, value);
     default:
-      awaited satisfies never;
+      pending satisfies never;
   }
 }
 

@@ -39,7 +39,7 @@ export class Child {
   readonly exited: Promise<ExitResult>;
   readonly #stderr: Promise<string>;
   readonly #child: Bun.Subprocess<"ignore" | "pipe" | Uint8Array, "pipe", "pipe">;
-  readonly #forget: () => void;
+  readonly #removeExitHandler: () => void;
   readonly #target: number;
 
   constructor(
@@ -57,7 +57,7 @@ export class Child {
     this.#target = options.group === true ? -this.#child.pid : this.#child.pid;
     this.stdout = this.#collect(this.#child.stdout);
     this.#stderr = this.#collect(this.#child.stderr);
-    this.#forget = atExit(() => this.kill("SIGKILL"));
+    this.#removeExitHandler = atExit(() => this.kill("SIGKILL"));
     this.exited = this.#end();
   }
 
@@ -120,7 +120,7 @@ export class Child {
 
   async #end(): Promise<ExitResult> {
     await this.#child.exited;
-    this.#forget();
+    this.#removeExitHandler();
     await Promise.race([Promise.all([this.stdout, this.#stderr]), Bun.sleep(LAST_OUTPUT_MS)]);
     const { exitCode, signalCode } = this.#child;
     return { code: exitCode ?? 128 + signalNumber(signalCode), output: this.output };

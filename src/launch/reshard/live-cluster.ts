@@ -89,7 +89,7 @@ export class LiveNode {
    */
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
     let isTimedOut = false;
-    const limit = after(this.replyTimeoutMs, () => {
+    const timeout = after(this.replyTimeoutMs, () => {
       isTimedOut = true;
       this.link.close();
     });
@@ -100,7 +100,7 @@ export class LiveNode {
         throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);
       throw failureOf(error, this.target, request.slice(0, 2).join(" "));
     } finally {
-      limit.stop();
+      timeout.stop();
     }
   }
 

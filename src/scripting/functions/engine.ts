@@ -95,7 +95,7 @@ export class FunctionEngine {
    * function names.
    */
   check(code: Uint8Array, keepsExisting: boolean): void {
-    this.#forget(this.#compile(code, keepsExisting ? this.#catalogue : undefined, NO_DEADLINE));
+    this.#releaseLibrary(this.#compile(code, keepsExisting ? this.#catalogue : undefined, NO_DEADLINE));
   }
 
   /** Loads several libraries atomically. On failure, throws a ReplyError and adds none of them. */
@@ -111,12 +111,12 @@ export class FunctionEngine {
         try {
           added.add([library], false);
         } catch (error) {
-          this.#forget(library);
+          this.#releaseLibrary(library);
           throw error;
         }
       }
     } catch (error) {
-      for (const library of added.libraries) this.#forget(library);
+      for (const library of added.libraries) this.#releaseLibrary(library);
       throw error;
     }
     if (policy !== "flush") return this.#addLibraries([...added.libraries], policy === "replace");
@@ -128,7 +128,7 @@ export class FunctionEngine {
     const library = this.#catalogue.library(name);
     if (library === undefined) return false;
     this.#catalogue.remove(library);
-    this.#forget(library);
+    this.#releaseLibrary(library);
     return true;
   }
 
@@ -145,7 +145,7 @@ export class FunctionEngine {
   }
 
   #replace(catalogue: Catalogue): void {
-    for (const library of this.#catalogue.libraries) this.#forget(library);
+    for (const library of this.#catalogue.libraries) this.#releaseLibrary(library);
     this.#catalogue = catalogue;
   }
 
@@ -213,15 +213,15 @@ export class FunctionEngine {
 
   #addLibraries(libraries: readonly Library[], replaces: boolean): void {
     try {
-      for (const library of this.#catalogue.add(libraries, replaces)) this.#forget(library);
+      for (const library of this.#catalogue.add(libraries, replaces)) this.#releaseLibrary(library);
     } catch (error) {
-      for (const library of libraries) this.#forget(library);
+      for (const library of libraries) this.#releaseLibrary(library);
       throw error;
     }
   }
 
   /** Releases the registry references of a library's functions, so that Lua can collect them. */
-  #forget({ functions }: Library): void {
+  #releaseLibrary({ functions }: Library): void {
     if (this.#current === undefined) return;
     const { references, runtime } = this.#current;
     for (const entry of functions.values()) {

@@ -37,7 +37,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   };
 
   /** Clamps a string position to 32 bits. Lua allows positions arbitrarily far past the end of a string. */
-  const limit = (at: Pointer, index: number): void => {
+  const clampPosition = (at: Pointer, index: number): void => {
     if (api.lua_isnumber(at, index) === 0) return;
     const value = api.lua_tonumber(at, index);
     if (Math.abs(value) <= MAX_INT32) return;
@@ -54,7 +54,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     ["match", [3]],
   ] as const)
     wrap(strings, name, (at, original) => {
-      for (const index of positions) limit(at, index);
+      for (const index of positions) clampPosition(at, index);
       return original(at, lua);
     });
   wrap(strings, "format", (at, original) => {

@@ -19,7 +19,7 @@ export function fieldsOf(state: SentinelState, instance: Instance, nowMs: number
     ["port", address.port],
     ["runid", runId ?? ""],
     ["flags", flagsOf(instance).join()],
-    ["link-pending-commands", link.awaited.length],
+    ["link-pending-commands", link.pendingReplies.length],
     ["link-refcount", link.owners.size],
     ...(instance.kind === "master" && instance.failover.phase !== "none"
       ? [["failover-state", failoverState(instance.failover)] as const]

@@ -83,7 +83,7 @@ export class ClusterEffects {
       case "deliver":
         return void pubsub.publish(effect.shard ? "shard" : "channel", effect.channel, effect.payload);
       case "subscriptionsKnown":
-        return pubsub.subscriptionsKnown();
+        return pubsub.onSubscriptionsConfirmed();
       case "epochReserved":
         return slotMigrations.wake();
       case "routesChanged":
@@ -92,7 +92,7 @@ export class ClusterEffects {
         if (cluster !== undefined) this.#deleteServed(cluster.servedSlots);
         cluster?.routing.routesChanged();
         slotStats.routesChanged();
-        blocking.recheck();
+        blocking.redirectMovedKeys();
         return pubsub.routesChanged();
       default:
         effect satisfies never;

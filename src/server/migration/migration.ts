@@ -153,7 +153,7 @@ export class NodeMigration implements Migration {
   /** Keys that were in flight no longer are: who waited for them is served, and a failover may have waited as well. */
   #onKeysSettled(): void {
     const { blocking, cluster, pauses } = this.parts;
-    blocking.landed();
+    blocking.retryPostponed();
     if (pauses.areWritesPaused) cluster?.reportReplication();
   }
 

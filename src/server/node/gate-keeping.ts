@@ -26,7 +26,7 @@ export class NodeGateContext implements GateContext {
   freeMemory(client: ClientConnection): boolean {
     const { eviction, tracking } = this.node;
     const hasRoom = eviction.freeMemory();
-    tracking.evicted(client);
+    tracking.onEvicted(client);
     return hasRoom;
   }
 
@@ -86,7 +86,7 @@ export class NodeGateContext implements GateContext {
   }
 
   limitTracking(): void {
-    this.node.tracking.limit();
+    this.node.tracking.enforceKeyLimit();
   }
 
   get areKeysUnavailable(): boolean {

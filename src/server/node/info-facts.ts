@@ -79,7 +79,7 @@ export class NodeFacts implements InfoFacts {
     return {
       connected: this.node.clients.count - this.node.replication.master.replicas.length,
       blocked,
-      timed: this.node.blockedClients.timedCount,
+      timed: this.node.blockedClients.withTimeoutCount,
       tracking: this.node.tracking.clientCount,
       largestInputBytes,
       largestOutputBytes,

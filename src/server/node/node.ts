@@ -266,7 +266,7 @@ export class Node implements ClientHost, Server {
       if (change.database === IMPORTING_DATABASE) return;
       // Our master deletes a key of a slot that has left: to others it is where it was.
       const event = change.database === EXPORTED_DATABASE ? { ...change, database: 0 } : change;
-      if (event.kind < CLASS_NEW) return this.blocking.signal(event);
+      if (event.kind < CLASS_NEW) return this.blocking.signalReady(event);
       if (this.feed.isActive && isChange(event.kind)) this.feed.onEngineEvent(event);
       this.notifications.notify(event);
     };

@@ -111,7 +111,7 @@ export class Snapshots {
 
   /** Two databases have changed places. */
   swapped(a: number, b: number): void {
-    this.#each((snapshot) => snapshot.swapped(a, b));
+    this.#each((snapshot) => snapshot.onSwapped(a, b));
   }
 
   /** Nothing is left of slots that are to be filled anew: see Snapshot. */
@@ -171,7 +171,7 @@ export class Snapshots {
   #release(): void {
     this.#postponed.retryAll();
     // Not within the step of the snapshot that called: who is served now writes keys.
-    soon(() => this.parts.frame.run(() => this.parts.blocking.landed()));
+    soon(() => this.parts.frame.run(() => this.parts.blocking.retryPostponed()));
   }
 
   #updateGate(): void {

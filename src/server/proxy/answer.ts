@@ -49,7 +49,7 @@ export class PendingReply implements ReplyReceiver {
 
   fail(error: ReplyError): void {
     if (this.#hasBegun && this.client.isNext(this)) return this.client.abortReply();
-    this.#forget(); // nothing of it has gone out
+    this.#clearBuffer(); // nothing of it has gone out
     const bytes = errorBytes(error);
     deliverReply(this, bytes);
   }
@@ -57,10 +57,10 @@ export class PendingReply implements ReplyReceiver {
   /** Its turn has come: what was kept goes out. */
   flushBuffered(): void {
     for (const bytes of this.#buffered ?? []) this.client.send(bytes, 0, bytes.length);
-    this.#forget();
+    this.#clearBuffer();
   }
 
-  #forget(): void {
+  #clearBuffer(): void {
     for (const { length } of this.#buffered ?? []) this.client.bufferedReplyBytes -= length;
     this.#buffered = undefined;
   }

@@ -196,7 +196,7 @@ export class NodeReplication implements Replication {
     this.host.config.recordMaster({ host, port });
     this.master.dropReplicas("this node now replicates a different master");
     this.master.acks.onDemoted();
-    this.host.blockedClients.disconnect();
+    this.host.blockedClients.disconnectAll();
     this.#reportedZeroOffset = true;
     this.host.replicationChanged();
     return true;

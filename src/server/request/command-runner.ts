@@ -227,7 +227,7 @@ export class CommandRunner {
     const { observer, feed, tracking, pushes } = this.parts;
     if (observer.isTimingEachCall) this.timer.stop(client);
     if (observer.hasMonitors) observer.feedMonitors(client, id, isEngine);
-    if (tracking.isActive) tracking.ran(client, id);
+    if (tracking.isActive) tracking.afterCommand(client, id);
     if (client.isExecuting) return; // whoever waits for the end of EXEC
     feed.currentClient = undefined;
     pushes.end();

@@ -70,9 +70,9 @@ export class Exec {
     const { writtenBytes } = client;
     transaction.isExecuting = true;
     changes.together();
-    notifications.isTogether = true;
+    notifications.isInTransaction = true;
     transaction.queue.each((decoder) => this.#runQueued(client, decoder, isReplySuppressed));
-    notifications.isTogether = false;
+    notifications.isInTransaction = false;
     changes.endUnit();
     if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
   }

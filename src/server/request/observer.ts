@@ -99,7 +99,7 @@ export class CommandObserver implements SlowlogArgs {
       line += ` ${this.isRedacted(i) ? '"(redacted)"' : quote(this.parts.args.latin1(i))}`;
     }
     const bytes = new TextEncoder().encode(`${line}\r\n`);
-    this.parts.pushes.relieve();
+    this.parts.pushes.flushIfNeeded();
     const begin = this.parts.pushes.write(bytes);
     for (const monitor of this.parts.clients.all())
       if (monitor.isMonitor) this.parts.pushes.enqueue(monitor, "after", begin, this.parts.pushes.length);

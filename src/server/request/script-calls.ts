@@ -152,7 +152,7 @@ export class ScriptCalls {
     client.isInScript = true;
     this.#savedAsking = client.asking;
     client.asking = this.#wasAsking;
-    if (!notifications.isTogether) notifications.isBeforeReply = true;
+    if (!notifications.isInTransaction) notifications.isBeforeReply = true;
     this.timer.sinceUs = this.outer.sinceUs;
   }
 

@@ -27,7 +27,7 @@ import type { CommandObserver } from "../request/observer.ts";
 import type { RequestContext } from "../request/request-context.ts";
 import type { BlockedClients } from "./waiting.ts";
 
-interface Blocked {
+interface BlockedClient {
   readonly client: ClientConnection;
   readonly database: number;
   readonly keys: readonly Uint8Array[];
@@ -35,11 +35,11 @@ interface Blocked {
 }
 
 /** A key that clients wait for. */
-interface Awaited {
+interface BlockingKey {
   readonly database: number;
   readonly key: Uint8Array;
   /** In the order they began to wait. */
-  readonly clients: Set<Blocked>;
+  readonly clients: Set<BlockedClient>;
 }
 
 export interface BlockedKeysParts extends Logs {
@@ -60,10 +60,10 @@ export class BlockedKeys implements Blocking {
   /** A key has come to be that somebody waits for. */
   hasReady = false;
   /** By database and key. */
-  readonly #awaited = new Map<string, Awaited>();
-  #ready = new Set<Awaited>();
+  readonly #blockingKeys = new Map<string, BlockingKey>();
+  #ready = new Set<BlockingKey>();
   /** Keys whose clients would have been served, had they not wanted to write one that may not be written yet. */
-  #postponed = new Set<Awaited>();
+  #postponed = new Set<BlockingKey>();
   /** How many wait for a value of each type. */
   readonly #count = new Uint32Array(TYPE_STREAM + 1);
 
@@ -72,7 +72,7 @@ export class BlockedKeys implements Blocking {
   wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void {
     const connection = connectionOf(client);
     const blocked = { client: connection, database: client.database, keys, want };
-    for (const key of keys) this.#await(blocked, key);
+    for (const key of keys) this.#addBlockingKey(blocked, key);
     this.parts.memory.enableEvents(CLASS_READY, true);
     this.#count[want.type]!++;
     connection.isBlockedOnKeys = true;
@@ -80,7 +80,7 @@ export class BlockedKeys implements Blocking {
       timedOut: (reply) => reply.nullArray(),
       ended: () => {
         connection.isBlockedOnKeys = false;
-        this.#forget(blocked);
+        this.#remove(blocked);
       },
     });
   }
@@ -90,29 +90,29 @@ export class BlockedKeys implements Blocking {
    * at, whatever they wait for: by now it may hold something else. But as Redis has it, nobody is while nobody waits for a value
    * of that type, under whatever key.
    */
-  signal({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
+  signalReady({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
     if (this.#count[kind - EVENT_READY] === 0) return;
-    const awaited = this.#awaited.get(qualifyKey(database, key));
-    if (awaited !== undefined) this.#markReady(awaited);
+    const blockingKey = this.#blockingKeys.get(qualifyKey(database, key));
+    if (blockingKey !== undefined) this.#markReady(blockingKey);
   }
 
   /** All keys of a database are gone; undefined = of all databases. */
-  flushed(database?: number): void {
-    for (const awaited of this.#awaited.values())
-      if (database === undefined || awaited.database === database) this.#markReady(awaited);
+  onFlushed(database?: number): void {
+    for (const blockingKey of this.#blockingKeys.values())
+      if (database === undefined || blockingKey.database === database) this.#markReady(blockingKey);
   }
 
   /** Two databases have changed places. */
-  swapped(a: number, b: number): void {
-    for (const awaited of this.#awaited.values())
-      if (awaited.database === a || awaited.database === b) this.#markReady(awaited);
+  onSwapped(a: number, b: number): void {
+    for (const blockingKey of this.#blockingKeys.values())
+      if (blockingKey.database === a || blockingKey.database === b) this.#markReady(blockingKey);
   }
 
   /** Slots have arrived as a whole. At a replica clients may wait for their keys already, as it heard of their owner before. */
   onSlotsImported(slots: SlotBitmap): void {
-    for (const awaited of this.#awaited.values())
-      if (awaited.database === 0 && hasSlot(slots, this.parts.keys.slotOf(awaited.key)))
-        this.#markReady(awaited);
+    for (const blockingKey of this.#blockingKeys.values())
+      if (blockingKey.database === 0 && hasSlot(slots, this.parts.keys.slotOf(blockingKey.key)))
+        this.#markReady(blockingKey);
   }
 
   /** Serves whoever can be served. What that brings about, as BLMOVE feeds another list, is served in the next round. */
@@ -120,22 +120,22 @@ export class BlockedKeys implements Blocking {
     while (this.#ready.size > 0) {
       const ready = this.#ready;
       this.#ready = new Set();
-      for (const awaited of ready) this.#serveKey(awaited);
+      for (const blockingKey of ready) this.#serveKey(blockingKey);
     }
     this.hasReady = false;
   }
 
   /** Keys that could not be written may be written now. */
-  landed(): void {
+  retryPostponed(): void {
     const postponed = this.#postponed;
     this.#postponed = new Set();
-    for (const awaited of postponed) this.#markReady(awaited);
+    for (const blockingKey of postponed) this.#markReady(blockingKey);
   }
 
   /** Slots may have gone to another node: whoever waits for their keys is told. */
-  recheck(): void {
+  redirectMovedKeys(): void {
     const { cluster, keys, table, blockedClients } = this.parts;
-    for (const { key, clients } of Array.from(this.#awaited.values())) {
+    for (const { key, clients } of Array.from(this.#blockingKeys.values())) {
       const slot = keys.slotOf(key);
       for (const { client, keys: all, want } of Array.from(clients)) {
         const isWrite = (table.flags[client.lastCommand]! & flagBit.write) !== 0;
@@ -148,38 +148,38 @@ export class BlockedKeys implements Blocking {
     }
   }
 
-  #await(blocked: Blocked, key: Uint8Array): void {
+  #addBlockingKey(blocked: BlockedClient, key: Uint8Array): void {
     const { database } = blocked;
     const qualifiedKey = qualifyKey(database, key);
-    const awaited = this.#awaited.get(qualifiedKey) ?? { database, key, clients: new Set() };
-    awaited.clients.add(blocked);
-    this.#awaited.set(qualifiedKey, awaited);
+    const blockingKey = this.#blockingKeys.get(qualifiedKey) ?? { database, key, clients: new Set() };
+    blockingKey.clients.add(blocked);
+    this.#blockingKeys.set(qualifiedKey, blockingKey);
   }
 
-  #forget(blocked: Blocked): void {
+  #remove(blocked: BlockedClient): void {
     for (const key of blocked.keys) {
       const qualifiedKey = qualifyKey(blocked.database, key);
-      const awaited = this.#awaited.get(qualifiedKey);
-      if (awaited?.clients.delete(blocked) === true && awaited.clients.size === 0)
-        this.#awaited.delete(qualifiedKey);
+      const blockingKey = this.#blockingKeys.get(qualifiedKey);
+      if (blockingKey?.clients.delete(blocked) === true && blockingKey.clients.size === 0)
+        this.#blockingKeys.delete(qualifiedKey);
     }
-    if (this.#awaited.size === 0) this.parts.memory.enableEvents(CLASS_READY, false);
+    if (this.#blockingKeys.size === 0) this.parts.memory.enableEvents(CLASS_READY, false);
     this.#count[blocked.want.type]!--;
   }
 
-  #markReady(awaited: Awaited): void {
-    this.#ready.add(awaited);
+  #markReady(blockingKey: BlockingKey): void {
+    this.#ready.add(blockingKey);
     this.hasReady = true;
   }
 
-  #serveKey(awaited: Awaited): void {
+  #serveKey(blockingKey: BlockingKey): void {
     const { memory, keys } = this.parts;
-    const { database, key, clients } = awaited;
+    const { database, key, clients } = blockingKey;
     for (const blocked of Array.from(clients)) {
       const { target } = blocked.want;
       // The key itself may have set out while its clients waited for the target of one of them.
       if (!this.#mayWrite(key) || (target !== undefined && !this.#mayWrite(target))) {
-        this.#postponed.add(awaited);
+        this.#postponed.add(blockingKey);
         return;
       }
       memory.database = database;
@@ -200,7 +200,7 @@ export class BlockedKeys implements Blocking {
     return !migration.inFlight.has(key) && snapshots.prepare(key);
   }
 
-  #serveClient({ client, want }: Blocked, key: Uint8Array): void {
+  #serveClient({ client, want }: BlockedClient, key: Uint8Array): void {
     const { context, memory, blockedClients } = this.parts;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);

@@ -30,7 +30,7 @@ export class Broadcasts {
   }
 
   /** Whether anybody is told of this key. */
-  concern(key: string): boolean {
+  matches(key: string): boolean {
     for (const prefix of this.#prefixes.keys()) if (key.startsWith(prefix)) return true;
     return false;
   }

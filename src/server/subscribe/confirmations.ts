@@ -3,7 +3,7 @@
 import type { ClientConnection } from "../client/client.ts";
 import { SubscribeOutputBuffer } from "../client/withheld-output.ts";
 
-export class Confirmations {
+export class SubscribeConfirmations {
   readonly #clients = new Set<ClientConnection>();
 
   /** What this client is sent from now on waits until this subscription is known. */

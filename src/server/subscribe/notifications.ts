@@ -10,7 +10,7 @@ import type { NodePubSub } from "./pubsub.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
 /** The bits of an event that are its class. */
-const CLASS = 0xff00;
+const CLASS_MASK = 0xff00;
 
 /** Told by the engine the moment a key is looked for or made; a command tells the rest when it has made its change. */
 const LOOKUP_EVENTS: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW]);
@@ -23,7 +23,7 @@ export class Notifications {
   /** Where notifications stand for the client whose request runs: where its command made the change. */
   position: PushPosition = "here";
   /** A transaction runs: its own client is told in the order of its changes, behind the replies to all of it. */
-  isTogether = false;
+  isInTransaction = false;
   /** A script runs: its own client is told before its reply. */
   isBeforeReply = false;
 
@@ -38,7 +38,7 @@ export class Notifications {
 
   notify({ kind, database, key, replyOffset }: EngineEvent): void {
     const event = EVENT_NAMES.get(kind);
-    if (event === undefined || !this.#wanted.has(kind & CLASS)) return;
+    if (event === undefined || !this.#wanted.has(kind & CLASS_MASK)) return;
     const position = this.#positionOf(kind, replyOffset);
     const name = bytesOf(event);
     if (this.#classes.includes("K")) {
@@ -52,7 +52,7 @@ export class Notifications {
   }
 
   #positionOf(kind: number, answeredBytes: number | undefined): PushPosition {
-    if (this.isTogether) return "after";
+    if (this.isInTransaction) return "after";
     if (this.isBeforeReply) return "before";
     if (answeredBytes === undefined || !LOOKUP_EVENTS.has(kind)) return this.position;
     return this.pushes.positionAt(answeredBytes);

@@ -18,7 +18,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import { connectionOf, type ClientConnection } from "../client/client.ts";
-import { Confirmations } from "./confirmations.ts";
+import { SubscribeConfirmations } from "./confirmations.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
 export type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
@@ -49,7 +49,7 @@ interface Pattern {
 export type SlotOwnership = "nobody" | "self" | "master" | "other";
 
 /** Of a sharded channel: its slot, and who owned that when it was looked at last. */
-interface Home {
+interface ShardChannelSlot {
   readonly slot: number;
   ownership: SlotOwnership;
 }
@@ -82,8 +82,8 @@ export class NodePubSub implements PubSub {
     shard: new Map(),
   };
   readonly #patterns = new Map<string, Pattern>();
-  readonly #homes = new Map<string, Home>();
-  readonly #confirmations = new Confirmations();
+  readonly #shardChannelSlots = new Map<string, ShardChannelSlot>();
+  readonly #confirmations = new SubscribeConfirmations();
   /** Undefined since it has changed. */
   #interest: Interest | undefined;
   /** Channel and payload of the message at hand in the block of `pushes`; -1 = not written yet. */
@@ -123,7 +123,7 @@ export class NodePubSub implements PubSub {
       all[kind].add(name);
       (this.#subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
     }
-    this.#awaitPublishers(connection);
+    this.#bufferUntilConfirmed(connection);
     return confirmation(connection, kind, VERBS[kind][0], name);
   }
 
@@ -157,7 +157,7 @@ export class NodePubSub implements PubSub {
     const subscribers = named.get(name);
     const patterns = kind === "channel" ? this.#matching(channel) : NO_PATTERNS;
     if (subscribers === undefined && patterns.length === 0) return 0;
-    this.parts.pushes.relieve();
+    this.parts.pushes.flushIfNeeded();
     this.#bodyFrom = -1;
     let count = 0;
     if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], name, payload, position);
@@ -168,13 +168,13 @@ export class NodePubSub implements PubSub {
   }
 
   /** Those who publish on other nodes may not know yet what this client has subscribed to. */
-  #awaitPublishers(client: ClientConnection): void {
+  #bufferUntilConfirmed(client: ClientConnection): void {
     const state = this.parts.cluster?.state;
     if (state === undefined || state.knownSubscription === state.lastSubscription) return;
     this.#confirmations.bufferUntilConfirmed(client, state.lastSubscription);
   }
 
-  subscriptionsKnown(): void {
+  onSubscriptionsConfirmed(): void {
     this.#confirmations.release(this.parts.cluster?.state.knownSubscription ?? 0);
   }
 
@@ -191,10 +191,10 @@ export class NodePubSub implements PubSub {
 
   /** Slots may have changed hands. */
   routesChanged(): void {
-    for (const [name, home] of this.#homes) {
-      const before = home.ownership;
-      home.ownership = this.#ownershipOf(home.slot);
-      if (!isLost(before, home.ownership)) continue;
+    for (const [name, channelSlot] of this.#shardChannelSlots) {
+      const before = channelSlot.ownership;
+      channelSlot.ownership = this.#ownershipOf(channelSlot.slot);
+      if (!isLost(before, channelSlot.ownership)) continue;
       for (const client of this.#subscribers.shard.get(name) ?? [])
         this.push(client, this.unsubscribe(client, "shard", name));
     }
@@ -202,7 +202,7 @@ export class NodePubSub implements PubSub {
 
   /** The message at hand has gone out so often; it is as long in either protocol. */
   #countForSlot(channel: string, count: number): void {
-    const { slot } = this.#homes.get(channel)!;
+    const { slot } = this.#shardChannelSlots.get(channel)!;
     const length = 1 + HEADS.shard.length + this.#bodyTo - this.#bodyFrom;
     this.parts.slotStats.published(slot, length * count);
   }
@@ -224,7 +224,7 @@ export class NodePubSub implements PubSub {
     this.#subscribers[kind].set(name, subscribers);
     if (kind === "shard") {
       const slot = this.parts.keys.slotOf(bytesOf(name));
-      this.#homes.set(name, { slot, ownership: this.#ownershipOf(slot) });
+      this.#shardChannelSlots.set(name, { slot, ownership: this.#ownershipOf(slot) });
     }
     return subscribers;
   }
@@ -238,7 +238,7 @@ export class NodePubSub implements PubSub {
     this.#interest = undefined;
     if (kind === "pattern") this.#patterns.delete(name);
     else this.#subscribers[kind].delete(name);
-    if (kind === "shard") this.#homes.delete(name);
+    if (kind === "shard") this.#shardChannelSlots.delete(name);
   }
 
   #matching(channel: Uint8Array): readonly Pattern[] {

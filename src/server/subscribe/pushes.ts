@@ -30,7 +30,7 @@ export class Pushes {
   #block = Buffer.alloc(INITIAL_BLOCK_BYTES);
   #length = 0;
   /** Requests are being run. */
-  #isGathering = false;
+  #isBatching = false;
   /** Who has pushes waiting. */
   readonly #pendingClients: ClientConnection[] = [];
   /** Whose request runs, where its reply begins in bytes from the start of the arena, and what belongs around it. */
@@ -46,12 +46,12 @@ export class Pushes {
 
   /** Requests are about to be run. */
   beginBatch(): void {
-    this.#isGathering = true;
+    this.#isBatching = true;
   }
 
   /** They have been run: what has gathered goes out. */
   endBatch(): void {
-    this.#isGathering = false;
+    this.#isBatching = false;
     this.#flush();
   }
 
@@ -79,18 +79,18 @@ export class Pushes {
     this.#running = undefined;
     if (this.#before.length > 0) this.#insert(client, this.#before);
     if (this.#after.length > 0) this.#append(client, this.#after);
-    this.relieve();
+    this.flushIfNeeded();
   }
 
   /** To be called before a push is written for many: the block must not be emptied while they are handed it. */
-  relieve(): void {
+  flushIfNeeded(): void {
     const hasPushesForCaller = this.#before.length > 0 || this.#after.length > 0;
-    if (!hasPushesForCaller && (!this.#isGathering || this.#length > FLUSH_BYTES)) this.#flush();
+    if (!hasPushesForCaller && (!this.#isBatching || this.#length > FLUSH_BYTES)) this.#flush();
   }
 
   /** Sends a push to one client. */
   send(target: ClientConnection, bytes: Uint8Array, position: PushPosition = "here"): void {
-    this.relieve();
+    this.flushIfNeeded();
     const from = this.write(bytes);
     this.enqueue(target, position, from, this.#length);
   }
@@ -134,7 +134,7 @@ export class Pushes {
       addRun(isBefore ? this.#before : this.#after, from, to);
     } else if (target.isRunning) {
       this.#append(target, [from, to]);
-    } else if (this.#isGathering) {
+    } else if (this.#isBatching) {
       if (target.pushes.length === 0) this.#pendingClients.push(target);
       addRun(target.pushes, from, to);
     } else {

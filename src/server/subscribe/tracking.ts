@@ -21,7 +21,7 @@ import type { PushPosition, Pushes } from "./pushes.ts";
 import { TrackingTable } from "./tracking-table.ts";
 
 /** Keys forgotten at one request while the table is too large; each further request in a row does that much more. */
-const EFFORT = 100;
+const EVICTIONS_PER_CALL = 100;
 
 /** In place of a key: all keys. */
 const ALL = Symbol("all");
@@ -32,7 +32,7 @@ const MESSAGE_HEAD = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n";
 const nullFor = (protocol: 2 | 3): string => (protocol === 3 ? "_\r\n" : "$-1\r\n");
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const listOf = (keys: readonly string[]): string => `*${keys.length}\r\n${keys.map(bulk).join("")}`;
-const broken = (id: number): string => `>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`;
+const brokenRedirectPush = (id: number): string => `>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`;
 
 interface Change {
   readonly key: string | typeof ALL;
@@ -66,7 +66,7 @@ export class KeyTracking implements Tracking, KeyListener {
   readonly #preservesCachingFlag: Uint8Array;
   #changes: Change[] = [];
   /** Requests in a row that found the table too large. */
-  #overfull = 0;
+  #overLimitCount = 0;
   /** While changes are told: whose they are, what it is told itself, and where it is told what others are to know. */
   #current: ClientConnection | undefined;
   #callerInvalidations: string[] = [];
@@ -105,7 +105,7 @@ export class KeyTracking implements Tracking, KeyListener {
     const prefixes = [...new Set([...(before?.prefixes ?? []), ...added])].toSorted();
     client.tracking = { ...request, prefixes, hasCaching: before?.hasCaching ?? false, isBroken: false };
     this.#members.add(client.id);
-    this.#switch();
+    this.#updateActive();
   }
 
   stop(client: Client): void {
@@ -117,20 +117,20 @@ export class KeyTracking implements Tracking, KeyListener {
 
   onClientClosed(client: Client): void {
     this.stop(client);
-    if (this.#members.delete(client.id)) this.#switch();
+    if (this.#members.delete(client.id)) this.#updateActive();
   }
 
   /** All keys are gone, or all of a database. */
-  flushed(): void {
+  onFlushed(): void {
     if (this.isActive) this.#changes.push({ key: ALL, changedBy: 0 });
   }
 
   changed(_database: number, key: string, changedBy: number): void {
-    if (this.#table.has(key) || this.#broadcasts.concern(key)) this.#changes.push({ key, changedBy });
+    if (this.#table.has(key) || this.#broadcasts.matches(key)) this.#changes.push({ key, changedBy });
   }
 
   /** A request has run, and its reply stands or, if it is one of a transaction, its part of one. */
-  ran(client: ClientConnection, id: number): void {
+  afterCommand(client: ClientConnection, id: number): void {
     if (this.#changes.length > 0)
       this.#invalidateForCaller(client, this.#repliesBeforeWrite(id) ? "after" : "before", "after");
     this.#remember(client, id);
@@ -156,7 +156,7 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** Keys may have been evicted for a client's request, which is about to run: that is told before its reply. */
-  evicted(client: ClientConnection): void {
+  onEvicted(client: ClientConnection): void {
     if (this.#changes.length > 0) this.#invalidateForCaller(client, "here", "here");
   }
 
@@ -175,7 +175,7 @@ export class KeyTracking implements Tracking, KeyListener {
     return this.#table.keyCount > 0 || this.#broadcasts.prefixCount > 0;
   }
 
-  #switch(): void {
+  #updateActive(): void {
     this.isActive = this.#members.size > 0;
     this.parts.gates.set(NEEDS_TRACKING, this.isActive);
     this.parts.feed.refresh();
@@ -259,13 +259,17 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** What has no room in the table is told as if it had changed. To be called before a request runs, and now and then. */
-  limit(): void {
+  enforceKeyLimit(): void {
     if (this.maxKeys === 0 || this.clientCount === 0 || this.#table.keyCount <= this.maxKeys) {
-      this.#overfull = 0;
+      this.#overLimitCount = 0;
       return;
     }
-    this.#overfull++;
-    for (let effort = EFFORT * this.#overfull; effort > 0 && this.#table.keyCount > this.maxKeys; effort--) {
+    this.#overLimitCount++;
+    for (
+      let effort = EVICTIONS_PER_CALL * this.#overLimitCount;
+      effort > 0 && this.#table.keyCount > this.maxKeys;
+      effort--
+    ) {
       const key = this.#table.oldest;
       if (key !== undefined) this.#invalidate(key);
     }
@@ -277,7 +281,7 @@ export class KeyTracking implements Tracking, KeyListener {
     const target = redirect === 0 ? owner : this.parts.clients.get(redirect);
     if (target === undefined) {
       tracked.isBroken = true;
-      if (owner.protocol === 3) this.#push(owner, broken(redirect));
+      if (owner.protocol === 3) this.#push(owner, brokenRedirectPush(redirect));
     } else if (target.protocol === 3) {
       this.#push(target, HEAD + body);
     } else if (redirect !== 0 && target.subscriptions !== undefined) {

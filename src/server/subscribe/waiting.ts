@@ -42,7 +42,7 @@ export class BlockedClients {
   }
 
   /** Clients that wait no longer than they said. */
-  get timedCount(): number {
+  get withTimeoutCount(): number {
     let count = 0;
     for (const { timer } of this.#entries.values()) if (timer !== undefined) count++;
     return count;
@@ -69,7 +69,7 @@ export class BlockedClients {
     write: (reply: Reply) => void,
     resume = () => client.resume(),
   ): void {
-    const entry = this.#forget(client);
+    const entry = this.#remove(client);
     if (entry === undefined) return;
     const { replies, pushes, slotStats } = this.parts;
     const from = replies.length;
@@ -96,7 +96,7 @@ export class BlockedClients {
   }
 
   /** The node has become a replica: nothing that could end their waits is to happen here any more. */
-  disconnect(): void {
+  disconnectAll(): void {
     for (const [client, { handlers }] of this.#entries) {
       if (handlers.timedOut !== undefined) this.unblockForRoleChange(client);
     }
@@ -109,10 +109,10 @@ export class BlockedClients {
 
   /** A client is gone. */
   onClientClosed(client: ClientConnection): void {
-    this.#forget(client);
+    this.#remove(client);
   }
 
-  #forget(client: ClientConnection): BlockedEntry | undefined {
+  #remove(client: ClientConnection): BlockedEntry | undefined {
     const entry = this.#entries.get(client);
     if (entry === undefined) return undefined;
     this.#entries.delete(client);

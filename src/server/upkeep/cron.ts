@@ -153,7 +153,7 @@ export class Cron {
     this.#closeOverfull(now);
     parts.clients.eviction.evictIfNeeded(parts.clients.all());
     parts.clients.resetReplyPeaksIfDue(now);
-    if (parts.tracking.isActive) parts.tracking.limit();
+    if (parts.tracking.isActive) parts.tracking.enforceKeyLimit();
     if (parts.replicaExpiries.isActive && this.activeExpire && !parts.pauses.areWritesPaused)
       parts.replicaExpiries.expireCycle();
     parts.persistence.tick();

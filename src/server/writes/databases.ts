@@ -37,8 +37,8 @@ export class NodeDatabases implements Databases {
     // Replicas are told even when nothing was there: they may hold keys that have expired here.
     const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
     if (isOfSlots) for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
-    tracking.flushed();
-    blocking.flushed(database);
+    tracking.onFlushed();
+    blocking.onFlushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
     return changes;
   }
@@ -48,7 +48,7 @@ export class NodeDatabases implements Databases {
     transactions.beforeSwap(a, b);
     keys.swap(a, b);
     snapshots.swapped(a, b);
-    blocking.swapped(a, b);
+    blocking.onSwapped(a, b);
   }
 
   /**
@@ -67,7 +67,7 @@ export class NodeDatabases implements Databases {
     keys.flush(IMPORTING_DATABASE);
     keys.flush(EXPORTED_DATABASE);
     functions.clear();
-    tracking.flushed();
+    tracking.onFlushed();
   }
 
   /** What is in memory after `discard` are the data from here on. */

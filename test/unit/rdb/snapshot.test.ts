@@ -146,7 +146,7 @@ describe("a snapshot", () => {
       };
       const swap = (a: number, b: number): void => {
         bench.keys.swap(a, b);
-        bench.snapshot?.swapped(a, b);
+        bench.snapshot?.onSwapped(a, b);
         const places = new Map([[a, b], [b, a]]); // prettier-ignore
         const entries = Array.from(model, ([name, value]) => {
           const [database, key] = name.split("/");

@@ -316,13 +316,13 @@ export class AofWriter {
       if (this.#bufferedReplies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
       return;
     }
-    if (this.#isGathering(file)) return;
+    if (this.#isBatching(file)) return;
     this.#stopBatching();
     if (!this.#beginSync(file)) this.#release();
   }
 
   /** Whether the next sync waits for others to share it. */
-  #isGathering(file: AppendFile): boolean {
+  #isBatching(file: AppendFile): boolean {
     if ((this.stream.length === 0 && unsyncedBytes(file) === 0) || this.host.skipsSync) return false;
     const leftMs = this.#group.remainingMs(this.#bufferedReplies.count, this.host.nowMs());
     if (leftMs === 0) return false;

@@ -95,7 +95,7 @@ test("everybody gets everything in order, in one write for a batch that is not h
       const isHuge = random.below(5) === 0;
       for (let n = random.below(30); n > 0; n--) {
         pushes.begin(runner.connection, replies.length);
-        pushes.relieve();
+        pushes.flushIfNeeded();
         const text = `${batch}.${n}:${"x".repeat(random.below(isHuge ? 200_000 : 200))};`;
         const from = pushes.write(bytes(text));
         for (const [i, other] of others.entries()) {
