@@ -18,7 +18,7 @@ const HOT = 10;
  * seconds.
  */
 const ROUNDS = 3;
-const REST_MS = 1100;
+const INTERVAL_MS = 1100;
 const VALUE = "v".repeat(64);
 const DAY_SECONDS = 86_400;
 
@@ -55,7 +55,7 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
     await client.ok("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", policy);
     await feed(target.port, sets(0, keys, policy));
     for (let round = 0; round < ROUNDS; round++) {
-      await Bun.sleep(REST_MS);
+      await Bun.sleep(INTERVAL_MS);
       for (let again = 0; again < (policy.endsWith("lfu") ? 20 : 1); again++)
         await feed(target.port, touchHotKeys(keys));
     }

@@ -43,7 +43,7 @@ import { checkTable } from "./checktable";
  * CREDIT_PER_CHECK, and the value is fully checked once the credit reaches its element count.
  */
 const SMALL: u32 = 128;
-const SHARE: u32 = 64;
+const CREDIT_PER_CHECK: u32 = 64;
 
 /** Accumulated credit for a full check of a large value, in elements. */
 let credit: u32 = 0;
@@ -67,7 +67,7 @@ export function updateLimits(): void {
 /** Returns true if a value with `count` elements should be fully checked now. */
 function isDue(count: u32): bool {
   if (count <= SMALL) return true;
-  credit += SHARE;
+  credit += CREDIT_PER_CHECK;
   if (credit < count) return false;
   credit = 0;
   return true;

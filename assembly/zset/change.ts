@@ -30,7 +30,7 @@ const PACK_LIMIT: u32 = 1 << 30;
  * Upper bound on the bytes per member beyond its item: its cells in the tree and the hashtable, and a share
  * of their growth.
  */
-const SHARE: u32 = 64;
+const MEMBER_OVERHEAD_BYTES: u32 = 64;
 /** Upper bound on the bytes of new tree nodes that one insertion may need. */
 const TREE_GROWTH_BYTES: u32 = 8192;
 const RELEASE_BUDGET: u32 = 1024;
@@ -45,7 +45,7 @@ export function fitsPack(count: u32, length: u32): bool {
 
 /** Returns an upper bound on the bytes needed to add a member of `length` bytes. */
 export function memberCost(length: u32): f64 {
-  return <f64>(roundUp(itemSize(length, SCORE_BYTES)) + SHARE);
+  return <f64>(roundUp(itemSize(length, SCORE_BYTES)) + MEMBER_OVERHEAD_BYTES);
 }
 
 /**
@@ -57,7 +57,7 @@ export function changeCost(entry: usize): f64 {
   return (
     <f64>TREE_GROWTH_BYTES +
     <f64>Entry.valueLength(entry) * 2 +
-    <f64>Pack.count(Entry.value(entry)) * <f64>SHARE
+    <f64>Pack.count(Entry.value(entry)) * <f64>MEMBER_OVERHEAD_BYTES
   );
 }
 

@@ -120,7 +120,7 @@ export class Admin implements Administration {
   purgeMemory(): boolean {
     const { idleMemory } = this.node.cron;
     idleMemory.purge();
-    return idleMemory.isPossible;
+    return idleMemory.isSupported;
   }
 
   latencyOf(id: number): ReturnType<Administration["latencyOf"]> {

@@ -23,12 +23,12 @@ export class BackgroundTasks {
 
   /** Looks whether there is work, and goes on until there is none. */
   wake(): void {
-    if (this.#timer === undefined) this.#slice();
+    if (this.#timer === undefined) this.#runSlice();
   }
 
   /** As `wake`, once what runs now is done. */
   wakeSoon(): void {
-    this.#timer ??= after(0, () => this.#slice());
+    this.#timer ??= after(0, () => this.#runSlice());
   }
 
   stop(): void {
@@ -36,21 +36,21 @@ export class BackgroundTasks {
     this.#timer = undefined;
   }
 
-  #slice(): void {
+  #runSlice(): void {
     const endUs = monotonicUs() + SLICE_US;
     const { tasks } = this;
     this.#firstTask = (this.#firstTask + 1) % tasks.length;
     const hasMore = this.run(() => {
       for (let i = 0; i < tasks.length; i++)
-        if (worksUntil(tasks[(this.#firstTask + i) % tasks.length]!, endUs)) return true;
+        if (runUntil(tasks[(this.#firstTask + i) % tasks.length]!, endUs)) return true;
       return false;
     });
-    this.#timer = hasMore ? after(REST_MS, () => this.#slice()) : undefined;
+    this.#timer = hasMore ? after(REST_MS, () => this.#runSlice()) : undefined;
   }
 }
 
 /** Runs a task until it has nothing more to do, or time is up; whether it has more. */
-function worksUntil(task: BackgroundTask, endUs: number): boolean {
+function runUntil(task: BackgroundTask, endUs: number): boolean {
   while (task()) if (monotonicUs() >= endUs) return true;
   return false;
 }

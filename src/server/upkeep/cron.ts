@@ -25,7 +25,7 @@ import type { Eviction } from "../writes/eviction.ts";
 import type { ImportInvalidations } from "../subscribe/arrived-keys.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import { IdleMemory } from "./idle-memory.ts";
-import { Idleness } from "./idleness.ts";
+import { IdleDetector } from "./idleness.ts";
 import type { Stats } from "../node/stats.ts";
 
 /** What one call of the expiry sweep may cost, in bucket lines looked at: some tens of microseconds. */
@@ -38,15 +38,15 @@ const RELEASE_BLOCKS = 128;
 /** What one look counts for in the share of keys past their time. */
 const SAMPLE_WEIGHT = 0.05;
 /** At the least effort: the share of the time between two rounds the sweep may take. */
-const SWEEP_SHARE = 0.25;
+const SWEEP_TIME_FRACTION = 0.25;
 /**
  * At the least effort: the sweep goes on while this share of the keys it looked at had expired. With those that die until
  * the next round, fewer than a tenth of the keys held are dead at any time.
  */
-const WORTHWHILE = 0.05;
+const MIN_EXPIRED_FRACTION = 0.05;
 /** What each further step of `active-expire-effort` adds to the former and takes from the latter. */
-const SHARE_STEP = 0.02;
-const WORTHWHILE_STEP = 0.005;
+const TIME_FRACTION_STEP = 0.02;
+const EXPIRED_FRACTION_STEP = 0.005;
 
 export interface CronParts {
   readonly config: Config;
@@ -80,7 +80,7 @@ export class Cron {
   readonly defrag: Defrag;
   #timer: Timer | undefined;
   readonly #tasks: BackgroundTasks;
-  readonly #idleness: Idleness;
+  readonly #idleDetector: IdleDetector;
   /** When a round was last due, unix seconds. */
   #second = 0;
   /** Time the sweep of this round may still take; 0 = it is done. */
@@ -90,7 +90,7 @@ export class Cron {
     const { keys, memory } = parts;
     const idle = (this.idleMemory = new IdleMemory(memory));
     const defrag = (this.defrag = new Defrag(parts));
-    this.#idleness = new Idleness(parts);
+    this.#idleDetector = new IdleDetector(parts);
     this.#tasks = new BackgroundTasks(
       [
         () => keys.release(RELEASE_BLOCKS),
@@ -121,14 +121,14 @@ export class Cron {
   }
 
   get isIdle(): boolean {
-    return this.#idleness.isIdle;
+    return this.#idleDetector.isIdle;
   }
 
   /** A round is due. An idle node makes the first of each second only: that one moves the access clock. */
   tick(atMs: number): void {
     if (this.isPaused) return;
     this.parts.stats.sample(atMs);
-    this.#idleness.update(atMs);
+    this.#idleDetector.update(atMs);
     const second = Math.floor(atMs / 1000);
     if (second !== this.#second || !this.isIdle) this.run();
     this.#second = second;
@@ -138,7 +138,7 @@ export class Cron {
     if (this.isPaused) return;
     this.parts.frame.run(() => {
       this.#round();
-      if (this.#needsEveryRound) this.#idleness.noteWork();
+      if (this.#needsEveryRound) this.#idleDetector.noteWork();
       this.#tasks.wake();
     });
   }
@@ -150,7 +150,7 @@ export class Cron {
     parts.eviction.tick();
     stats.observeMemory(memory.usedBytes);
     this.#closeIdle(now);
-    this.#closeOverfull(now);
+    this.#checkOutputLimits(now);
     parts.clients.eviction.evictIfNeeded(parts.clients.all());
     parts.clients.resetReplyPeaksIfDue(now);
     if (parts.tracking.isActive) parts.tracking.enforceKeyLimit();
@@ -159,7 +159,7 @@ export class Cron {
     parts.persistence.tick();
     parts.aof.tick();
     if (this.#sweepUs > 0) stats.totals.expireTimeCapCount++;
-    this.#sweepUs = this.#periodMs * 1000 * (SWEEP_SHARE + this.#effort * SHARE_STEP);
+    this.#sweepUs = this.#periodMs * 1000 * (SWEEP_TIME_FRACTION + this.#effort * TIME_FRACTION_STEP);
     const rate = parts.config.number("hz");
     this.idleMemory.round(rate);
     this.defrag.round(rate);
@@ -167,7 +167,7 @@ export class Cron {
 
   /** There is work for the background tasks. */
   wake(): void {
-    this.#idleness.noteWork();
+    this.#idleDetector.noteWork();
     this.#tasks.wakeSoon();
   }
 
@@ -205,14 +205,15 @@ export class Cron {
     latencyMonitor.record("expire-cycle", us / 1000);
     if (examined > 0)
       stats.totals.expiredFraction += (expired / examined - stats.totals.expiredFraction) * SAMPLE_WEIGHT;
-    const isWorthwhile = examined > 0 && expired >= examined * (WORTHWHILE - this.#effort * WORTHWHILE_STEP);
+    const isWorthwhile =
+      examined > 0 && expired >= examined * (MIN_EXPIRED_FRACTION - this.#effort * EXPIRED_FRACTION_STEP);
     this.#sweepUs = isWorthwhile ? this.#sweepUs - us : 0;
     if (isWorthwhile && this.#sweepUs <= 0) stats.totals.expireTimeCapCount++;
     return this.#sweepUs > 0;
   }
 
   /** The soft limit of client-output-buffer-limit is one of time: it is reached without anything being sent. */
-  #closeOverfull(now: number): void {
+  #checkOutputLimits(now: number): void {
     const { clients } = this.parts;
     for (const client of clients.all()) if (client.outputBytes > 0) clients.outputLimits.check(client, now);
   }

@@ -10,8 +10,8 @@ const STEP = 256;
 /** Between two looks at how much there is to gain. */
 const CHECK_INTERVAL_MS = 1000;
 /** After a pass that gained less than this share of what it could have: it is not tried again for a while. */
-const WORTHWHILE = 0.2;
-const REST_MS = 60_000;
+const MIN_GAIN_FRACTION = 0.2;
+const BACKOFF_MS = 60_000;
 
 export interface DefragParts {
   readonly config: Config;
@@ -89,7 +89,7 @@ export class Defrag {
   #finish(): void {
     const { memory } = this.parts;
     const gained = this.#sparseBytes - memory.sparseBytes;
-    if (gained < this.#sparseBytes * WORTHWHILE) this.#nextCheckAtMs = memory.nowMs + REST_MS;
+    if (gained < this.#sparseBytes * MIN_GAIN_FRACTION) this.#nextCheckAtMs = memory.nowMs + BACKOFF_MS;
     this.#end();
   }
 

@@ -5,7 +5,7 @@ import type { Memory } from "../../engine/memory.ts";
 import { releasePages } from "../../io/pages.ts";
 
 /** The part given back each second. */
-const SHARE = 0.2;
+const RELEASE_FRACTION = 0.2;
 /** The least a round gives back, so that the last of it goes too. */
 const MIN_RELEASE_BYTES = 2 ** 20;
 /** What stays, as a part of what is in use. */
@@ -15,7 +15,7 @@ const STEP_BYTES = 4 * 2 ** 20;
 
 export class IdleMemory {
   /** False once the system has shown that it takes nothing back. */
-  isPossible = true;
+  isSupported = true;
   #dueBytes = 0;
 
   constructor(private readonly memory: Memory) {}
@@ -24,12 +24,12 @@ export class IdleMemory {
   round(rate: number): void {
     const { idleBytes, activeBytes } = this.memory;
     const surplus = idleBytes - activeBytes * RETAINED_FRACTION;
-    this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * SHARE) / rate, MIN_RELEASE_BYTES);
+    this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * RELEASE_FRACTION) / rate, MIN_RELEASE_BYTES);
   }
 
   /** Whether this round has something to give back. */
   get isDue(): boolean {
-    return this.isPossible && this.#dueBytes > 0;
+    return this.isSupported && this.#dueBytes > 0;
   }
 
   /** Gives back a little of what is due; whether more is. */
@@ -49,10 +49,10 @@ export class IdleMemory {
   }
 
   #release(limit: number): number {
-    if (!this.isPossible) return 0;
+    if (!this.isSupported) return 0;
     const run = this.memory.takeIdle(limit);
     if (run === undefined) return 0;
-    this.isPossible = releasePages(this.memory.bytes, run.ptr, run.length);
-    return this.isPossible ? run.length : 0;
+    this.isSupported = releasePages(this.memory.bytes, run.ptr, run.length);
+    return this.isSupported ? run.length : 0;
   }
 }

@@ -10,7 +10,7 @@ const KEEPALIVES = ["ping", "replconf"];
 /** More bytes than this between two looks are work, even without a command: publications, half a long request, a copy. */
 const QUIET_BYTES = 256;
 
-export class Idleness {
+export class IdleDetector {
   readonly #stats: Stats;
   readonly #keepaliveIds: readonly number[];
   /** As they were at the last look: bytes from and to clients and replicas, and commands other than keepalives. */

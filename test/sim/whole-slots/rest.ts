@@ -9,7 +9,7 @@ import type { World } from "../world.ts";
  */
 const END_MS = 11_000;
 /** Time allowed for the nodes to converge. */
-const REST_MS = 30_000;
+const CONVERGENCE_MS = 30_000;
 
 function movesUnderWay(world: World): string | undefined {
   for (const { name, migrations } of world.nodes) {
@@ -58,7 +58,7 @@ export function rest(world: World): void {
   for (const waitMs of [5000, 8000]) {
     world.run(waitMs);
     tidy(world);
-    const endAtMs = world.nowMs + REST_MS;
+    const endAtMs = world.nowMs + CONVERGENCE_MS;
     while (unrest(world) !== undefined && world.nowMs < endAtMs) world.run(100);
     const problem = unrest(world);
     if (problem !== undefined) world.fail(problem);
