@@ -38,10 +38,10 @@ export function setBig(register: u32, value: u64): void {
 }
 
 /** register = register * by + addend */
-export function multiplyBig(register: u32, by: u32, more: u32): void {
+export function multiplyBig(register: u32, by: u32, addend: u32): void {
   const at = Big.at(register);
   const length = Big.length(register);
-  let carry: u64 = more;
+  let carry: u64 = addend;
   for (let i: u32 = 0; i < length; i++) {
     const word = at + (i << 2);
     carry += <u64>load<u32>(word) * <u64>by;

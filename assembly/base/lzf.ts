@@ -185,7 +185,7 @@ export abstract class LzfSteps {
    * Compresses about `budget` more input bytes.
    * @returns LZF_UNFINISHED if input remains, 0 if the output does not fit, otherwise the compressed size
    */
-  static more(steps: usize, source: usize, target: usize, table: usize, budget: u32): i64 {
+  static step(steps: usize, source: usize, target: usize, table: usize, budget: u32): i64 {
     const length = load<u32>(steps, 12);
     const limit = target + load<u32>(steps, 16);
     const end = source + length;

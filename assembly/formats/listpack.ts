@@ -134,7 +134,7 @@ export function skipElements(at: usize, count: u32): usize {
  * @param countDelta change in the number of elements
  * @returns `at`
  */
-export function replaceBytes(lp: usize, at: usize, oldSize: u32, size: u32, more: i32): usize {
+export function replaceBytes(lp: usize, at: usize, oldSize: u32, size: u32, countDelta: i32): usize {
   assert(
     at >= Listpack.first(lp) && at + oldSize <= Listpack.end(lp),
     "the range to replace is outside the listpack",
@@ -143,7 +143,7 @@ export function replaceBytes(lp: usize, at: usize, oldSize: u32, size: u32, more
   if (size != oldSize) memory.copy(at + size, after, lp + Listpack.bytes(lp) - after);
   Listpack.setBytes(lp, Listpack.bytes(lp) - oldSize + size);
   const word = Listpack.countWord(lp);
-  if (word != COUNT_UNKNOWN) Listpack.setCountWord(lp, word + more);
+  if (word != COUNT_UNKNOWN) Listpack.setCountWord(lp, word + countDelta);
   return at;
 }
 

@@ -194,7 +194,7 @@ export function prependToNode(node: usize, ptr: usize, length: u32): bool {
  * @param countDelta change in the number of elements
  * @returns the gap's address, or 0 if out of memory (nothing is changed). Shrinking never fails.
  */
-export function spliceNode(node: usize, offset: u32, oldSize: u32, size: u32, more: i32): usize {
+export function spliceNode(node: usize, offset: u32, oldSize: u32, size: u32, countDelta: i32): usize {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
   assert(
@@ -213,7 +213,7 @@ export function spliceNode(node: usize, offset: u32, oldSize: u32, size: u32, mo
     to = makeGap(node, offset, oldSize, size, isNearFront);
   }
   Listpack.setBytes(to, total);
-  setCount(node, Node.count(node) + more);
+  setCount(node, Node.count(node) + countDelta);
   return size < oldSize ? shrinkBlock(node, offset) : to + offset;
 }
 

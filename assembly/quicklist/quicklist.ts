@@ -41,11 +41,11 @@ export abstract class Quicklist {
   @inline static setTail(list: usize, node: usize): void {
     store<u32>(list, <u32>node, 8);
   }
-  @inline static addCount(list: usize, more: i32): void {
-    store<u32>(list, Quicklist.count(list) + more, 4);
+  @inline static addCount(list: usize, delta: i32): void {
+    store<u32>(list, Quicklist.count(list) + delta, 4);
   }
-  @inline static addNodes(list: usize, more: i32): void {
-    store<u32>(list, Quicklist.nodes(list) + more, 12);
+  @inline static addNodes(list: usize, delta: i32): void {
+    store<u32>(list, Quicklist.nodes(list) + delta, 12);
   }
 }
 

@@ -93,7 +93,7 @@ function beginText(size: u32): bool {
 
 function compressMore(ptr: usize, size: u32, budget: u32): bool {
   const table = job + HEAD;
-  const packed = LzfSteps.more(job, ptr, table + LZF_TABLE, table, max(budget, WHOLE_TEXT));
+  const packed = LzfSteps.step(job, ptr, table + LZF_TABLE, table, max(budget, WHOLE_TEXT));
   if (packed == LZF_UNFINISHED) return true;
   if (packed == 0) {
     free(job);

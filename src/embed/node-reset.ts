@@ -153,7 +153,7 @@ export function flushData(node: Node): void {
         // The commands are renamed, so replicas and the AOF loader would not recognize them. Each node
         // discards its own data instead.
         databases.discard(false);
-        databases.settled();
+        databases.finishLoad();
         node.persistence.saveFlushed(0);
       } else if (!node.replication.isReplicating) {
         // Delete the functions first, because FLUSHALL saves a snapshot.

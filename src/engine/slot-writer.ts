@@ -35,7 +35,7 @@ export class SlotWriter {
   }
 
   /** Serializes the next chunk. The result is valid until the next engine call. */
-  more(): Uint8Array {
+  step(): Uint8Array {
     return this.#note(this.memory.wasm.rdbSlotMore(this.#writer, PIECE));
   }
 

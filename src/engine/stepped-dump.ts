@@ -42,7 +42,7 @@ export class SteppedDump {
    * 65536 takes about 0.25 ms for a list or string, and about 1 ms for a large hash table.
    * @returns a new buffer, which is empty while a large string is being compressed or if the key is gone
    */
-  more(budgetBytes: number): Uint8Array {
+  step(budgetBytes: number): Uint8Array {
     const { memory } = this;
     const outcome = memory.wasm.rdbDumpMore(this.#dump, budgetBytes);
     if (outcome < 0) throw OUT_OF_MEMORY;

@@ -52,7 +52,7 @@ export class SteppedRestore {
    * @param budgetBytes bytes of elements to decode, unless a single element is larger; checksums and strings
    * get a multiple of it
    */
-  more(budgetBytes: number): void {
+  step(budgetBytes: number): void {
     try {
       if (this.#incoming === undefined) this.#check(budgetBytes);
       else this.#read(this.#incoming, budgetBytes);

@@ -59,12 +59,12 @@ export class MutationLog {
 
   add(reader: RecordReader): void {
     this.#all = [...this.#all, reader];
-    this.#choose();
+    this.#updateReaders();
   }
 
   remove(reader: RecordReader): void {
     this.#all = this.#all.filter((other) => other !== reader);
-    this.#choose();
+    this.#updateReaders();
   }
 
   get excluded(): readonly PropagationTarget[] {
@@ -75,10 +75,10 @@ export class MutationLog {
   exclude(audiences: readonly PropagationTarget[]): void {
     if (audiences === this.#excluded) return;
     this.#excluded = audiences;
-    this.#choose();
+    this.#updateReaders();
   }
 
-  #choose(): void {
+  #updateReaders(): void {
     this.#readers = this.#all.filter(
       ({ audience }) => audience === undefined || !this.#excluded.includes(audience),
     );

@@ -35,7 +35,7 @@ export interface SlotSource {
   readonly isInsideValue: boolean;
   /** Number of keys in the slot when serialization started. */
   readonly keyCount: number;
-  more(): Uint8Array;
+  step(): Uint8Array;
   /**
    * Appends the entry of a key that is about to change to `out`, unless it is already written. Returns false
    * if the value is too large for one step.
@@ -235,7 +235,7 @@ export class Snapshot {
   #writePiece(): boolean {
     if (this.#partialValue !== undefined) {
       const [remaining, slot, source] = this.#partialValue;
-      this.#put(remaining, slot, source, source.more());
+      this.#put(remaining, slot, source, source.step());
       return true;
     }
     // Check the size first: this runs for every slot, even empty ones, and creating an iterator each time
@@ -271,7 +271,7 @@ export class Snapshot {
     }
     const source = current.begun[slot] === 1 ? current.open.get(slot) : this.#begin(current, slot);
     if (source !== undefined) {
-      this.#put(current, slot, source, source.more());
+      this.#put(current, slot, source, source.step());
       return true;
     }
     current.next++;

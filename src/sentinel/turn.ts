@@ -44,8 +44,8 @@ export class StepContext {
    * Emits a Sentinel event about an instance. The text is `<kind> <name> <ip> <port>`, then `@ <master name>
    * <ip> <port>` for a replica or sentinel, then `suffix`.
    */
-  emitInstanceEvent(level: LogLevel, name: string, instance: Instance, more = ""): void {
-    this.emitEvent(level, name, `${this.#identity(instance)}${more}`, instance);
+  emitInstanceEvent(level: LogLevel, name: string, instance: Instance, suffix = ""): void {
+    this.emitEvent(level, name, `${this.#identity(instance)}${suffix}`, instance);
   }
 
   /**

@@ -39,7 +39,7 @@ export function untilWritten(shards: Shards, slot: number, withinMs: number): nu
 }
 
 /** Creates the shards and runs them until all replicas are in sync. */
-export function settled(requiredAcks: number, replicas: number, spares = 0): Shards {
+export function startInSync(requiredAcks: number, replicas: number, spares = 0): Shards {
   const shards = startShards(requiredAcks, { seed: 1, replicas, spares, delayMs: [10, 10] });
   untilWritten(shards, 0, 5000);
   shards.world.run(2000);

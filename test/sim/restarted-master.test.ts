@@ -2,12 +2,12 @@
 // master has lost its in-memory data, so it asks its replicas for their offsets and lets a replica take over.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
-import { settled, untilWritten } from "./acked-chaos.ts";
+import { startInSync, untilWritten } from "./acked-chaos.ts";
 
 setDefaultTimeout(120_000);
 
 test("a restarted master does not wait for the replica of another master that has no slots", () => {
-  const shards = settled(1, 3, 2);
+  const shards = startInSync(1, 3, 2);
   const { world } = shards;
   world.ask("s1", { type: "replicate", node: world.node("s0").id });
   world.run(2000);
@@ -19,7 +19,7 @@ test("a restarted master does not wait for the replica of another master that ha
 });
 
 test("a restarted master does not wait for a replica of its own former master that has no slots", () => {
-  const shards = settled(2, 6, 3);
+  const shards = startInSync(2, 6, 3);
   const { world } = shards;
   for (const name of ["s1", "s2"]) world.ask(name, { type: "replicate", node: world.node("s0").id });
   world.run(3000);
@@ -35,7 +35,7 @@ test("a restarted master does not wait for a replica of its own former master th
 });
 
 test("a shard recovers when its new master restarts after only one replica has synchronized with it", () => {
-  const shards = settled(2, 9);
+  const shards = startInSync(2, 9);
   const { world } = shards;
   const replicas = ["r0", "r3", "r6"];
   const hasWon = (name: string): boolean => isMaster(world.node(name).machine.state.myself);
@@ -55,7 +55,7 @@ test("a shard recovers when its new master restarts after only one replica has s
 test.each(["restarts immediately", "stays down"])(
   "the only replica takes over right after a full sync when its master crashes and %s",
   (outcome) => {
-    const shards = settled(1, 3);
+    const shards = startInSync(1, 3);
     const { world, streams } = shards;
     const replica = world.node("r0");
     streams.overrun(replica);

@@ -7,7 +7,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { competingCandidatesOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
-import { startShards, settled, type Shards, untilWritten } from "./acked-chaos.ts";
+import { startShards, startInSync, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -23,7 +23,7 @@ const stateOf = (world: World, name: string) => world.node(name).machine.state;
  * r3 is its other replica.
  */
 function voted(how: "failed" | "manual", replicas = 6): Shards {
-  const shards = settled(1, replicas);
+  const shards = startInSync(1, replicas);
   const { world } = shards;
   if (how === "failed") world.pause("m0");
   else world.ask("r0", { type: "failover", how: "normal" });
@@ -137,7 +137,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
   });
 
   test("does not prevent its sibling from winning when it starts an election with less data", () => {
-    const shards = settled(1, 6);
+    const shards = startInSync(1, 6);
     const { world } = shards;
     world.cut("m0", "r0");
     world.run(500);
@@ -167,7 +167,7 @@ test("a replica that is not yet in sync cannot complete a manual failover withou
 });
 
 test("a sibling that replied to two isolated winners acknowledges no write of the earlier winner", () => {
-  const shards = settled(2, 9);
+  const shards = startInSync(2, 9);
   const { world } = shards;
   world.crash("m0");
   const isVotedFor = (name: string): boolean => {
@@ -215,7 +215,7 @@ test("a candidate that cannot save its promotion acknowledges its master's write
 });
 
 test("a sibling that cannot save its fence does not reply to the candidate", () => {
-  const shards = settled(1, 6);
+  const shards = startInSync(1, 6);
   const { world } = shards;
   world.fillDisk("r3");
   world.ask("r0", { type: "failover", how: "force" });
@@ -224,7 +224,7 @@ test("a sibling that cannot save its fence does not reply to the candidate", () 
 });
 
 test("the candidate chosen by a restarted master fences the remaining in-sync replicas", () => {
-  const shards = settled(2, 9);
+  const shards = startInSync(2, 9);
   const { world } = shards;
   const replicas = ["r0", "r3", "r6"];
   world.crash("m0");

@@ -7,7 +7,7 @@ import type { SteppedRestore } from "../../src/engine/stepped-restore.ts";
  * reply with.
  */
 export function readAll(restore: SteppedRestore, budgetBytes = 2 ** 31): IncomingValue {
-  while (!restore.isDone) restore.more(budgetBytes);
+  while (!restore.isDone) restore.step(budgetBytes);
   return restore.take();
 }
 

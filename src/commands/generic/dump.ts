@@ -56,7 +56,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   const reading =
     ctx.server.restores.take() ??
     ctx.rdb.beginRestore(key, args.at(3), expiryOf(args, options.isAbsolute, ctx.nowMs));
-  while (!reading.isDone) reading.more(WHOLE);
+  while (!reading.isDone) reading.step(WHOLE);
   const value = reading.take();
   const { expireAtMs } = reading;
   if (expireAtMs !== 0 && hasPassed(ctx, expireAtMs)) {

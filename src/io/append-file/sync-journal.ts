@@ -139,10 +139,10 @@ export class SyncJournal {
    * @returns true if syncing the journal is sufficient. False if the range is too large, or the journal is
    * full or not ready: the caller must then sync the main file.
    */
-  write(mainFile: number, from: number, to: number, settled: number): boolean {
+  write(mainFile: number, from: number, to: number, mainSyncedBytes: number): boolean {
     const length = HEAD_BYTES + to - from;
     if (this.#preparing > 0 || !this.#isUsable || length > MAX_RECORD_BYTES) return false;
-    if (this.#end <= settled) this.#at = FIRST_AT;
+    if (this.#end <= mainSyncedBytes) this.#at = FIRST_AT;
     if (this.#at + length > SIZE) return false;
     const record = this.#record;
     attempt(this.#path, () => {

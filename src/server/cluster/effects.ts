@@ -55,7 +55,7 @@ export class ClusterEffects {
         return log.write(effect.level, effect.text);
       case "emptyKeyspace":
         frame.run(() => databases.discard(false));
-        databases.settled();
+        databases.finishLoad();
         return replication.onDataDiscarded();
       case "deleteSlotKeys":
         return this.#onSlotsLost(effect.slots);

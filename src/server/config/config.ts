@@ -275,7 +275,7 @@ export class Config implements Configuration {
   /** What the directive will hold once `set` has taken these pairs; what it holds now if it will refuse them. */
   valueAfter<N extends Name>(name: N, pairs: ConfigPairs, isLocal = false): ValueOf<N> {
     try {
-      const next = this.#choose(pairs, isLocal).map((each) => ({
+      const next = this.#resolveDirectives(pairs, isLocal).map((each) => ({
         name: each.name,
         setting: this.#parse(each.name, each.spelling, each.text),
       }));
@@ -306,7 +306,7 @@ export class Config implements Configuration {
   }
 
   #set(pairs: ConfigPairs, isLocal: boolean): void {
-    const resolved = this.#choose(pairs, isLocal);
+    const resolved = this.#resolveDirectives(pairs, isLocal);
     const next = resolved.map(({ name, spelling, text }) => this.#parse(name, spelling, text));
     const before = resolved.map(({ name }) => this.#setting(name));
     for (const [i, { name }] of resolved.entries()) {
@@ -360,7 +360,7 @@ export class Config implements Configuration {
   }
 
   /** The directives of a CONFIG SET, each allowed to change at run time; the first that is not ends it. */
-  #choose(pairs: ConfigPairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
+  #resolveDirectives(pairs: ConfigPairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
     const resolved: { name: Name; spelling: string; text: string }[] = [];
     const protectedAccess = this.value("enable-protected-configs");
     for (const [spelling, text] of pairs) {

@@ -322,12 +322,12 @@ class PoolReader {
     if (node === undefined) return this.#refuse("listen", `the pool ${this.#name} has no 'listen' address`);
     const isShared = this.#flag("reuseport");
     if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' requires Bun");
-    const more = {
+    const options = {
       backlog: Math.max(1, this.#number("backlog")), // of 0 the system makes 1, and some runtimes make 511
       isShared: isShared || Number(this.#values.workers) > 1,
     };
     const text = textOf(node);
-    if (!text.startsWith("/")) return { ...this.#address(text, node), mode: 0, ...more };
+    if (!text.startsWith("/")) return { ...this.#address(text, node), mode: 0, ...options };
     // The permissions follow the last space, so only a path with permissions can contain a space.
     const [, path = "", mode = "0"] = /^(\/.*) ([0-7]+)$/.exec(text) ?? /^(\/[^ ]*)$/.exec(text) ?? [];
     if (path === "" || parseInt(mode, 8) > 0o777)
@@ -335,7 +335,7 @@ class PoolReader {
         node,
         `'${text}' must be a socket path with optional permissions, such as '/run/proxy.sock 0666'`,
       );
-    return { host: "", port: 0, path, mode: parseInt(mode, 8), ...more };
+    return { host: "", port: 0, path, mode: parseInt(mode, 8), ...options };
   }
 
   #address(text: string, node: unknown): Address {

@@ -253,7 +253,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
       try {
         // What arrives cannot be evicted: a move that does not fit would have this node's own keys evicted to the last.
         const isStagingLarger = keys.size(IMPORTING_DATABASE) > keys.size(0);
-        if ((isStagingLarger && eviction.isOver) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
+        if ((isStagingLarger && eviction.isOverLimit) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
         this.#reader.feed(bytes);
       } catch (error) {
         if (!isDataError(error)) throw error;

@@ -81,7 +81,7 @@ export class RestoreEncoder {
   /** Writes on at a long value; false = it goes on still. */
   #continueDump(dump: SteppedDump): boolean {
     for (let remaining = STEP_BYTES; remaining > 0 && dump.state === "open";) {
-      const piece = dump.more(remaining);
+      const piece = dump.step(remaining);
       if (piece.length > 0) this.#pieces.push(piece);
       remaining -= Math.max(piece.length, STEP_BYTES >> 2); // compressing takes its time and writes nothing
     }

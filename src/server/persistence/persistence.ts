@@ -335,7 +335,7 @@ export class NodePersistence implements Persistence {
     if (flushFirst) host.databases.discard(true);
     const library = (code: Uint8Array): void => host.functions.loadFromRdb(code, overwriteKeys);
     this.#loaded = this.#loadBlocking({ library }) ?? this.#loaded;
-    if (flushFirst) host.databases.settled();
+    if (flushFirst) host.databases.finishLoad();
     host.log.warn("DB reloaded by DEBUG RELOAD");
     return true;
   }

@@ -41,7 +41,7 @@ export class Snapshots {
    * How long FLUSHALL and FLUSHDB may take to have snapshots write what they delete, microseconds. It doubles with each
    * snapshot given up, until one is completed: a database flushed over and over must not keep all of them from their end.
    */
-  patienceUs = FLUSH_BUDGET_US;
+  flushBudgetUs = FLUSH_BUDGET_US;
   /** The keyspace, as snapshots read it. */
   readonly source: SnapshotSource;
   readonly #active = new Map<Snapshot, SnapshotOwner>();
@@ -74,7 +74,7 @@ export class Snapshots {
     const { isDone } = snapshot;
     snapshot.close();
     if (!this.#active.delete(snapshot)) return;
-    if (isDone) this.patienceUs = FLUSH_BUDGET_US;
+    if (isDone) this.flushBudgetUs = FLUSH_BUDGET_US;
     this.#updateGate();
     this.#release();
   }
@@ -101,10 +101,10 @@ export class Snapshots {
 
   /** A database is about to lose its keys, or each is: what takes too long to be written before fails. */
   beforeFlush(database?: number): void {
-    const endUs = monotonicUs() + this.patienceUs;
+    const endUs = monotonicUs() + this.flushBudgetUs;
     this.#each((snapshot) => {
       if (snapshot.writeDatabase(database, () => monotonicUs() < endUs)) return;
-      this.patienceUs *= 2;
+      this.flushBudgetUs *= 2;
       throw SNAPSHOT_ABORTED;
     });
   }

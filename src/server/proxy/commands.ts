@@ -62,8 +62,8 @@ function withLearnedSubcommands(row: Command, learned: readonly Command[]): Comm
   const { subcommands } = row;
   if (subcommands === undefined) return row;
   const learnedSubcommands = learned.find(({ name }) => name === row.name)?.subcommands ?? [];
-  const more = learnedSubcommands.filter(
+  const extra = learnedSubcommands.filter(
     ({ name }) => !subcommands.some((localHandlers) => localHandlers.name === name),
   );
-  return { ...row, subcommands: [...subcommands, ...more] };
+  return { ...row, subcommands: [...subcommands, ...extra] };
 }

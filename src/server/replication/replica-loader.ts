@@ -17,7 +17,7 @@ import { SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
 import type { ReplicationHost } from "./host.ts";
 
 /** A copy up to this size is loaded in one go, some milliseconds, bytes. */
-const SMALL = 1_048_576;
+const MAX_BUFFERED_BYTES = 1_048_576;
 
 export interface LoadListener {
   /** Deletes the data that is being replaced; nothing can be served until `loaded` or `failed`. */
@@ -148,7 +148,7 @@ export class ReplicaLoader {
   #buffer(buffered: Uint8Array[], bytes: Uint8Array): void {
     buffered.push(bytes);
     this.#bufferedBytes += bytes.length;
-    if (this.#bufferedBytes > SMALL) this.#loadBuffered();
+    if (this.#bufferedBytes > MAX_BUFFERED_BYTES) this.#loadBuffered();
   }
 
   #loadBuffered(): void {

@@ -211,7 +211,7 @@ export class ReplicationReplica {
     else this.history.renew(randomHex(20));
     this.#hasHistory = true;
     backlog.forgetDatabase();
-    this.host.databases.settled();
+    this.host.databases.finishLoad();
   }
 
   /** The data is no longer what its history says. */
@@ -360,7 +360,7 @@ export class ReplicationReplica {
           this.forgetHistory();
         backlog.restart(offset);
         this.#synced.reset();
-        this.host.databases.settled();
+        this.host.databases.finishLoad();
         this.host.persistence.persistFullSync(!hasData);
         this.feed({ type: "loaded" });
       },

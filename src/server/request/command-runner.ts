@@ -170,7 +170,7 @@ export class CommandRunner {
     const hasEvents = requests.memory.u32[EVENT_COUNT] !== 0;
     // A key that had expired and what came in its place are told together.
     const isUnit = hasEvents && !client.isExecuting;
-    if (isUnit) changes.together();
+    if (isUnit) changes.beginUnit();
     if (hasEvents) this.#handleEvents(id);
     this.#propagate(client, source, status);
     if (isUnit) changes.endUnit();
@@ -180,8 +180,8 @@ export class CommandRunner {
   /** Logs what an engine command did, by what it returned. */
   #propagate(client: ClientConnection, { start, at, multibulk }: Decoder, status: number): void {
     const { changes } = this.parts;
-    if (status >= RECORDED) changes.rewritten(status - RECORDED, client.database);
-    else if (status > 0) changes.applied(status, client.database, multibulk ? start : at, at);
+    if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, client.database);
+    else if (status > 0) changes.propagateVerbatim(status, client.database, multibulk ? start : at, at);
   }
 
   /** Events of an engine command: its reply stands, so where it would have stood when they were told is looked up. */
@@ -203,7 +203,7 @@ export class CommandRunner {
     context.begin(client);
     if (observer.hasMonitors) observer.feedMonitorsBeforeRun(client, id);
     const isUnit = !client.isExecuting && this.parts.table.rows[id]!.command.deletesExpiredKeys !== true;
-    if (isUnit) changes.together();
+    if (isUnit) changes.beginUnit();
     if (feed.isActive) feed.currentClient = client;
     reply.protocol = client.replyProtocol;
     const handler = this.#handlers[id];

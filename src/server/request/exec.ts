@@ -69,7 +69,7 @@ export class Exec {
     if (!isReplySuppressed) reply.array(transaction.queue.count);
     const { writtenBytes } = client;
     transaction.isExecuting = true;
-    changes.together();
+    changes.beginUnit();
     notifications.isInTransaction = true;
     transaction.queue.each((decoder) => this.#runQueued(client, decoder, isReplySuppressed));
     notifications.isInTransaction = false;

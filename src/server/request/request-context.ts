@@ -81,7 +81,7 @@ export class RequestContext implements Context {
   }
 
   relay(): void {
-    this.server.changes.relay(this.server.memory.database);
+    this.server.changes.propagateMessage(this.server.memory.database);
   }
 
   run(command: EngineCommand, words: readonly Word[], keyAt = 1, head = 0): boolean {
@@ -91,7 +91,7 @@ export class RequestContext implements Context {
     if (status < 0) throw refusal(status);
     if (head > 0) replies.cut(replyAt, head);
     if (status === 0) replies.truncate(replyAt);
-    else if (status >= RECORDED) changes.rewritten(status - RECORDED, memory.database);
+    else if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, memory.database);
     else changes.propagate(memory.database, words);
     return status > 0;
   }

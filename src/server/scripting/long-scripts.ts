@@ -93,9 +93,9 @@ export class LongScripts {
     const { nowMs: realNowMs } = memory;
     memory.nowMs = this.#startMs;
     this.#sliceEndMs = realNowMs + SLICE_MS;
-    const isOver = runSlice();
+    const isFinished = runSlice();
     memory.nowMs = realNowMs;
-    if (isOver) {
+    if (isFinished) {
       this.busy = undefined;
       this.#isKilled = false;
       pauses.end("script");
@@ -105,7 +105,7 @@ export class LongScripts {
       frame.flushLog();
     }
     frame.end();
-    if (!isOver) soon(() => this.#slice(runSlice));
+    if (!isFinished) soon(() => this.#slice(runSlice));
   }
 
   /** The script was suspended, and has changed something: that is half of what it is to change. */

@@ -33,7 +33,7 @@ export class Notifications {
     private readonly pushes: Pushes,
     config: Config,
   ) {
-    config.watch("notify-keyspace-events", (classes) => this.#choose(classes));
+    config.watch("notify-keyspace-events", (classes) => this.#setClasses(classes));
   }
 
   notify({ kind, database, key, replyOffset }: EngineEvent): void {
@@ -58,7 +58,7 @@ export class Notifications {
     return this.pushes.positionAt(answeredBytes);
   }
 
-  #choose(classes: string): void {
+  #setClasses(classes: string): void {
     this.#classes = /[KE]/.test(classes) ? classes : "";
     this.#wanted.clear();
     for (const [letter, eventClass] of Object.entries(EVENT_CLASSES)) {

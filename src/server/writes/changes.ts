@@ -22,7 +22,7 @@ const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const SLOT = STATE_SLOT >> 2;
 
 /** A part of a request that was copied before the request runs, for its record: copying it takes long. */
-export interface Copied extends Slice {
+export interface CopiedArgument extends Slice {
   /** Nobody changes them: whoever reads the log may keep them. */
   readonly blocks: readonly Uint8Array[];
 }
@@ -39,7 +39,7 @@ export class Changes {
   /** Told what happens to keys. */
   listener: (event: EngineEvent) => void = () => {};
   /** Of the request that is about to run; undefined = nothing, or it is logged. */
-  copied: Copied | undefined;
+  copiedArgument: CopiedArgument | undefined;
   /** What the handler at hand has changed so far. */
   #count = 0;
   #isRewritten = false;
@@ -86,21 +86,21 @@ export class Changes {
   commit(database: number, from: number, to: number): void {
     if (this.#count === 0) return;
     if (this.#isRewritten) this.sinceSave += this.#count;
-    else this.applied(this.#count, database, from, to);
+    else this.propagateVerbatim(this.#count, database, from, to);
   }
 
   /**
    * A request has made `count` changes and is logged as it is.
    * @param from address of its first byte; equal to `to` when its bytes are not RESP (an inline request)
    */
-  applied(count: number, database: number, from: number, to: number): void {
+  propagateVerbatim(count: number, database: number, from: number, to: number): void {
     this.sinceSave += count;
     if (!this.isLogged) return;
     if (this.memory.u32[EVENT_COUNT] !== 0) this.handleEvents();
     if (from === to) return this.#logArguments(database);
     const slot = this.memory.u32[SLOT]!;
-    const isOther = database !== this.#runDatabase || (this.log.bySlot && slot !== this.#runSlot);
-    if (from !== this.#runTo || isOther || this.#runFrom === this.#runTo) {
+    const startsNewRun = database !== this.#runDatabase || (this.log.bySlot && slot !== this.#runSlot);
+    if (from !== this.#runTo || startsNewRun || this.#runFrom === this.#runTo) {
       this.flush();
       this.#runFrom = from;
       this.#runDatabase = database;
@@ -111,7 +111,7 @@ export class Changes {
   }
 
   /** A request the engine ran has made `count` changes, and replicas are told what stands in the record block. */
-  rewritten(count: number, database: number): void {
+  propagateRewritten(count: number, database: number): void {
     this.sinceSave += count;
     this.handleEvents();
     if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return; // XREADGROUP may have nothing to tell
@@ -122,7 +122,7 @@ export class Changes {
   }
 
   /** Replicas are told the request at hand, which has published something and changed nothing. */
-  relay(database: number): void {
+  propagateMessage(database: number): void {
     if (this.isLogged) this.#logArguments(database, true);
   }
 
@@ -142,22 +142,30 @@ export class Changes {
 
   #run(): LogRecord {
     const [from, to] = [this.#runFrom, this.#runTo];
-    const { copied, memory } = this;
-    if (copied === undefined || copied.ptr < from || copied.ptr + copied.length > to)
+    const { copiedArgument, memory } = this;
+    if (
+      copiedArgument === undefined ||
+      copiedArgument.ptr < from ||
+      copiedArgument.ptr + copiedArgument.length > to
+    )
       return memory.bytes.subarray(from, to);
-    this.copied = undefined;
-    const { ptr, length, blocks } = copied;
+    this.copiedArgument = undefined;
+    const { ptr, length, blocks } = copiedArgument;
     return { head: memory.bytes.slice(from, ptr), blocks, tail: memory.bytes.slice(ptr + length, to) };
   }
 
   #encoded(parts: readonly (string | Slice | Uint8Array)[]): LogRecord {
-    const { copied } = this;
-    const at = copied === undefined ? -1 : parts.findIndex((part) => isSame(part, copied));
+    const { copiedArgument } = this;
+    const at = copiedArgument === undefined ? -1 : parts.findIndex((part) => isSame(part, copiedArgument));
     const owned = (part: string | Slice | Uint8Array): Part => this.#owned(part);
-    if (copied === undefined || at < 0) return encodeRequest(parts.map(owned));
-    this.copied = undefined;
-    const around = encodeAround(parts.slice(0, at).map(owned), copied.length, parts.slice(at + 1).map(owned));
-    return { ...around, blocks: copied.blocks };
+    if (copiedArgument === undefined || at < 0) return encodeRequest(parts.map(owned));
+    this.copiedArgument = undefined;
+    const around = encodeAround(
+      parts.slice(0, at).map(owned),
+      copiedArgument.length,
+      parts.slice(at + 1).map(owned),
+    );
+    return { ...around, blocks: copiedArgument.blocks };
   }
 
   /** Takes what happened to keys in the engine: replicas are told of those gone by themselves, the listener of all. */
@@ -194,7 +202,7 @@ export class Changes {
   }
 
   /** What is logged from here to `apart` takes effect at once on whoever reads the log. */
-  together(): void {
+  beginUnit(): void {
     this.flush();
     this.#unit.begin();
   }

@@ -29,14 +29,15 @@ export class NodeDatabases implements Databases {
 
   flush(database?: number): number {
     const { blocking, keys, persistence, slotMigrations, snapshots, tracking, transactions } = this.parts;
-    const isOfSlots = database === undefined || database === 0;
-    if (isOfSlots) slotMigrations.beforeFlush();
+    const includesDatabaseZero = database === undefined || database === 0;
+    if (includesDatabaseZero) slotMigrations.beforeFlush();
     if (database === undefined) persistence.abandonSave();
     transactions.beforeFlush(database);
     snapshots.beforeFlush(database);
     // Replicas are told even when nothing was there: they may hold keys that have expired here.
     const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
-    if (isOfSlots) for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
+    if (includesDatabaseZero)
+      for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
     tracking.onFlushed();
     blocking.onFlushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
@@ -71,7 +72,7 @@ export class NodeDatabases implements Databases {
   }
 
   /** What is in memory after `discard` are the data from here on. */
-  settled(): void {
+  finishLoad(): void {
     this.parts.aof.resume();
   }
 }

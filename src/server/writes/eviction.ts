@@ -25,7 +25,7 @@ import type { Changes } from "./changes.ts";
 import type { Config } from "../config/config.ts";
 
 /** Keys evicted between two looks at the clock. */
-const STEPS = 16;
+const KEYS_PER_STEP = 16;
 const RULES: Readonly<Record<string, number>> = {
   lru: EVICT_LRU,
   lfu: EVICT_LFU,
@@ -50,7 +50,7 @@ export interface EvictionParts {
 }
 
 /** Microseconds a request may wait for eviction, by maxmemory-eviction-tenacity (Redis's curve). */
-export function patienceUs(tenacity: number): number {
+export function evictionTimeLimitUs(tenacity: number): number {
   if (tenacity <= 10) return 50 * tenacity;
   return tenacity < 100 ? 500 * 1.15 ** (tenacity - 10) : Infinity;
 }
@@ -58,8 +58,8 @@ export function patienceUs(tenacity: number): number {
 export class Eviction {
   /** Milliseconds memory was above its ceiling for longer than a request waits, but for the time that lasts still. */
   exceededMs = 0;
-  #ceiling = 0;
-  #patienceUs = 0;
+  #maxMemoryBytes = 0;
+  #timeLimitUs = 0;
   #overSinceUs: number | undefined;
   /** Memory in use without any key: neither eviction nor lazy freeing gets below it. */
   readonly #emptyBytes: number;
@@ -67,17 +67,20 @@ export class Eviction {
   constructor(private readonly parts: EvictionParts) {
     const { config, memory } = parts;
     this.#emptyBytes = memory.usedBytes;
-    config.watch("maxmemory", (bytes) => (this.#ceiling = bytes));
+    config.watch("maxmemory", (bytes) => (this.#maxMemoryBytes = bytes));
     config.onChange("maxmemory", () => parts.cron.wake());
-    config.watch("maxmemory-eviction-tenacity", (tenacity) => (this.#patienceUs = patienceUs(tenacity)));
+    config.watch(
+      "maxmemory-eviction-tenacity",
+      (tenacity) => (this.#timeLimitUs = evictionTimeLimitUs(tenacity)),
+    );
     config.watch("lfu-log-factor", (factor) =>
       memory.setU32(STATE_LFU_LOG_FACTOR, Math.min(factor, MAX_U32)),
     );
     config.watch("lfu-decay-time", (minutes) =>
       memory.setU32(STATE_LFU_DECAY_MINUTES, Math.min(minutes, MAX_U32)),
     );
-    config.watch("maxmemory-policy", () => this.#choose());
-    config.watch("maxmemory-samples", () => this.#choose());
+    config.watch("maxmemory-policy", () => this.#applyPolicy());
+    config.watch("maxmemory-samples", () => this.#applyPolicy());
   }
 
   /** Keeps the access clock, which entries are stamped with. */
@@ -90,22 +93,22 @@ export class Eviction {
 
   /** Evicts what a command that takes memory must wait for; false = there is no room, and none can be made. */
   freeMemory(): boolean {
-    if (!this.isOver || !this.#isAllowed) return true;
+    if (!this.isOverLimit || !this.#isAllowed) return true;
     const startUs = monotonicUs();
-    const isWithinLimit = this.#evictUntil(startUs + this.#patienceUs);
+    const isWithinLimit = this.#evictUntil(startUs + this.#timeLimitUs);
     this.parts.latencyMonitor.record("eviction-cycle", (monotonicUs() - startUs) / 1000);
     if (isWithinLimit !== undefined) return isWithinLimit;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();
     // The request runs before there is room, provided that there can ever be room.
-    return this.#ceiling >= this.#emptyBytes;
+    return this.#maxMemoryBytes >= this.#emptyBytes;
   }
 
   /** Whether there is room now; undefined = not yet, and more could be evicted. */
   #evictUntil(endUs: number): boolean | undefined {
     do {
       const hasMore = this.#evict();
-      if (!this.isOver) return true;
+      if (!this.isOverLimit) return true;
       if (!hasMore) return false;
     } while (monotonicUs() < endUs);
     return undefined;
@@ -113,7 +116,7 @@ export class Eviction {
 
   /** Evicts a little of what makes memory exceed its ceiling; whether there is more to do. */
   step(): boolean {
-    const hasMore = this.isOver && this.#isAllowed && this.#evict() && this.isOver;
+    const hasMore = this.isOverLimit && this.#isAllowed && this.#evict() && this.isOverLimit;
     if (!hasMore) {
       this.exceededMs += this.currentExceededMs;
       this.#overSinceUs = undefined;
@@ -134,14 +137,14 @@ export class Eviction {
   }
 
   /** Memory exceeds its ceiling. */
-  get isOver(): boolean {
-    return this.#ceiling > 0 && this.parts.memory.usedBytes > this.#ceiling;
+  get isOverLimit(): boolean {
+    return this.#maxMemoryBytes > 0 && this.parts.memory.usedBytes > this.#maxMemoryBytes;
   }
 
   #evict(): boolean {
     const { keys, changes } = this.parts;
     if (this.#deleteUnserved()) return true;
-    const hasMore = keys.evict(this.#ceiling, STEPS);
+    const hasMore = keys.evict(this.#maxMemoryBytes, KEYS_PER_STEP);
     changes.handleEvents();
     return hasMore;
   }
@@ -156,7 +159,7 @@ export class Eviction {
     return hasMore;
   }
 
-  #choose(): void {
+  #applyPolicy(): void {
     const { config, memory, keys } = this.parts;
     const policy = config.text("maxmemory-policy");
     const [scope, rule = ""] = policy.split("-");

@@ -16,12 +16,12 @@ import { afterReplies } from "../../io/turn.ts";
 import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
-import type { Changes, Copied } from "./changes.ts";
+import type { Changes, CopiedArgument } from "./changes.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { RequestBlock } from "../client/input.ts";
 
 /** Payloads up to this size are read at once, some milliseconds, bytes. */
-const SMALL = 262_144;
+const MAX_IMMEDIATE_BYTES = 262_144;
 /** Bytes looked at between two looks at the clock, and what a step may take, microseconds. */
 const CHUNK_BYTES = 16_384;
 const STEP_US = 1000;
@@ -43,7 +43,7 @@ interface Pending {
 }
 
 /** The payload as the log will have it, copied in steps. */
-class PayloadCopy implements Copied {
+class PayloadCopy implements CopiedArgument {
   readonly blocks: Uint8Array[] = [];
   #copiedBytes = 0;
 
@@ -57,7 +57,7 @@ class PayloadCopy implements Copied {
     return this.#copiedBytes === this.length;
   }
 
-  more(): void {
+  copyNextBlock(): void {
     const length = Math.min(BLOCK_SIZE, this.length - this.#copiedBytes);
     this.blocks.push(this.memory.copy({ ptr: this.ptr + this.#copiedBytes, length }));
     this.#copiedBytes += length;
@@ -77,7 +77,7 @@ export class SteppedRestores implements Restores {
   begin(client: ClientConnection): boolean {
     const { args, keys, rdb, memory, changes } = this.parts;
     if (client.transaction !== undefined || this.#running?.client === client) return false;
-    if (args.length(3) <= SMALL || !client.decoder.multibulk) return false;
+    if (args.length(3) <= MAX_IMMEDIATE_BYTES || !client.decoder.multibulk) return false;
     const expireAtMs = expiryBeforeDecoding(args, keys, memory.nowMs);
     changes.handleEvents(); // the key may have been met, and had expired
     if (expireAtMs === undefined) return false;
@@ -124,8 +124,8 @@ export class SteppedRestores implements Restores {
     const { restore, payload } = pending;
     const endUs = monotonicUs() + STEP_US;
     do {
-      if (this.parts.changes.isLogged && !payload.isComplete) payload.more();
-      else restore.more(CHUNK_BYTES);
+      if (this.parts.changes.isLogged && !payload.isComplete) payload.copyNextBlock();
+      else restore.step(CHUNK_BYTES);
     } while (!restore.isDone && monotonicUs() < endUs);
     if (restore.isDone) this.#finish(pending);
     else this.#pending.push(pending);
@@ -136,9 +136,9 @@ export class SteppedRestores implements Restores {
     const { changes } = this.parts;
     client.runDetached(detached, () => {
       this.#running = pending;
-      changes.copied = payload.isComplete ? payload : undefined;
+      changes.copiedArgument = payload.isComplete ? payload : undefined;
       this.parts.dispatcher.run(client);
-      changes.copied = undefined;
+      changes.copiedArgument = undefined;
       this.#running = undefined;
       restore.close();
     });

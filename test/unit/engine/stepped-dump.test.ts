@@ -64,7 +64,7 @@ class Bench extends BigValues {
       },
       () => {
         const writer = this.rdb.beginSlot(DATABASE, memory.slotOf(this.#key("{t}")));
-        for (let left = random.below(40); left > 0 && !writer.isComplete; left--) writer.more();
+        for (let left = random.below(40); left > 0 && !writer.isComplete; left--) writer.step();
         writer.close();
       },
       () => (this.rdb.compression = random.chance(0.5)),
@@ -114,7 +114,7 @@ describe("a payload written in steps", () => {
           const { dump, pieces, budget, key } = open[at]!;
           bench.memory.database = random.below(16);
           // A small budget begins and ends steps at every place; only for a while, it takes long.
-          pieces.push(dump.more(steps++ < 3000 ? budget : Math.max(budget, 20_000)));
+          pieces.push(dump.step(steps++ < 3000 ? budget : Math.max(budget, 20_000)));
           bench.memory.database = DATABASE;
           if (dump.state !== "open") open.splice(at, 1);
           if (dump.state === "gone") expect(kept.has(key)).toBe(false);
@@ -158,10 +158,10 @@ describe("a payload written in steps", () => {
           bench.keys.flushAll();
           put();
           const dump = bench.begin("key")!;
-          for (let i = 0; i < steps; i++) if (dump.state === "open") dump.more(1);
+          for (let i = 0; i < steps; i++) if (dump.state === "open") dump.step(1);
           if (dump.state === "complete") break;
           leave();
-          expect(dump.more(1)).toHaveLength(0);
+          expect(dump.step(1)).toHaveLength(0);
           expect(dump.state).toBe("gone");
           dump.close();
         }
@@ -175,7 +175,7 @@ describe("a payload written in steps", () => {
         for (let steps = 0; steps < 40; steps++) {
           put();
           const dump = bench.begin("key")!;
-          for (let i = 0; i < steps; i++) if (dump.state === "open") dump.more(1);
+          for (let i = 0; i < steps; i++) if (dump.state === "open") dump.step(1);
           dump.close();
         }
         return used();
@@ -192,7 +192,7 @@ describe("a payload written in steps", () => {
     bench.memory.setU32(abi.STATE_ACCESS_CLOCK, 77);
     expect(bench.begin("none")).toBeUndefined();
     const dump = bench.begin("key")!;
-    expect(Buffer.from(dump.more(1)).toString("latin1")).toContain("value");
+    expect(Buffer.from(dump.step(1)).toString("latin1")).toContain("value");
     expect(dump.state).toBe("complete");
     dump.close();
     expect(bench.memory.getF64(abi.STATE_HITS)).toBe(hits);

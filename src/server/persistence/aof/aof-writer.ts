@@ -162,7 +162,7 @@ export class AofWriter {
   }
 
   /** A base on disk holds all that the files before this one do. */
-  rewritten(): void {
+  onRewritten(): void {
     this.#previousFiles.clear();
     this.host.synced();
   }

@@ -399,7 +399,7 @@ export class NodeAof implements AppendOnly {
     this.#openIncrement(manifest);
     this.isScheduled = false;
     this.lastSucceeded = true;
-    this.#writer.rewritten();
+    this.#writer.onRewritten();
   }
 
   /** Writes a base while everything waits. Throws what the disk or memory refuses. */
@@ -507,7 +507,7 @@ export class NodeAof implements AppendOnly {
       this.#setState("on");
       this.#closedFilesBytes = this.#files.sizeBytes() - this.#writer.sizeBytes;
       this.baseBytes = this.sizeBytes;
-      this.#writer.rewritten();
+      this.#writer.onRewritten();
     }
     this.#files.removeHistory();
   }

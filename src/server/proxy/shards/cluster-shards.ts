@@ -166,14 +166,14 @@ export class ClusterShards implements ShardSet, Redirects {
       const responsive = all.filter((node) => !node.isUnresponsive(REPLY_TIMEOUT_MS));
       const nodes = responsive.length === 0 ? all : responsive;
       const node = nodes[this.#next++ % nodes.length]!;
-      let isOver = false;
+      let hasTimedOut = false;
       const timeout = after(REPLY_TIMEOUT_MS, () => {
-        isOver = true;
+        hasTimedOut = true;
         this.#isRefreshing = false;
         this.#refresh();
       });
       const receiver = new ReplyCollector((reply) => {
-        if (isOver) return;
+        if (hasTimedOut) return;
         timeout.stop();
         this.#isRefreshing = false;
         try {

@@ -44,7 +44,7 @@ test("FLUSHALL of many keys closes replicas amid their copy, and gives up a save
 
 test("FLUSHALL of few keys lets a copy be completed first", () => {
   const { node, peer } = filled(500);
-  node.snapshots.patienceUs = 10_000_000; // whatever else this machine does
+  node.snapshots.flushBudgetUs = 10_000_000; // whatever else this machine does
   const replica = new Peer(node);
   replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
@@ -55,7 +55,7 @@ test("a replica that must be told the size of its copy gets all of it, though FL
   const { node, peer } = filled(5000);
   for (let i = 0; i < 50; i++) peer.ask("SET", `long:${i}`, "x".repeat(60_000));
   peer.ask("CONFIG", "SET", "rdbcompression", "no");
-  node.snapshots.patienceUs = 10_000_000;
+  node.snapshots.flushBudgetUs = 10_000_000;
   const replica = new Peer(node);
   replica.submit("SYNC");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");

@@ -28,8 +28,8 @@ function counting(directives: Readonly<Record<string, string>> = {}): Node {
   const begin = node.rdb.beginSlot.bind(node.rdb);
   node.rdb.beginSlot = (database, slot) => {
     const writer = begin(database, slot);
-    const more = writer.more.bind(writer);
-    writer.more = () => {
+    const more = writer.step.bind(writer);
+    writer.step = () => {
       const bytes = more();
       written.set(node, (written.get(node) ?? 0) + bytes.length);
       return bytes;

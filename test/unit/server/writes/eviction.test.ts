@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { EVENT_EVICTED } from "../../../../assembly/abi.ts";
-import { patienceUs } from "../../../../src/server/writes/eviction.ts";
+import { evictionTimeLimitUs } from "../../../../src/server/writes/eviction.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -241,7 +241,7 @@ test("the count of uses grows as their logarithm", () => {
 });
 
 test("patience grows with tenacity", () => {
-  expect([0, 1, 10].map(patienceUs)).toEqual([0, 50, 500]);
-  expect(patienceUs(11)).toBeCloseTo(575);
-  expect(patienceUs(100)).toBe(Infinity);
+  expect([0, 1, 10].map(evictionTimeLimitUs)).toEqual([0, 50, 500]);
+  expect(evictionTimeLimitUs(11)).toBeCloseTo(575);
+  expect(evictionTimeLimitUs(100)).toBe(Infinity);
 });

@@ -261,7 +261,7 @@ describe("a RESTORE of a big value", () => {
     other.ask("SET", "big", 1);
     const [answers] = await answered(all, sent);
     expect(answers).toBe("-BUSYKEY Target key name already exists.\r\n");
-    expect(node.changes.copied).toBeUndefined();
+    expect(node.changes.copiedArgument).toBeUndefined();
     expect(backlog.end - reader.position).toBeLessThan(100);
   });
 

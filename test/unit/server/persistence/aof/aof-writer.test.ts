@@ -513,7 +513,7 @@ test("what a former file lacks on disk counts until that is synced, or in a new 
     expect(writer.syncedTo).toBe(0);
     if (isRewritten) world.file.synced(new DiskError("file", "Input/output error"));
     expect([writer.syncedTo, world.basesNeeded]).toEqual([0, isRewritten ? 1 : 0]);
-    if (isRewritten) writer.rewritten();
+    if (isRewritten) writer.onRewritten();
     else world.file.synced();
     expect(stream.end).toBeGreaterThan(middle);
     expect([writer.syncedTo, world.syncedTo.at(-1)]).toEqual([stream.end, stream.end]);

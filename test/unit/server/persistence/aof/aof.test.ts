@@ -306,7 +306,7 @@ test("data that are replaced leave the files as they were until the new ones are
   node.frame.run(() => node.databases.discard(true));
   expect(startedNode({}, node).keys.total()).toBe(1);
   peer.submit("MSET", "a", "1", "b", "2");
-  node.databases.settled();
+  node.databases.finishLoad();
   await done(node);
   peer.submit("SET", "c", "3");
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
@@ -329,7 +329,7 @@ test("FLUSHALL amid a rewrite has it begin anew", async () => {
   const node = startedNode();
   const peer = new Peer(node);
   for (let i = 0; i < 20_000; i++) peer.submit("SET", `key:${i}`, "value");
-  node.snapshots.patienceUs = 0;
+  node.snapshots.flushBudgetUs = 0;
   peer.submit("BGREWRITEAOF");
   peer.submit("FLUSHALL");
   peer.submit("SET", "only", "one");
