@@ -22,11 +22,11 @@ const FAST = "fast";
  * Fixed seed for the randomized tests of a default run, so that the result depends only on the code. The
  * `long` group, and a file that is run directly with `bun test`, use a new seed each time.
  */
-const USUAL_SEED = "2026";
+const DEFAULT_SEED = "2026";
 const USES_RANDOM = /\b(seeded|pickSeed)\(/;
 
 /** Settings of the `long` group: higher iteration counts for the randomized tests, and a longer timeout. */
-const OFTEN = {
+const LONG_RUN = {
   env: { SLOTMESH_STREAMS: "200000", SLOTMESH_KEYS: "100000" },
   timeoutMs: 600_000,
 } as const;
@@ -56,7 +56,7 @@ const SLOW = new Set([
 ]);
 
 /** Simulates hundreds of clusters. The `fast` group skips it. */
-const MANY_CLUSTERS = "./test/sim/chaos.test.ts";
+const CHAOS_TEST = "./test/sim/chaos.test.ts";
 
 /** Matches the source of a test that starts redis-server or runs redis-cli. */
 const NEEDS_REDIS = /\b(startRedis|startSubject|redisCli)\b|"redis-/;
@@ -65,7 +65,7 @@ const NEEDS_REDIS = /\b(startRedis|startSubject|redisCli)\b|"redis-/;
  * Groups that use the debug build of the engine, which has assertions enabled. The other groups use the
  * release build.
  */
-const CHECKED_GROUPS: ReadonlySet<string> = new Set(["unit", "sim", "conformance", "long"]);
+const DEBUG_ENGINE_GROUPS: ReadonlySet<string> = new Set(["unit", "sim", "conformance", "long"]);
 
 /**
  * Runs a group's files in parallel, tuned for two CPUs: tests often wait for servers, so a third process can
@@ -73,7 +73,7 @@ const CHECKED_GROUPS: ReadonlySet<string> = new Set(["unit", "sim", "conformance
  * `--timings` starts the slowest files first, so that all processes finish at about the same time. Refresh
  * the timings with `--update-timings`.
  */
-const SIDE_BY_SIDE = ["--parallel=3", "--no-isolate", "--timings=./test/timings.json"] as const;
+const PARALLEL_FLAGS = ["--parallel=3", "--no-isolate", "--timings=./test/timings.json"] as const;
 
 /** Maximum number of characters shown of a failure message. */
 const FAILURE_LENGTH = 2000;
@@ -123,7 +123,7 @@ const textOf = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
 function isFast(file: string): boolean {
   const name = file.slice("./test/unit/".length, -".test.ts".length);
-  return !SLOW.has(name) && file !== MANY_CLUSTERS && !NEEDS_REDIS.test(textOf(file));
+  return !SLOW.has(name) && file !== CHAOS_TEST && !NEEDS_REDIS.test(textOf(file));
 }
 
 async function runGroup(group: string, extra: readonly string[], reports: string): Promise<Outcome> {
@@ -134,14 +134,14 @@ async function runGroup(group: string, extra: readonly string[], reports: string
     process.execPath,
     "test",
     ...pathsOf(group),
-    ...(CHECKED_GROUPS.has(group) ? ["--preload", "./test/support/debug-engine.ts"] : []),
-    ...(group === "e2e" ? [] : ["--timeout", String(group === LONG ? OFTEN.timeoutMs : 60_000)]),
-    ...(group === LONG ? [] : SIDE_BY_SIDE),
+    ...(DEBUG_ENGINE_GROUPS.has(group) ? ["--preload", "./test/support/debug-engine.ts"] : []),
+    ...(group === "e2e" ? [] : ["--timeout", String(group === LONG ? LONG_RUN.timeoutMs : 60_000)]),
+    ...(group === LONG ? [] : PARALLEL_FLAGS),
     "--reporter=junit",
     `--reporter-outfile=${report}`,
     ...extra,
   ];
-  const groupEnv = group === LONG ? OFTEN.env : { SLOTMESH_USUAL_SEED: USUAL_SEED };
+  const groupEnv = group === LONG ? LONG_RUN.env : { SLOTMESH_USUAL_SEED: DEFAULT_SEED };
   const env = { ...groupEnv, ...process.env };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdio: ["ignore", "inherit", "inherit"] });
   const code = await child.exited;
