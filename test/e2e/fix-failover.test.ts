@@ -113,7 +113,7 @@ async function endOf(
   end: "A" | "B",
   how: How,
   { tag, slot }: Tag,
-): Promise<{ end: End; wasOvertaken: boolean }> {
+): Promise<{ end: End; hadGossipRace: boolean }> {
   const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
   const scene = new Scene(stage, slot, tag);
   await scene.fill(source.name);
@@ -124,11 +124,11 @@ async function endOf(
   if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // no node waits for the fix
   const refused = former.isRunning ? undefined : summarize(await stage.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
-  const { outcome: mended, wasOvertaken } = await checkAndFix(scene, ENTRY, { options, outcome: "fixed" });
+  const { outcome: mended, hadGossipRace } = await checkAndFix(scene, ENTRY, { options, outcome: "fixed" });
   await comeBack(stage, former);
   const [slotAfter, keys] = [await slotViewsOf(scene), await scene.locateKeys()];
   await clear(scene, (await pairOf(stage, "A")).master.name);
-  return { end: { refused, mended, keys, slot: slotAfter }, wasOvertaken };
+  return { end: { refused, mended, keys, slot: slotAfter }, hadGossipRace };
 }
 
 /**

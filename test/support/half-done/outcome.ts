@@ -95,7 +95,7 @@ export async function checkAndFix(
   return {
     outcome: { before, fix, after, slot: await slotViewsOf(scene), keys },
     output: ran.output,
-    wasOvertaken: gaveUp(ran.output) || deleters.some((name) => isRedis(stage.node(name))),
+    hadGossipRace: gaveUp(ran.output) || deleters.some((name) => isRedis(stage.node(name))),
   };
 }
 
@@ -107,7 +107,7 @@ export interface FixResult {
    * True if gossip about the new owner reached a node before `fix` did, which invalidates the outcome. See
    * gossip-race.ts.
    */
-  readonly wasOvertaken: boolean;
+  readonly hadGossipRace: boolean;
 }
 
 function isRedis({ role }: StageNode): boolean {

@@ -54,12 +54,12 @@ export const ATTEMPTS = 5;
  * Runs a case, and reruns it with a fresh slot while the race occurs in any of the clusters.
  * @param tags one hash tag for each attempt
  */
-export async function unlessOvertaken<T extends { readonly wasOvertaken: boolean }>(
+export async function unlessOvertaken<T extends { readonly hadGossipRace: boolean }>(
   tags: readonly Tag[],
   attempt: (tag: Tag) => Promise<readonly T[]>,
 ): Promise<readonly T[]> {
   for (let i = 0; ; i++) {
     const ended = await attempt(tags[i]!);
-    if (i === ATTEMPTS - 1 || !ended.some(({ wasOvertaken }) => wasOvertaken)) return ended;
+    if (i === ATTEMPTS - 1 || !ended.some(({ hadGossipRace }) => hadGossipRace)) return ended;
   }
 }

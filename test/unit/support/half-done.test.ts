@@ -48,23 +48,23 @@ describe("a case", () => {
   const tags: Tag[] = Array.from({ length: ATTEMPTS + 1 }, (_, slot) => ({ tag: `t${slot}`, slot }));
 
   /** @returns slots it was run with, and what came of it */
-  async function run(overtaken: number): Promise<[number[], readonly { wasOvertaken: boolean }[]]> {
+  async function run(overtaken: number): Promise<[number[], readonly { hadGossipRace: boolean }[]]> {
     const slots: number[] = [];
     const ended = await unlessOvertaken(tags, ({ slot }) => {
       slots.push(slot);
-      return Promise.resolve([{ wasOvertaken: false }, { wasOvertaken: slots.length <= overtaken }]);
+      return Promise.resolve([{ hadGossipRace: false }, { hadGossipRace: slots.length <= overtaken }]);
     });
     return [slots, ended];
   }
 
   test("is run once, unless it is overtaken, and no more often than it may be", async () => {
-    expect(await run(0)).toEqual([[0], [{ wasOvertaken: false }, { wasOvertaken: false }]]);
+    expect(await run(0)).toEqual([[0], [{ hadGossipRace: false }, { hadGossipRace: false }]]);
     expect(await run(2)).toEqual([
       [0, 1, 2],
-      [{ wasOvertaken: false }, { wasOvertaken: false }],
+      [{ hadGossipRace: false }, { hadGossipRace: false }],
     ]);
     const [slots, ended] = await run(Infinity);
     expect(slots).toHaveLength(ATTEMPTS);
-    expect(ended.some(({ wasOvertaken }) => wasOvertaken)).toBe(true);
+    expect(ended.some(({ hadGossipRace }) => hadGossipRace)).toBe(true);
   });
 });
