@@ -1,7 +1,7 @@
 // As test/sim/chaos.test.ts, with 10 000 seeds. A failure names its seed: SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how
 // many.
 import { expect, test } from "bun:test";
-import { survive } from "../sim/chaos.ts";
+import { runWithFaults } from "../sim/chaos.ts";
 import { pickSeed } from "../support/random.ts";
 
 const FIRST = pickSeed();
@@ -14,7 +14,7 @@ test(
     const failures: string[] = [];
     for (let seed = FIRST; seed < FIRST + RUNS; seed++) {
       try {
-        survive(seed);
+        runWithFaults(seed);
       } catch (error) {
         failures.push(String(error));
       }

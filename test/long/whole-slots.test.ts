@@ -1,7 +1,7 @@
 // As test/sim/whole-slots.test.ts, with 2000 seeds, and each misfortune in each phase with many. A failure names its seed:
 // SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how many.
 import { expect, test } from "bun:test";
-import { survive } from "../sim/whole-slots/chaos.ts";
+import { runWithFaults } from "../sim/whole-slots/chaos.ts";
 import { PHASES, strike, FAULTS } from "../sim/whole-slots/strikes.ts";
 import { pickSeed } from "../support/random.ts";
 
@@ -13,7 +13,7 @@ test(
   "everything at once",
   () => {
     let begun = 0;
-    for (let seed = FIRST; seed < FIRST + RUNS; seed++) begun += survive(seed).begun;
+    for (let seed = FIRST; seed < FIRST + RUNS; seed++) begun += runWithFaults(seed).begun;
     expect(begun).toBeGreaterThan(RUNS);
   },
   HOUR_MS,

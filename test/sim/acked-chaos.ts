@@ -20,7 +20,7 @@ export function startShards(requiredAcks: number, options: Omit<WorldOptions, "m
     compact: true, // a node without compact frames would be treated as a redis-server
     ...options,
     options: { ...options.options, writeAcks: requiredAcks },
-    replicate: (sim, wires) => (streams = new AckedStreams(sim, wires, requiredAcks)),
+    replicate: (sim, network) => (streams = new AckedStreams(sim, network, requiredAcks)),
   });
   const write = (): void => {
     for (const slot of SLOTS) for (const node of world.nodes) if (node.running) streams!.put(node, slot);
@@ -33,7 +33,7 @@ export function startShards(requiredAcks: number, options: Omit<WorldOptions, "m
 const countOf = ({ streams }: Shards, slot: number): number => streams.acknowledged.get(slot)?.size ?? 0;
 
 /** Runs until another write to the slot is acknowledged. Returns the elapsed milliseconds. */
-export function untilWritten(shards: Shards, slot: number, withinMs: number): number {
+export function untilWriteAcked(shards: Shards, slot: number, withinMs: number): number {
   const before = countOf(shards, slot);
   return shards.world.runUntil(() => countOf(shards, slot) > before, withinMs);
 }
@@ -41,13 +41,13 @@ export function untilWritten(shards: Shards, slot: number, withinMs: number): nu
 /** Creates the shards and runs them until all replicas are in sync. */
 export function startInSync(requiredAcks: number, replicas: number, spares = 0): Shards {
   const shards = startShards(requiredAcks, { seed: 1, replicas, spares, delayMs: [10, 10] });
-  untilWritten(shards, 0, 5000);
+  untilWriteAcked(shards, 0, 5000);
   shards.world.run(2000);
   return shards;
 }
 
-function misfortune({ world, streams }: Shards, random: Random): void {
-  const { awake, name } = random.pick(world.nodes);
+function injectFault({ world, streams }: Shards, random: Random): void {
+  const { isResponsive, name } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
   random.weighted<() => void>([
     [2, () => () => world.breakLink()],
@@ -63,11 +63,11 @@ function misfortune({ world, streams }: Shards, random: Random): void {
     [
       2,
       () => () =>
-        awake && world.ask(name, { type: "failover", how: random.chance(0.3) ? "force" : "normal" }),
+        isResponsive && world.ask(name, { type: "failover", how: random.chance(0.3) ? "force" : "normal" }),
     ],
     [1, () => () => world.fillDisk(name)],
     [3, () => () => world.freeDisk(name)],
-    [1, () => () => loseCandidate(world, random)],
+    [1, () => () => isolateCandidate(world, random)],
     [2, () => () => streams.overrun(world.node(name))],
   ])();
 }
@@ -76,10 +76,10 @@ function misfortune({ world, streams }: Shards, random: Random): void {
  * Makes a replica start an election, then partitions it for longer than any failover timeout. Independent
  * random faults rarely hit this window.
  */
-function loseCandidate(world: World, random: Random): void {
-  const { awake, name, following } = random.pick(world.nodes);
+function isolateCandidate(world: World, random: Random): void {
+  const { isResponsive, name, following } = random.pick(world.nodes);
   const master = world.nameOf(following);
-  if (!awake || master === undefined) return;
+  if (!isResponsive || master === undefined) return;
   if (random.chance(0.5)) world.pause(master);
   else world.ask(name, { type: "failover", how: random.chance(0.5) ? "force" : "normal" });
   const isVoting = (): boolean => world.node(name).machine.state.election.phase === "voting";
@@ -96,7 +96,7 @@ function loseCandidate(world: World, random: Random): void {
  * Runs one seed. Throws if a shard's master lacks an acknowledged write, or if a shard has no master after
  * the faults stop.
  */
-export function survive(seed: number): void {
+export function runWithFaults(seed: number): void {
   const random = new Random(seed);
   const perMaster = random.between(1, 3);
   const requiredAcks = random.between(1, Math.min(2, perMaster));
@@ -108,7 +108,7 @@ export function survive(seed: number): void {
   const { world, streams } = shards;
   world.run(2000);
   for (let n = 0; n < FAULTS; n++) {
-    for (let more = random.between(1, 3); more > 0; more--) misfortune(shards, random);
+    for (let more = random.between(1, 3); more > 0; more--) injectFault(shards, random);
     world.run(random.between(10, 3000));
   }
   world.heal();
@@ -119,7 +119,7 @@ export function survive(seed: number): void {
   }
   world.runUntil("agreed", SETTLE_MS);
   for (const slot of SLOTS) {
-    untilWritten(shards, slot, SETTLE_MS);
+    untilWriteAcked(shards, slot, SETTLE_MS);
     const problem = streams.checkAckedWrites(world.ledger.ownerOf(slot)!, slot);
     if (problem !== undefined) world.fail(problem);
   }

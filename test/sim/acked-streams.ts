@@ -13,7 +13,7 @@ import { answerPsync } from "../../src/replication/psync.ts";
 import { Replication } from "./replication.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
-import type { Wires } from "./wires.ts";
+import type { Network } from "./wires.ts";
 
 /** A stream entry: the number of a client write, or a control record that lists the in-sync replicas. */
 type Entry = number | InSyncReplicas;
@@ -24,7 +24,7 @@ interface Link extends ConnectedReplica {
   ackOffset: number;
   isOpen: boolean;
   /** Earliest arrival time of the next entry, which keeps the stream in order. */
-  clearAtMs: number;
+  nextArrivalAtMs: number;
 }
 
 /** The slots that clients write to, one per shard. */
@@ -86,7 +86,7 @@ export class AckedStreams extends Replication {
 
   constructor(
     private readonly sim: World,
-    private readonly net: Wires,
+    private readonly net: Network,
     private readonly copies: number,
   ) {
     super(sim, net, () => {});
@@ -108,7 +108,8 @@ export class AckedStreams extends Replication {
   put(node: SimNode, slot: number): boolean {
     const data = this.#of(node);
     const { serveHere, state } = node.machine;
-    if (!node.awake || node.writesPaused || serveHere[slot] !== 1 || !isMaster(state.myself)) return false;
+    if (!node.isResponsive || node.writesPaused || serveHere[slot] !== 1 || !isMaster(state.myself))
+      return false;
     if (data.links.size < this.copies) return false;
     this.#slots.push(slot);
     this.#append(node, this.#slots.length - 1);
@@ -126,9 +127,9 @@ export class AckedStreams extends Replication {
   #send(node: SimNode, link: Link, length: number): void {
     const { nowMs } = this.sim;
     const { stream } = this.#of(node); // capture the array: a crash replaces it
-    link.clearAtMs = Math.max(link.clearAtMs, nowMs + this.net.delay());
+    link.nextArrivalAtMs = Math.max(link.nextArrivalAtMs, nowMs + this.net.delay());
     const { incarnation } = link.replica;
-    this.sim.later(link.clearAtMs - nowMs, () => {
+    this.sim.later(link.nextArrivalAtMs - nowMs, () => {
       const replica = link.replica;
       if (!link.isOpen || replica.incarnation !== incarnation) return;
       if (!this.net.canReach(node, replica)) return this.#close(node, link);
@@ -228,7 +229,7 @@ export class AckedStreams extends Replication {
   /**
    * Stops requiring the writes that no running master or in-sync replica has. No protocol could recover them.
    */
-  #forgo(): void {
+  #dropUnrecoverable(): void {
     const living = this.sim.nodes.filter((node) => this.#isInSync(node)).map((node) => this.#of(node).stream);
     const left = new Set(living.flat());
     for (const writes of this.acknowledged.values())
@@ -262,7 +263,7 @@ export class AckedStreams extends Replication {
   }
 
   /** Handles a crash: the node's dataset reverts to its last save. */
-  override died(node: SimNode): void {
+  override onCrash(node: SimNode): void {
     const data = this.#of(node);
     this.unlink(node);
     for (const link of data.links) this.#close(node, link);
@@ -275,7 +276,7 @@ export class AckedStreams extends Replication {
     data.isFenced = false;
     data.session = this.#newId(8);
     node.offset = length;
-    this.#forgo();
+    this.#dropUnrecoverable();
   }
 
   override unlink(node: SimNode): void {
@@ -354,14 +355,14 @@ export class AckedStreams extends Replication {
     const data = this.#of(node);
     const { session } = data;
     const member = { id: node.id, session };
-    const link: Link = { replica: node, session, member, ackOffset: 0, isOpen: true, clearAtMs: 0 };
+    const link: Link = { replica: node, session, member, ackOffset: 0, isOpen: true, nextArrivalAtMs: 0 };
     data.source = { master, link };
-    node.fullSync = "underway";
+    node.fullSync = "inProgress";
     const { incarnation } = master;
     this.sim.later(this.net.delay(), () => {
       if (!link.isOpen) return;
       const isThere =
-        master.awake && master.incarnation === incarnation && this.net.areConnected(node, master);
+        master.isResponsive && master.incarnation === incarnation && this.net.areConnected(node, master);
       const { state } = master.machine;
       if (!isThere || !isMaster(state.myself) || state.recovery !== undefined) {
         link.isOpen = false;
@@ -384,9 +385,9 @@ export class AckedStreams extends Replication {
     const { inSyncReplicas } = masterData.writes;
     const copy = answer.type === "full" ? stream.slice() : undefined;
     masterData.links.add(link);
-    link.clearAtMs = this.sim.nowMs + this.net.delay();
+    link.nextArrivalAtMs = this.sim.nowMs + this.net.delay();
     const { incarnation } = node;
-    this.sim.later(link.clearAtMs - this.sim.nowMs, () => {
+    this.sim.later(link.nextArrivalAtMs - this.sim.nowMs, () => {
       if (!link.isOpen || node.incarnation !== incarnation) return;
       this.sim.dispatch(node, () => {
         if (data.source?.link !== link) return;

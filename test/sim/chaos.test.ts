@@ -2,7 +2,7 @@
 // seed and SLOTMESH_RUNS the number of seeds. test/long/chaos.test.ts runs many more seeds.
 import { setDefaultTimeout, test } from "bun:test";
 import { pickSeed } from "../support/random.ts";
-import { survive } from "./chaos.ts";
+import { runWithFaults } from "./chaos.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
@@ -12,5 +12,5 @@ const first = pickSeed();
 
 test.each(Array.from({ length: RUNS }, (_, i) => first + i))(
   "the cluster keeps its invariants under random faults and recovers, seed %d",
-  (seed) => void survive(seed),
+  (seed) => void runWithFaults(seed),
 );

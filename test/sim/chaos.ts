@@ -5,15 +5,15 @@ import { isMaster, isReplica } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
 import { fix } from "./fix.ts";
 import { attempt } from "./operator.ts";
-import { reshard, stumble } from "./reshard.ts";
-import { calm, finish, forgive } from "./settle.ts";
-import { moveAround } from "./whole-slots/chaos.ts";
+import { reshard, killAndRestart } from "./reshard.ts";
+import { endFaults, finish, rejoinForgotten } from "./settle.ts";
+import { migrateRandomly } from "./whole-slots/chaos.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 
 const MINUTE_MS = 60_000;
 const SETTLE_MS = 60_000;
-const MOST_FIXES = 8;
+const MAX_FIXES = 8;
 /** Time allowed for failure detection, the FAIL quorum and up to two elections. */
 const RECOVERY_MS = 12_000;
 
@@ -23,7 +23,7 @@ const RECOVERY_MS = 12_000;
  */
 type Operators = "none" | "careful" | "forgetful" | "moving";
 
-function misfortune(world: World, random: Random, operators: Operators): void {
+function injectFault(world: World, random: Random, operators: Operators): void {
   const { name } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
   random.weighted<() => void>([
@@ -49,7 +49,7 @@ function misfortune(world: World, random: Random, operators: Operators): void {
 
 /** Sends a random operator command to a node. */
 function sendOperatorCommand(world: World, random: Random, node: SimNode, operators: Operators): void {
-  if (!node.awake) return;
+  if (!node.isResponsive) return;
   const target = random.pick(world.nodes);
   random.weighted<() => void>([
     [4, () => () => world.ask(node.name, { type: "failover", how: random.chance(0.3) ? "force" : "normal" })],
@@ -91,14 +91,14 @@ function killMasters(world: World, random: Random): void {
  */
 function repair(world: World): void {
   world.run(5000);
-  for (let round = 0; round < MOST_FIXES && world.disagreement() !== undefined; round++) {
+  for (let round = 0; round < MAX_FIXES && world.disagreement() !== undefined; round++) {
     finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners: round % 2 === 1 })), SETTLE_MS);
     world.run(5000);
   }
 }
 
 /** Runs one seed. Throws if an invariant is violated or the cluster does not recover. */
-export function survive(seed: number): World {
+export function runWithFaults(seed: number): World {
   const random = new Random(seed);
   const masters = random.between(2, 5);
   const replicas = masters + random.below(masters + 1);
@@ -114,18 +114,18 @@ export function survive(seed: number): World {
   const ends: (() => void)[] = [];
   if (operators === "moving") {
     const slots = [0, 1, 2, 8191, 8192, 16_383];
-    world.invariants.allowsTwins = true;
-    ends.push(world.spawn(stumble(world, random, () => reshard(world, random, slots))));
-    ends.push(world.spawn(moveAround(world, random, slots)));
+    world.invariants.allowsEpochCollisions = true;
+    ends.push(world.spawn(killAndRestart(world, random, () => reshard(world, random, slots))));
+    ends.push(world.spawn(migrateRandomly(world, random, slots)));
   }
   while (world.nowMs < MINUTE_MS) {
-    misfortune(world, random, operators);
+    injectFault(world, random, operators);
     world.run(random.between(10, 3000));
   }
   for (const end of ends) end();
-  calm(world);
+  endFaults(world);
   if (operators === "moving") repair(world);
-  if (operators === "forgetful") forgive(world);
+  if (operators === "forgetful") rejoinForgotten(world);
   world.runUntil("agreed", SETTLE_MS);
   world.run(5000);
   world.runUntil("agreed", 1000); // a replica migration may be in progress

@@ -18,7 +18,7 @@ export interface Job {
   readonly slot: number;
   /** The keys, which are all accessed in one request. */
   readonly keys: readonly string[];
-  readonly does: "read" | "write" | "delete";
+  readonly operation: "read" | "write" | "delete";
 }
 
 export interface Done {
@@ -89,17 +89,17 @@ export class SimClient {
   }
 
   #handle(node: SimNode, job: Job, asking: boolean): Done | Verdict | "postponed" {
-    const { slot, keys, does } = job;
+    const { slot, keys, operation } = job;
     const { state } = node.machine;
     const verdict = route(state, plainRequest(node, slot, { keys, asking }));
     if (verdict.type === "postponed") return "postponed";
     if (verdict.type !== "here") return verdict;
-    if (does === "read") return { node, versions: keys.map((key) => node.keys.get(slot, key)) };
+    if (operation === "read") return { node, versions: keys.map((key) => node.keys.get(slot, key)) };
     if (node.writesPaused || keys.some((key) => node.sending.has(key))) return "postponed";
     if (!isMaster(state.myself)) this.world.fail(`${node.name} accepted a write although it is a replica`);
     const versions = keys.map((key) => {
-      const version = does === "write" ? this.world.ledger.nextVersion() : undefined;
-      this.world.ledger.wrote(node, slot, key, version, asking);
+      const version = operation === "write" ? this.world.ledger.nextVersion() : undefined;
+      this.world.ledger.onWrite(node, slot, key, version, asking);
       this.world.replication.write(node, { slot, key, version });
       return version;
     });
@@ -121,12 +121,12 @@ export function* load(
     const first = random.below(keysPerSlot);
     const keys = [keyName(slot, first)];
     if (random.chance(0.1)) keys.push(keyName(slot, (first + 1) % keysPerSlot));
-    const does = random.weighted<Job["does"]>([
+    const operation = random.weighted<Job["operation"]>([
       [5, () => "write"],
       [5, () => "read"],
       [1, () => "delete"],
     ]);
-    const job: Job = { slot, keys, does };
+    const job: Job = { slot, keys, operation };
     const done = yield* client.request(job);
     if (done !== undefined) seen?.(job, done);
     yield random.between(0, 30);

@@ -14,8 +14,8 @@ const TIMEOUT_MS = 2000;
 /** Time allowed for failure detection, the FAIL quorum and the election. */
 const FAILOVER_MS = TIMEOUT_MS + 250;
 
-const seesFailed = (world: World, seer: string, seen: string, id = world.node(seen).id): boolean => {
-  const node = world.node(seer).machine.state.nodes.get(id);
+const seesFailed = (world: World, observer: string, seen: string, id = world.node(seen).id): boolean => {
+  const node = world.node(observer).machine.state.nodes.get(id);
   return node !== undefined && hasFailed(node);
 };
 const isOk = (world: World, name: string): boolean => world.node(name).machine.state.ok;
@@ -263,7 +263,10 @@ describe("master failure", () => {
     world.run(2000);
     world.partition(["m0"]);
     world.fillDisk("m2"); // blocks one of the two votes that the replica needs
-    world.runUntil(() => ["m1", "m2", "r0"].every((seer) => seesFailed(world, seer, "m0")), 3 * TIMEOUT_MS);
+    world.runUntil(
+      () => ["m1", "m2", "r0"].every((observer) => seesFailed(world, observer, "m0")),
+      3 * TIMEOUT_MS,
+    );
     world.run(500);
     world.heal();
     world.cut("r0", "m0");

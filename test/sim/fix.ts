@@ -22,7 +22,7 @@ export interface FixOptions {
  * A master's slot state as read when `fix` started. Like redis-cli, `fix` relies on this snapshot and
  * re-reads only key counts.
  */
-interface Seen {
+interface MasterView {
   readonly node: SimNode;
   readonly slots: Uint8Array;
   readonly migrating: ReadonlyMap<number, NodeId>;
@@ -33,7 +33,7 @@ interface Seen {
 
 /** Repairs the cluster that `entry` belongs to. Throws StepFailed if a step fails. */
 export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Script {
-  const views: Seen[] = [];
+  const views: MasterView[] = [];
   for (const node of knownMasters(world, entry)) {
     const { slots, myself } = node.machine.state;
     const copy = () => ({
@@ -57,11 +57,11 @@ export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Sc
   if (options.searchOwners === true) yield* fixManyOwners(world, views);
 }
 
-function* fixOpenSlots(world: World, views: readonly Seen[], slots: Iterable<number>): Script {
+function* fixOpenSlots(world: World, views: readonly MasterView[], slots: Iterable<number>): Script {
   for (const slot of slots) yield* fixOpenSlot(world, views, slot);
 }
 
-function* coverAll(world: World, views: readonly Seen[], mayRepair: boolean): Script {
+function* coverAll(world: World, views: readonly MasterView[], mayRepair: boolean): Script {
   const others: number[] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     if (views.some((one) => owns(one, slot))) continue;
@@ -86,23 +86,23 @@ function* coverAll(world: World, views: readonly Seen[], mayRepair: boolean): Sc
 export function unreachableMasters(world: World, entry: SimNode): number {
   const { nodes, myself } = entry.machine.state;
   return [...nodes.values()].filter((node) => {
-    const answers = world.nodes.some((other) => other.awake && other.id === node.id);
+    const answers = world.nodes.some((other) => other.isResponsive && other.id === node.id);
     const isReached = node === myself || (node.linkUp && !hasFailed(node) && !hasNoAddress(node));
     return isMaster(node) && !(answers && isReached);
   }).length;
 }
 
-function owns(one: Seen, slot: number): boolean {
+function owns(one: MasterView, slot: number): boolean {
   return one.changed.get(slot) ?? hasSlot(one.slots, slot);
 }
 
-function* count(world: World, { node }: Seen, slot: number): Script<number> {
+function* count(world: World, { node }: MasterView, slot: number): Script<number> {
   return yield* query(world, node, () => node.keys.countIn(slot));
 }
 
 /** Returns the master with the most keys in the slot. The first wins a tie. */
-function* withMostKeys(world: World, among: readonly Seen[], slot: number): Script<Seen> {
-  let best: { one: Seen; keys: number } | undefined;
+function* withMostKeys(world: World, among: readonly MasterView[], slot: number): Script<MasterView> {
+  let best: { one: MasterView; keys: number } | undefined;
   for (const one of among) {
     const keys = yield* count(world, one, slot);
     if (best === undefined || keys > best.keys) best = { one, keys };
@@ -115,7 +115,7 @@ function* withMostKeys(world: World, among: readonly Seen[], slot: number): Scri
  * Runs DELSLOTS, ADDSLOTS, optionally SETSLOT STABLE, and BUMPEPOCH as one transaction. A DELSLOTS error is
  * ignored.
  */
-function* setOwner(world: World, one: Seen, slot: number, clear: boolean): Script {
+function* setOwner(world: World, one: MasterView, slot: number, clear: boolean): Script {
   const { name } = one.node;
   const ranges = [{ start: slot, end: slot }];
   const added = yield* call(world, one.node, () => {
@@ -130,7 +130,7 @@ function* setOwner(world: World, one: Seen, slot: number, clear: boolean): Scrip
 }
 
 /** Runs DELSLOTS. An error is ignored if the slot is unassigned afterwards. */
-function* dropSlot(world: World, one: Seen, slot: number): Script {
+function* dropSlot(world: World, one: MasterView, slot: number): Script {
   const ranges = [{ start: slot, end: slot }];
   const answer = yield* call(world, one.node, () => world.ask(one.node.name, { type: "delSlots", ranges }));
   if (answer === undefined) throw new StepFailed(`no answer from ${one.node.name}`);
@@ -138,12 +138,12 @@ function* dropSlot(world: World, one: Seen, slot: number): Script {
     throw new StepFailed(`${one.node.name}: ${answer.error}`);
 }
 
-function* fixOpenSlot(world: World, views: readonly Seen[], slot: number): Script {
-  const claimants: Seen[] = [];
+function* fixOpenSlot(world: World, views: readonly MasterView[], slot: number): Script {
+  const claimants: MasterView[] = [];
   for (const one of views) if (owns(one, slot) || (yield* count(world, one, slot)) > 0) claimants.push(one);
   let owner = claimants.length === 1 ? claimants[0] : undefined;
-  let migrating: Seen[] = [];
-  let importing: Seen[] = [];
+  let migrating: MasterView[] = [];
+  let importing: MasterView[] = [];
   for (const one of views) {
     if (one.migrating.has(slot)) migrating.push(one);
     else if (one.importing.has(slot)) importing.push(one);
@@ -181,7 +181,13 @@ function* fixOpenSlot(world: World, views: readonly Seen[], slot: number): Scrip
 }
 
 /** Case 1: one master is migrating and one is importing. Completes the migration. */
-function* move(world: World, views: readonly Seen[], from: Seen, to: Seen, slot: number): Script {
+function* move(
+  world: World,
+  views: readonly MasterView[],
+  from: MasterView,
+  to: MasterView,
+  slot: number,
+): Script {
   yield* moveSlot(world, from.node, to.node, slot, nodesOf(views), { fixing: true });
   from.changed.set(slot, false);
   to.changed.set(slot, true);
@@ -192,9 +198,9 @@ function* move(world: World, views: readonly Seen[], from: Seen, to: Seen, slot:
  */
 function* collect(
   world: World,
-  views: readonly Seen[],
-  importing: readonly Seen[],
-  owner: Seen,
+  views: readonly MasterView[],
+  importing: readonly MasterView[],
+  owner: MasterView,
   slot: number,
 ): Script {
   for (const one of importing) {
@@ -212,9 +218,9 @@ function* collect(
  */
 function* moveToOneOf(
   world: World,
-  views: readonly Seen[],
-  from: Seen,
-  importing: readonly Seen[],
+  views: readonly MasterView[],
+  from: MasterView,
+  importing: readonly MasterView[],
   slot: number,
 ): Script {
   for (const one of importing)
@@ -227,7 +233,7 @@ function* moveToOneOf(
     if (one !== to) yield* change(world, one.node, { type: "setSlot", slot, to: "stable" });
 }
 
-function nodesOf(views: readonly Seen[]): SimNode[] {
+function nodesOf(views: readonly MasterView[]): SimNode[] {
   return views.map(({ node }) => node);
 }
 
@@ -235,8 +241,8 @@ function nodesOf(views: readonly Seen[]): SimNode[] {
  * Assigns an uncovered slot to the master with the most keys in it, or to a random master if it is empty.
  * Moves the other masters' keys to the new owner.
  */
-function* cover(world: World, views: readonly Seen[], slot: number): Script {
-  const mastersWithKeys: Seen[] = [];
+function* cover(world: World, views: readonly MasterView[], slot: number): Script {
+  const mastersWithKeys: MasterView[] = [];
   for (const one of views) if ((yield* count(world, one, slot)) > 0) mastersWithKeys.push(one);
   if (mastersWithKeys.length < 2) {
     const [newOwner = views[Math.floor(world.random() * views.length)]!] = mastersWithKeys;
@@ -257,9 +263,9 @@ function* cover(world: World, views: readonly Seen[], slot: number): Script {
  * Repairs slots that several masters own or have keys in. Checks only watched slots, because the others have
  * no keys.
  */
-function* fixManyOwners(world: World, views: readonly Seen[]): Script {
+function* fixManyOwners(world: World, views: readonly MasterView[]): Script {
   for (const slot of world.invariants.watched) {
-    const claimants: Seen[] = [];
+    const claimants: MasterView[] = [];
     for (const one of views) if (owns(one, slot) || (yield* count(world, one, slot)) > 0) claimants.push(one);
     if (claimants.length < 2) continue;
     const owner = yield* withMostKeys(world, claimants, slot);

@@ -96,7 +96,7 @@ export class ForcedClaims {
     this.#contests.set(slot, contest);
     for (const node of parties) {
       contest.masters.add(node);
-      if (!node.awake || !node.machine.state.isCurrent) contest.stale.add(node);
+      if (!node.isResponsive || !node.machine.state.isCurrent) contest.stale.add(node);
     }
   }
 

@@ -11,15 +11,15 @@ const SEEDS = [1, 2, 3];
  * Matches the timing-dependent fields of a nodes.conf line: ping-sent, pong-received and link state. Captures
  * the config epoch.
  */
-const MOMENTS = / \d+ \d+ (\d+) (?:dis)?connected/g;
+const TIMING_FIELDS = / \d+ \d+ (\d+) (?:dis)?connected/g;
 
 /**
  * Runs a scenario with a broken link, a one-way partition and a master crash. Returns each node's final
  * nodes.conf and the total bytes sent.
  */
-function live(seed: number, compact: boolean | undefined): { end: readonly string[]; bytes: number } {
-  const speaks = compact === undefined ? {} : { compact };
-  const world = new World({ seed, masters: 4, replicas: 4, spares: 1, delayMs: [1, 30], ...speaks });
+function runScenario(seed: number, compact: boolean | undefined): { end: readonly string[]; bytes: number } {
+  const format = compact === undefined ? {} : { compact };
+  const world = new World({ seed, masters: 4, replicas: 4, spares: 1, delayMs: [1, 30], ...format });
   world.breakLink();
   world.cut("m1", "m2");
   world.run(3000);
@@ -29,14 +29,14 @@ function live(seed: number, compact: boolean | undefined): { end: readonly strin
   world.restart("m0");
   world.runUntil("agreed", 30_000);
   world.run(10_000);
-  const end = world.nodes.map(({ machine }) => formatNodesConf(machine.state).replace(MOMENTS, " $1"));
+  const end = world.nodes.map(({ machine }) => formatNodesConf(machine.state).replace(TIMING_FIELDS, " $1"));
   return { end: end.map((text) => text.split("\n").toSorted().join("\n")), bytes: world.sentBytes };
 }
 
 test.each(SEEDS)(
   "all bus formats reach the same state, and compact frames use fewer bytes, seed %d",
   (seed) => {
-    const [redis, compact, mixed] = [false, true, undefined].map((speaks) => live(seed, speaks));
+    const [redis, compact, mixed] = [false, true, undefined].map((format) => runScenario(seed, format));
     expect(compact!.end).toEqual(redis!.end);
     expect(mixed!.end).toEqual(redis!.end);
     expect(compact!.bytes).toBeLessThan(mixed!.bytes);

@@ -40,7 +40,7 @@ export class Invariants {
    *
    * Two nodes that do so concurrently may pick the same epoch, and keep it until they exchange heartbeats.
    */
-  allowsTwins = false;
+  allowsEpochCollisions = false;
   /** Set to true if a replaced master and its promoted replica may both vote. See two-majorities.test.ts. */
   allowsTwoWinners = false;
   /** Each master's vote in each epoch, keyed by "nodeId@epoch". */
@@ -53,7 +53,7 @@ export class Invariants {
    * Checks the messages of a node's last step just before they are sent. Their votes and epochs must be on
    * disk by now.
    */
-  speaks(node: SimNode): void {
+  onSend(node: SimNode): void {
     for (const message of node.outgoing.splice(0)) {
       this.#checkVote(node, message);
       this.#checkEpochSaved(node, message);
@@ -61,7 +61,7 @@ export class Invariants {
   }
 
   /** Checks a node's state after a step. */
-  stepped(node: SimNode): void {
+  onStep(node: SimNode): void {
     const { state } = node.machine;
     const { currentEpoch, lastVoteEpoch, myself } = state;
     if (lastVoteEpoch > currentEpoch) this.world.fail(`${node.name}: lastVoteEpoch above currentEpoch`);
@@ -78,11 +78,11 @@ export class Invariants {
 
   /** Records that a node took or reclaimed slots in an atomic migration, with a reserved epoch. */
   onSlotsTaken(node: SimNode): void {
-    if (!this.allowsTwins) this.won(node);
+    if (!this.allowsEpochCollisions) this.onEpochWon(node);
   }
 
   /** Records that a node won the vote for its config epoch. Each epoch may have only one winner. */
-  won(node: SimNode): void {
+  onEpochWon(node: SimNode): void {
     const { configEpoch } = node.machine.state.myself;
     const other = this.#winners.get(configEpoch);
     if ((other ?? node.name) !== node.name && !this.allowsTwoWinners)
@@ -104,7 +104,7 @@ export class Invariants {
    * temporarily, because SETSLOT NODE takes an epoch without a vote. The nodes must resolve it once they
    * exchange heartbeats.
    */
-  collision(): string | undefined {
+  findCollision(): string | undefined {
     const claims = new Map<string, string>();
     for (const { name, running, machine } of this.world.nodes) {
       if (!running) continue;
@@ -191,7 +191,7 @@ export class Invariants {
       : `${myself.configEpoch} ${myself.slotsVersion} ${slots.leaving.size}`;
     if (node.claim === claim) return;
     node.claim = claim;
-    if (claim === "" || this.allowsTwins) return;
+    if (claim === "" || this.allowsEpochCollisions) return;
     for (const other of this.world.nodes) {
       if (other === node || !other.running) continue;
       const { myself: peer, slots: others } = other.machine.state;

@@ -9,7 +9,7 @@ const KEY = "key";
 const ranges = [{ start: SLOT, end: SLOT }];
 
 function write(world: World, name: string, version: number | undefined): void {
-  world.ledger.wrote(world.node(name), SLOT, KEY, version, false);
+  world.ledger.onWrite(world.node(name), SLOT, KEY, version, false);
   world.replication.write(world.node(name), { slot: SLOT, key: KEY, version });
   world.run(100);
 }
@@ -45,7 +45,7 @@ test("a master that was up to date during a forced claim must not delete its key
   const world = withKey();
   forceClaim(world, "m1");
   world.run(5000);
-  world.ledger.deletes(world.node("m0"), SLOT);
+  world.ledger.onDeleteSlotKeys(world.node("m0"), SLOT);
   expect(allowed(world)).toEqual([1]);
 });
 
@@ -53,7 +53,7 @@ test("without a forced claim, a master that was down must not delete its keys", 
   const world = withKey();
   world.crash("m0");
   world.restart("m0");
-  world.ledger.deletes(world.node("m0"), SLOT);
+  world.ledger.onDeleteSlotKeys(world.node("m0"), SLOT);
   expect(allowed(world)).toEqual([1]);
 });
 

@@ -17,7 +17,7 @@ type FinalVersion = Version | undefined;
 export class Ledger {
   readonly #allowedVersions = new Map<number, Map<string, Set<FinalVersion>>>();
   /** Masters that were replaced and have not learned of the failover yet. */
-  readonly #deposed = new Set<SimNode>();
+  readonly #replaced = new Set<SimNode>();
   /**
    * Promoted replicas whose master completed an atomic import and crashed before any node received its claim.
    * These replicas have the imported keys but do not own the slots.
@@ -47,18 +47,18 @@ export class Ledger {
   }
 
   /** Records a client write. If two nodes accept writes to the same key, either version may survive. */
-  wrote(node: SimNode, slot: number, key: string, version: FinalVersion, asking: boolean): void {
+  onWrite(node: SimNode, slot: number, key: string, version: FinalVersion, asking: boolean): void {
     this.forcedClaims.closeIfDecided(slot);
     this.#inheritedImports.get(node)?.delete(slot);
     const allowedVersions = this.allowedVersions(slot, key);
     const owner = this.ownerOf(slot);
     const { migrating } = owner?.machine.state.slots ?? {};
-    const isHis = asking
+    const isAuthoritative = asking
       ? owner !== undefined && migrating?.get(slot) === node.id && !owner.keys.has(slot, key)
       : owner === node;
     // A replaced master may still accept writes, which are lost when it learns of the failover.
-    const isReplaced = asking ? this.#deposed.has(node) : this.#isReplacedOwner(node, slot);
-    if (isHis && !isReplaced) allowedVersions.clear();
+    const isReplaced = asking ? this.#replaced.has(node) : this.#isReplacedOwner(node, slot);
+    if (isAuthoritative && !isReplaced) allowedVersions.clear();
     allowedVersions.add(version);
     // The rest applies to deletions. A promoted replica of a migration's source does not know of the
     // migration. A key that is deleted on that replica may therefore still exist on the target, and may
@@ -74,16 +74,16 @@ export class Ledger {
    * like any other write.
    */
   onKeyMigrated(target: SimNode, slot: number, key: string): void {
-    if (this.#deposed.has(target)) this.allowedVersions(slot, key).add(undefined);
+    if (this.#replaced.has(target)) this.allowedVersions(slot, key).add(undefined);
   }
 
   /** Records that a node starts to replicate from a master, which replaces its dataset. */
   onReplicate(node: SimNode): void {
     if (this.forcedClaims.leave(node))
       for (const slot of this.#allowedVersions.keys()) this.#discard(node, slot);
-    for (const slot of this.#inheritedImports.get(node) ?? []) this.clearsForImport(node, slot);
+    for (const slot of this.#inheritedImports.get(node) ?? []) this.onClearForImport(node, slot);
     this.#inheritedImports.delete(node);
-    this.#deposed.delete(node);
+    this.#replaced.delete(node);
     this.uninformed.delete(node);
   }
 
@@ -106,18 +106,18 @@ export class Ledger {
     for (const [key, allowedVersions] of this.#allowedVersions.get(slot) ?? []) {
       if (!allowedVersions.has(undefined)) continue;
       for (const node of this.mastersWithKey(slot, key))
-        if (this.#deposed.has(node) && this.forcedClaims.isParty(node, slot))
+        if (this.#replaced.has(node) && this.forcedClaims.isParty(node, slot))
           allowedVersions.add(node.keys.get(slot, key));
     }
   }
 
   /** A master is about to delete its keys of a slot that it lost. */
-  deletes(node: SimNode, slot: number): void {
+  onDeleteSlotKeys(node: SimNode, slot: number): void {
     if (this.forcedClaims.mayDiscard(node, slot)) this.#discard(node, slot);
   }
 
   /** A node is about to replace its keys of a slot with those of an atomic migration or a full sync. */
-  clearsForImport(node: SimNode, slot: number): void {
+  onClearForImport(node: SimNode, slot: number): void {
     const isUnprotected = this.#inheritedImports.get(node)?.delete(slot) === true;
     if (isUnprotected && node.keys.countIn(slot) > 0) this.#discard(node, slot);
   }
@@ -155,7 +155,7 @@ export class Ledger {
     const { myself, slots: table } = promoted.machine.state;
     const hasLost = promoted.keys.slots.some((slot) => old.taken.has(slot) && table.owner(slot) !== myself);
     if (hasLost || this.uninformed.has(old)) this.uninformed.add(promoted);
-    if (isMaster(old.machine.state.myself)) this.#deposed.add(old);
+    if (isMaster(old.machine.state.myself)) this.#replaced.add(old);
     this.forcedClaims.notePromotion(promoted, old, this.#allowedVersions.keys());
     const inherited = new Set<number>();
     this.#inheritedImports.set(promoted, inherited);
@@ -187,7 +187,7 @@ export class Ledger {
           if (version !== undefined) allowedVersions.add(version);
         // The key may end up absent if its only other copies are on masters that are allowed to delete them.
         if (own !== undefined || (!isOwner && oldVersion === undefined)) continue;
-        if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#deposed.has(node)))
+        if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#replaced.has(node)))
           allowedVersions.add(undefined);
       }
     }
@@ -195,7 +195,7 @@ export class Ledger {
 
   /** True for a replaced master that still claims the slot. It must discard these keys when it learns of the failover. */
   #isReplacedOwner(node: SimNode, slot: number): boolean {
-    return this.#deposed.has(node) && claims(node, slot) && !this.forcedClaims.isParty(node, slot);
+    return this.#replaced.has(node) && claims(node, slot) && !this.forcedClaims.isParty(node, slot);
   }
 
   /** Returns the masters that have the key, including masters that are down. */

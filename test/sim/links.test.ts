@@ -71,7 +71,7 @@ test("no Pub/Sub message is lost while two connections are merged into one", () 
       ["m0", []],
       ["m1", []],
     ]);
-    for (const { listener } of world.nodes) listener.add("news");
+    for (const { subscribers } of world.nodes) subscribers.add("news");
     for (let n = 0; n < 200; n++) {
       for (const { name, machine } of world.nodes) {
         if (!isLinked(world)) continue;
@@ -90,8 +90,8 @@ test("no Pub/Sub message is lost while two connections are merged into one", () 
     }
     world.run(100);
     expect(wanted.get("m0")!.length).toBeGreaterThan(50);
-    for (const { name, listener } of world.nodes)
-      expect(wanted.get(name)!.filter((payload) => !listener.received.has(payload))).toEqual([]);
+    for (const { name, subscribers } of world.nodes)
+      expect(wanted.get(name)!.filter((payload) => !subscribers.received.has(payload))).toEqual([]);
   }
 });
 
@@ -119,7 +119,7 @@ test("both ends detect a silently dropped connection and reconnect", () => {
     world.run(1000);
     const [connection] = world.node("m0").connections;
     const other = connection!.peer.node;
-    world.wires.freeze(connection!);
+    world.network.freeze(connection!);
     world.runUntil(() => connection!.isClosed && connection!.peer.isClosed && isLinked(world), 4000);
     world.run(1000);
     expect(between(world, "m0", other.name)).toBe(1);

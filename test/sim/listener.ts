@@ -10,16 +10,16 @@ import {
 import { bytesOf, byteText } from "../../src/resp/byte-text.ts";
 
 /** Returns the bus subscription key for a name. A name that ends in `*` is a pattern. */
-export const markOf = (name: string): SubscriptionKey =>
+export const subscriptionKeyOf = (name: string): SubscriptionKey =>
   name.endsWith("*") ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), false);
 
-export class Listener {
+export class Subscribers {
   readonly #names = new Set<string>();
   #interest: Interest | undefined;
   /** Payloads of the messages that matched a subscription. */
   readonly received = new Set<string>();
   /** Number of messages that matched no subscription. */
-  vainCount = 0;
+  unmatchedCount = 0;
 
   /** Subscribes to a channel or pattern. Returns true if the subscription is new. */
   add(name: string): boolean {
@@ -34,7 +34,7 @@ export class Listener {
   }
 
   get interest(): Interest | undefined {
-    this.#interest ??= buildInterest(this.#names.size, Array.from(this.#names, markOf));
+    this.#interest ??= buildInterest(this.#names.size, Array.from(this.#names, subscriptionKeyOf));
     return this.#interest;
   }
 
@@ -44,6 +44,6 @@ export class Listener {
       name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name,
     );
     if (isWanted) this.received.add(byteText(payload));
-    else this.vainCount++;
+    else this.unmatchedCount++;
   }
 }

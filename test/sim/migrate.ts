@@ -42,7 +42,7 @@ export function* migrate(world: World, migration: Migration): Script<string> {
   if (keys.length === 0) return "NOKEY";
   for (const key of keys) source.sending.add(key);
   const errors = yield* send(world, migration, keys);
-  while (isUp() && !source.awake) yield POSTPONE_MS;
+  while (isUp() && !source.isResponsive) yield POSTPONE_MS;
   if (!isUp()) return NO_ANSWER;
   for (const key of keys) source.sending.delete(key);
   if (errors === undefined) return NO_ANSWER;
@@ -65,20 +65,20 @@ function* send(
 ): Script<readonly (string | undefined)[] | undefined> {
   const { source, target, slot, replace } = migration;
   const versions = keys.map((key) => source.keys.get(slot, key)!);
-  if (!world.wires.areConnected(source, target)) {
+  if (!world.network.areConnected(source, target)) {
     yield TIMEOUT_MS;
     return undefined;
   }
-  yield world.wires.delay();
-  if (!target.awake) {
+  yield world.network.delay();
+  if (!target.isResponsive) {
     yield TIMEOUT_MS;
     return undefined;
   }
   const { incarnation } = target;
   const errors = keys.map((key, n) => store(world, target, slot, key, versions[n]!, replace));
-  yield world.wires.delay();
+  yield world.network.delay();
   const isReplyReceived =
-    target.incarnation === incarnation && target.running && world.wires.canReach(target, source);
+    target.incarnation === incarnation && target.running && world.network.canReach(target, source);
   return isReplyReceived ? errors : undefined;
 }
 

@@ -39,7 +39,7 @@ function request(world: World, client: SimClient, job: Job): Done {
 }
 
 const write = (world: World, client: SimClient, n: number): Done =>
-  request(world, client, { slot: SLOT, keys: [keyName(SLOT, n)], does: "write" });
+  request(world, client, { slot: SLOT, keys: [keyName(SLOT, n)], operation: "write" });
 
 function set(world: World, name: string, to: "importing" | "migrating" | "node", other: string): void {
   expect(world.ask(name, setSlot(SLOT, to, world.node(other)))).toEqual({ status: "OK" });
@@ -72,9 +72,9 @@ test("clients never read a stale or missing key while slots migrate back and for
     // Each client has its own slot, so every read must return that client's last write.
     const ends = clients.map((client, i) =>
       world.spawn(
-        load(world, client, random, [slots[i]!], KEYS, ({ keys, does }, { versions }) => {
+        load(world, client, random, [slots[i]!], KEYS, ({ keys, operation }, { versions }) => {
           for (const [n, key] of keys.entries()) {
-            if (does !== "read") last.set(key, versions[n]);
+            if (operation !== "read") last.set(key, versions[n]);
             else if (last.get(key) !== versions[n]) world.fail(`stale read of ${key}`);
           }
         }),

@@ -135,8 +135,8 @@ function* send(
   keys: readonly string[],
   replace: boolean,
 ): Script<string> {
-  yield world.wires.delay();
-  if (!source.awake) throw new StepFailed(`no answer from ${source.name}`);
+  yield world.network.delay();
+  if (!source.isResponsive) throw new StepFailed(`no answer from ${source.name}`);
   // MIGRATE runs as a separate script, because it continues on the source even if the tool is killed.
   const answers: string[] = [];
   const run = function* (): Script {
@@ -145,7 +145,7 @@ function* send(
   world.spawn(run());
   for (;;) {
     const [answer] = answers;
-    yield answer === undefined ? POLL_MS : world.wires.delay();
+    yield answer === undefined ? POLL_MS : world.network.delay();
     if (answer !== undefined) return answer;
   }
 }
@@ -154,6 +154,6 @@ function* send(
 export function knownMasters(world: World, entry: SimNode): SimNode[] {
   const known = entry.machine.state.nodes;
   return world.nodes.filter(
-    (node) => node.awake && known.has(node.id) && isMaster(node.machine.state.myself),
+    (node) => node.isResponsive && known.has(node.id) && isMaster(node.machine.state.myself),
   );
 }

@@ -3,7 +3,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { bytesOf } from "../../src/resp/byte-text.ts";
 import { pickSeed, Random } from "../support/random.ts";
-import { markOf } from "./listener.ts";
+import { subscriptionKeyOf } from "./listener.ts";
 import { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -19,7 +19,7 @@ function publish(world: World, from: string, channel: string, payload: string): 
  */
 function subscribe(world: World, at: string, name: string, confirmed: () => void): void {
   const node = world.node(at);
-  if (node.listener.add(name)) world.feed(node, { type: "subscribed", key: markOf(name) });
+  if (node.subscribers.add(name)) world.feed(node, { type: "subscribed", key: subscriptionKeyOf(name) });
   const number = node.machine.state.lastSubscription;
   const poll = (): void => {
     if (node.machine.state.knownSubscription >= number) confirmed();
@@ -36,7 +36,7 @@ const SHORT_MS = 3000;
 
 function pauseRandomNode(world: World, random: Random): void {
   const { name } = random.pick(world.nodes);
-  if (!world.node(name).awake) return;
+  if (!world.node(name).isResponsive) return;
   world.pause(name);
   world.later(random.between(1, SHORT_MS), () => world.resume(name));
 }
@@ -50,7 +50,7 @@ const sentBy = (world: World, name: string): number =>
   world.node(name).machine.state.sent.get("publish") ?? 0;
 
 /** Publishes from m0 every 10 ms for `forMs`. */
-function chatter(world: World, forMs: number, channel = "noise"): void {
+function publishSteadily(world: World, forMs: number, channel = "noise"): void {
   for (let n = 0; n < forMs / 10; n++) {
     publish(world, "m0", channel, `${world.nowMs}`);
     world.run(10);
@@ -62,16 +62,16 @@ describe("a publishing node", () => {
     const world = new World({ seed: 1, masters: 10, compact: true });
     subscribe(world, "m3", "noise", () => {});
     subscribe(world, "m4", "noi*", () => {});
-    chatter(world, 1000);
+    publishSteadily(world, 1000);
     const before = sentBy(world, "m0");
-    chatter(world, 10_000);
+    publishSteadily(world, 10_000);
     expect(sentBy(world, "m0") - before).toBe(2 * 1000);
-    for (const name of ["m3", "m4"]) expect(world.node(name).listener.received.size).toBe(1100);
+    for (const name of ["m3", "m4"]) expect(world.node(name).subscribers.received.size).toBe(1100);
   });
 
   test("broadcasts to nodes that do not advertise subscriptions, such as redis-servers", () => {
     const world = new World({ seed: 2, masters: 5, compact: false });
-    chatter(world, 2000);
+    publishSteadily(world, 2000);
     expect(sentBy(world, "m0")).toBe(4 * 200);
   });
 
@@ -80,14 +80,14 @@ describe("a publishing node", () => {
     for (let n = 0; n < 10; n++) publish(world, "m0", "news", String(n));
     world.run(100);
     expect(world.node("m0").machine.state.sent.has("interestRequest")).toBe(false);
-    expect(world.node("m1").listener.vainCount).toBe(10);
+    expect(world.node("m1").subscribers.unmatchedCount).toBe(10);
   });
 });
 
 describe("a subscribing client", () => {
   test("gets its confirmation after one bus round trip while another node publishes", () => {
     const world = new World({ seed: 4, masters: 3, delayMs: [5, 5], compact: true });
-    chatter(world, 1000);
+    publishSteadily(world, 1000);
     const askedMs = world.nowMs;
     let confirmedMs = 0;
     subscribe(world, "m1", "news", () => (confirmedMs = world.nowMs));
@@ -96,12 +96,12 @@ describe("a subscribing client", () => {
     expect(confirmedMs - askedMs).toBeLessThan(11);
     publish(world, "m0", "news", "at once");
     world.run(6);
-    expect(world.node("m1").listener.received.has("at once")).toBe(true);
+    expect(world.node("m1").subscribers.received.has("at once")).toBe(true);
   });
 
   test("waits only briefly for a paused publisher, and receives its messages after it resumes", () => {
     const world = new World({ seed: 5, masters: 3, nodeTimeoutMs: 15_000, compact: true });
-    chatter(world, 1000);
+    publishSteadily(world, 1000);
     world.pause("m0");
     const askedMs = world.nowMs;
     let confirmedMs = 0;
@@ -109,10 +109,10 @@ describe("a subscribing client", () => {
     world.runUntil(() => confirmedMs > 0, 1300);
     expect(confirmedMs - askedMs).toBeGreaterThan(500);
     // Publish first after resuming, before m0 processes any bus message.
-    world.node("m0").asleep!.unshift(() => publish(world, "m0", "news", "late"));
+    world.node("m0").pausedEvents!.unshift(() => publish(world, "m0", "news", "late"));
     world.resume("m0");
     world.run(10);
-    expect(world.node("m1").listener.received.has("late")).toBe(true);
+    expect(world.node("m1").subscribers.received.has("late")).toBe(true);
   });
 
   test("gets its confirmation immediately if no node publishes", () => {
@@ -139,8 +139,8 @@ describe("a subscribing client", () => {
       /** The confirmed subscriptions, as "node channel". */
       const subscribed = new Set<string>();
       const publishSome = (): void => {
-        const { name, awake } = random.pick(world.nodes);
-        if (!awake) return;
+        const { name, isResponsive } = random.pick(world.nodes);
+        if (!isResponsive) return;
         const channel = random.pick(channels);
         const payload = `${name} ${world.nowMs} ${random.unit()}`;
         for (const node of world.nodes)
@@ -149,17 +149,17 @@ describe("a subscribing client", () => {
         publish(world, name, channel, payload);
       };
       const change = (): void => {
-        const { name, awake, listener } = random.pick(world.nodes);
+        const { name, isResponsive, subscribers } = random.pick(world.nodes);
         const index = random.below(names.length);
         const key = `${name} ${channels[index]!}`;
-        if (!awake) return;
+        if (!isResponsive) return;
         const number = ++changes;
         lastChange.set(key, number);
         if (!subscribed.has(key)) return subscribe(world, name, names[index]!, () => subscribed.add(key));
         // Unsubscribe after a delay, so that messages in flight are still recorded.
         subscribed.delete(key);
         world.later(10_000, () => {
-          if (lastChange.get(key) === number) listener.remove(names[index]!);
+          if (lastChange.get(key) === number) subscribers.remove(names[index]!);
         });
       };
       for (let n = 0; n < 3000; n++) {
@@ -175,7 +175,7 @@ describe("a subscribing client", () => {
       for (const { name } of world.nodes) world.resume(name);
       world.run(1000);
       expect(wanted.length).toBeGreaterThan(100);
-      expect(wanted.filter(([name, payload]) => !world.node(name).listener.received.has(payload))).toEqual(
+      expect(wanted.filter(([name, payload]) => !world.node(name).subscribers.received.has(payload))).toEqual(
         [],
       );
     },

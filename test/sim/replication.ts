@@ -6,7 +6,7 @@ import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./surroundings.ts";
-import type { Wires } from "./wires.ts";
+import type { Network } from "./wires.ts";
 
 /** A write to one key. An undefined `version` deletes the key. */
 export interface Change {
@@ -33,9 +33,9 @@ export interface MigrationRecord {
 export class Replication {
   constructor(
     private readonly world: WorldContext,
-    private readonly wires: Wires,
+    private readonly network: Network,
     /** Called for each write on a master, but not for replicated writes. */
-    private readonly wrote: (node: SimNode, change: Change) => void,
+    private readonly onWrite: (node: SimNode, change: Change) => void,
   ) {}
 
   follow(node: SimNode, master: NodeId, sharesHistory: boolean): void {
@@ -53,7 +53,7 @@ export class Replication {
   }
 
   /** Handles a crash. Changes in flight to the node's replicas are lost. */
-  died(node: SimNode): void {
+  onCrash(node: SimNode): void {
     this.unlink(node);
     for (const replica of this.#replicasOf(node)) if (replica.changesInFlight > 0) this.unlink(replica);
   }
@@ -70,7 +70,7 @@ export class Replication {
   write(node: SimNode, change: Change): void {
     node.offset++;
     this.#apply(node, change);
-    this.wrote(node, change);
+    this.onWrite(node, change);
   }
 
   note(node: SimNode, note: MigrationRecord): void {
@@ -94,7 +94,7 @@ export class Replication {
       if (isReplicated || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
       else this.world.later(1, poll);
     };
-    this.world.later(this.wires.delay(), poll);
+    this.world.later(this.network.delay(), poll);
   }
 
   /** Does nothing: asynchronous replication has no acknowledgements to fence. */
@@ -114,7 +114,7 @@ export class Replication {
    */
   report(node: SimNode, nodeNowMs: number): ReplicationFacts {
     const master = this.#masterOf(node);
-    const connected = master !== undefined && this.wires.areConnected(node, master);
+    const connected = master !== undefined && this.network.areConnected(node, master);
     if (!connected || (node.missed && !node.stuck)) {
       if (node.fullSync !== "none") this.unlink(node);
     }
@@ -146,10 +146,14 @@ export class Replication {
   #startFullSync(node: SimNode, master: SimNode): void {
     const { session } = node;
     const { incarnation } = master;
-    node.fullSync = "underway";
-    this.world.later(this.wires.delay(), () => {
+    node.fullSync = "inProgress";
+    this.world.later(this.network.delay(), () => {
       if (node.session !== session || !node.running) return;
-      if (!master.awake || master.incarnation !== incarnation || !this.wires.areConnected(node, master))
+      if (
+        !master.isResponsive ||
+        master.incarnation !== incarnation ||
+        !this.network.areConnected(node, master)
+      )
         return this.unlink(node);
       const keys = master.keys.copy();
       const staged = master.staged.copy();
@@ -179,7 +183,7 @@ export class Replication {
     const { offset } = node;
     for (const replica of this.#replicasOf(node)) {
       if (replica.stuck) replica.missed = true;
-      else if (replica.fullSync === "none" || !this.wires.areConnected(node, replica)) this.unlink(replica);
+      else if (replica.fullSync === "none" || !this.network.areConnected(node, replica)) this.unlink(replica);
       else {
         this.#ship(replica, () => {
           replica.offset = offset;
@@ -204,13 +208,13 @@ export class Replication {
   #ship(node: SimNode, arrive: () => void): void {
     const { session } = node;
     const { nowMs } = this.world;
-    const atMs = Math.max(node.streamClearAtMs, nowMs + this.wires.delay());
-    node.streamClearAtMs = atMs;
+    const atMs = Math.max(node.nextArrivalAtMs, nowMs + this.network.delay());
+    node.nextArrivalAtMs = atMs;
     node.changesInFlight++;
     this.world.later(atMs - nowMs, () => {
       if (node.session !== session || !node.running) return;
       node.changesInFlight--;
-      if (node.awake) arrive();
+      if (node.isResponsive) arrive();
       else this.unlink(node);
     });
   }

@@ -4,7 +4,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
 import { startMigration, SLOTS } from "./whole-slots/strikes.ts";
-import { rest } from "./whole-slots/rest.ts";
+import { verifyConvergence } from "./whole-slots/rest.ts";
 import type { Script } from "./script.ts";
 import { World, type WorldOptions } from "./world.ts";
 
@@ -28,7 +28,7 @@ test("a replica that is elected while its master imports or exports slots gets a
       world.run(new Random(seed).between(0, 150));
       world.ask(name, { type: "failover", how: "force" });
       world.run(3000); // the invariants are checked after each event
-      rest(world);
+      verifyConvergence(world);
     }
   }
 });
@@ -43,7 +43,7 @@ test("a migration in a minority partition waits, even if the partition is new, a
   world.heal();
   world.runUntil(() => move.machine.isOver, 2000);
   expect(move.machine.phase).toBe("done");
-  rest(world);
+  verifyConvergence(world);
 });
 
 test("a source that lost power recovers the pending transfer from its dataset and resolves it", () => {
@@ -59,7 +59,7 @@ test("a source that lost power recovers the pending transfer from its dataset an
     expect([...world.node("m0").machine.state.slots.leaving.keys()]).toEqual([...SLOTS]);
     world.run(6000);
     world.restart("m1");
-    rest(world);
+    verifyConvergence(world);
   }
 });
 
@@ -85,7 +85,7 @@ test("continuous migrations do not delay a failover, and they continue after it"
     world.run(3000);
     expect(moves).toBeGreaterThan(5);
     end();
-    rest(world);
+    verifyConvergence(world);
   }
 });
 
@@ -103,7 +103,7 @@ describe("a replica of the source is elected promptly although the masters have 
       world.run(100);
       world.ask("r0", { type: "failover", how: "force" });
       world.runUntil(isElected(world), 700);
-      rest(world);
+      verifyConvergence(world);
     }
   });
 

@@ -3,10 +3,10 @@
 // must be on its slot's owner with a version that ledger.ts allows.
 import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
-import { reshard, stumble } from "./reshard.ts";
+import { reshard, killAndRestart } from "./reshard.ts";
 import type { Script } from "./script.ts";
 import { repairAndVerify } from "./settle.ts";
-import { moveAround } from "./whole-slots/chaos.ts";
+import { migrateRandomly } from "./whole-slots/chaos.ts";
 import { World } from "./world.ts";
 
 const FAULTS = 30;
@@ -14,13 +14,13 @@ const KEYS_PER_SLOT = 5;
 const CLIENTS = 4;
 
 /** An additional script that runs concurrently with the load. */
-type Guest = (world: World, random: Random, slots: readonly number[]) => Script;
+type ExtraScript = (world: World, random: Random, slots: readonly number[]) => Script;
 
-type Misfortunes = (world: World, random: Random, slots: readonly number[]) => void;
+type FaultInjector = (world: World, random: Random, slots: readonly number[]) => void;
 
 /** Injects a random fault, ends a fault, or starts a normal manual failover. */
-function accident(world: World, random: Random): void {
-  const { name, awake } = random.pick(world.nodes);
+function injectAccident(world: World, random: Random): void {
+  const { name, isResponsive } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
   const some = world.nodes.filter(() => random.chance(0.3)).map((node) => node.name);
   random.weighted<() => void>([
@@ -36,17 +36,17 @@ function accident(world: World, random: Random): void {
     [1, () => () => world.jumpClock(name, random.between(-20_000, 20_000))],
     [1, () => () => world.fillDisk(name)],
     [3, () => () => world.freeDisk(name)],
-    [3, () => () => awake && world.ask(name, { type: "failover", how: "normal" })],
+    [3, () => () => isResponsive && world.ask(name, { type: "failover", how: "normal" })],
   ])();
 }
 
 /** Sends a risky operator command (40% of the calls), or injects an ordinary fault. */
-function blunder(world: World, random: Random, slots: readonly number[]): void {
-  if (random.chance(0.6)) return accident(world, random);
-  const { name, awake } = random.pick(world.nodes);
-  const { id: node, awake: isTargetAwake } = random.pick(world.nodes);
+function injectOperatorError(world: World, random: Random, slots: readonly number[]): void {
+  if (random.chance(0.6)) return injectAccident(world, random);
+  const { name, isResponsive } = random.pick(world.nodes);
+  const { id: node, isResponsive: isTargetAwake } = random.pick(world.nodes);
   const slot = random.pick(slots);
-  if (!awake) return;
+  if (!isResponsive) return;
   random.weighted<() => void>([
     [1, () => () => world.ask(name, { type: "failover", how: "force" })],
     [1, () => () => world.ask(name, { type: "bumpEpoch" })],
@@ -59,22 +59,22 @@ function blunder(world: World, random: Random, slots: readonly number[]): void {
   ])();
 }
 
-function survive(seed: number, misfortune: Misfortunes, guest?: Guest): void {
+function runWithFaults(seed: number, injectFault: FaultInjector, extraScript?: ExtraScript): void {
   const random = new Random(seed);
   const masters = random.between(3, 4);
   const world = new World({ seed, masters, replicas: masters, spares: random.below(2), delayMs: [1, 40] });
   const share = 16_384 / masters;
   const slots = [0, 1, 2, Math.round(share), Math.round(share) + 1, 16_383];
   for (const slot of slots) world.invariants.watched.add(slot);
-  world.invariants.allowsTwins = true;
+  world.invariants.allowsEpochCollisions = true;
   const clients = Array.from({ length: CLIENTS }, () => new SimClient(world, random));
   const ends = clients.map((client) => world.spawn(load(world, client, random, slots, KEYS_PER_SLOT)));
   world.run(2000);
   for (let tools = random.between(1, 2); tools > 0; tools--)
-    ends.push(world.spawn(stumble(world, random, () => reshard(world, random, slots))));
-  if (guest !== undefined) ends.push(world.spawn(guest(world, random, slots)));
+    ends.push(world.spawn(killAndRestart(world, random, () => reshard(world, random, slots))));
+  if (extraScript !== undefined) ends.push(world.spawn(extraScript(world, random, slots)));
   for (let n = 0; n < FAULTS; n++) {
-    misfortune(world, random, slots);
+    injectFault(world, random, slots);
     world.run(random.between(10, 3000));
   }
   for (const end of ends) end();
@@ -85,8 +85,9 @@ function survive(seed: number, misfortune: Misfortunes, guest?: Guest): void {
 
 /** Each runs one seed, and throws an error that names the seed when a check fails. */
 export const SCENARIOS: Readonly<Record<string, (seed: number) => void>> = {
-  faults: (seed) => survive(seed, accident),
-  "faults and operator errors": (seed) => survive(seed, blunder),
-  "faults during atomic migrations": (seed) => survive(seed, accident, moveAround),
-  "faults and operator errors during atomic migrations": (seed) => survive(seed, blunder, moveAround),
+  faults: (seed) => runWithFaults(seed, injectAccident),
+  "faults and operator errors": (seed) => runWithFaults(seed, injectOperatorError),
+  "faults during atomic migrations": (seed) => runWithFaults(seed, injectAccident, migrateRandomly),
+  "faults and operator errors during atomic migrations": (seed) =>
+    runWithFaults(seed, injectOperatorError, migrateRandomly),
 };

@@ -18,7 +18,7 @@ export function* reshard(world: World, random: Random, slots: readonly number[])
     // assign it every slot. A node with a stale view may still see a promoted replica as a replica, so fix
     // would not notice that this master is down.
     const { isCurrent, nodes } = entry.machine.state;
-    if (!entry.awake || !isCurrent || nodes.size < world.nodes.length / 2) continue;
+    if (!entry.isResponsive || !isCurrent || nodes.size < world.nodes.length / 2) continue;
     if (random.chance(0.15)) {
       yield* attempt(fix(world, entry));
       continue;
@@ -42,7 +42,7 @@ export function* reshard(world: World, random: Random, slots: readonly number[])
 }
 
 /** Runs a script repeatedly, killing it after a random time and starting it again. */
-export function* stumble(world: World, random: Random, begin: () => Script): Script {
+export function* killAndRestart(world: World, random: Random, begin: () => Script): Script {
   for (;;) {
     const tool = begin();
     const diesAtMs = world.nowMs + random.between(50, 4000);

@@ -2,7 +2,7 @@
 // master has lost its in-memory data, so it asks its replicas for their offsets and lets a replica take over.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
-import { startInSync, untilWritten } from "./acked-chaos.ts";
+import { startInSync, untilWriteAcked } from "./acked-chaos.ts";
 
 setDefaultTimeout(120_000);
 
@@ -14,7 +14,7 @@ test("a restarted master does not wait for the replica of another master that ha
   world.crash("m0");
   world.run(200);
   world.restart("m0");
-  untilWritten(shards, 0, 3000);
+  untilWriteAcked(shards, 0, 3000);
   expect(world.ownerOf(0)).toBe("r0");
 });
 
@@ -31,7 +31,7 @@ test("a restarted master does not wait for a replica of its own former master th
   world.crash("s2");
   world.run(200);
   world.restart("s2");
-  untilWritten(shards, 0, 3000);
+  untilWriteAcked(shards, 0, 3000);
 });
 
 test("a shard recovers when its new master restarts after only one replica has synchronized with it", () => {
@@ -42,14 +42,14 @@ test("a shard recovers when its new master restarts after only one replica has s
   world.crash("m0");
   world.runUntil(() => replicas.some(hasWon), 20_000);
   const winner = world.node(replicas.find(hasWon)!);
-  const [near, far] = replicas.filter((name) => !hasWon(name)).map((name) => world.node(name));
-  world.cut(winner.name, far!.name);
-  world.runUntil(() => near!.following === winner.id && near!.fullSync === "complete", 3000);
+  const [synced, unsynced] = replicas.filter((name) => !hasWon(name)).map((name) => world.node(name));
+  world.cut(winner.name, unsynced!.name);
+  world.runUntil(() => synced!.following === winner.id && synced!.fullSync === "complete", 3000);
   world.crash(winner.name); // before it has announced its in-sync replicas
   world.run(200);
   world.heal();
   for (const name of [winner.name, "m0"]) world.restart(name);
-  untilWritten(shards, 0, 10_000);
+  untilWriteAcked(shards, 0, 10_000);
 });
 
 test.each(["restarts immediately", "stays down"])(

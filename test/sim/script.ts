@@ -14,13 +14,13 @@ const TIMEOUT_MS = 2000;
  * @returns the result, or undefined if no reply arrived; `act` may still have run
  */
 export function* call<T>(world: World, node: SimNode, act: () => T): Script<T | undefined> {
-  yield world.wires.delay();
+  yield world.network.delay();
   const { incarnation } = node;
-  if (!node.awake) {
+  if (!node.isResponsive) {
     yield TIMEOUT_MS;
     return undefined;
   }
   const answer = act();
-  yield world.wires.delay();
+  yield world.network.delay();
   return node.running && node.incarnation === incarnation ? answer : undefined;
 }

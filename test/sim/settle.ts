@@ -14,7 +14,7 @@ const SETTLE_MS = 90_000;
 const ROUNDS = 24;
 
 /** Ends all faults, and sends CLUSTER MEET for each node that another node does not know. */
-export function calm(world: World): void {
+export function endFaults(world: World): void {
   world.heal();
   for (const node of world.nodes) {
     world.freeDisk(node.name);
@@ -29,10 +29,10 @@ export function calm(world: World): void {
 }
 
 /** Waits for the one-minute bans of CLUSTER FORGET to expire, then rejoins the forgotten nodes. */
-export function forgive(world: World): void {
+export function rejoinForgotten(world: World): void {
   const hasForgotten = world.nodes.some(({ machine }) => machine.state.blacklist.size > 0);
   world.run(hasForgotten ? 61_000 : 15_000);
-  calm(world);
+  endFaults(world);
   world.run(5000);
 }
 
@@ -62,7 +62,7 @@ export function openSlots(world: World): string[] {
  * Resolves the key conflicts that `fix` found, as an operator would: keeps the newest allowed version and
  * deletes the other.
  */
-function decideConflicts(world: World): void {
+function resolveConflicts(world: World): void {
   for (const { slot, keys, nodes } of world.conflicts.splice(0)) {
     for (const key of keys) {
       const allowedVersions = world.ledger.allowedVersions(slot, key);
@@ -82,15 +82,15 @@ function decideConflicts(world: World): void {
  * accepts every key.
  */
 export function repairAndVerify(world: World): void {
-  calm(world);
-  forgive(world);
-  const collision = world.invariants.collision();
+  endFaults(world);
+  rejoinForgotten(world);
+  const collision = world.invariants.findCollision();
   if (collision !== undefined) world.fail(collision);
   let problem: string | undefined = "not checked yet";
   for (let round = 0; round < ROUNDS && problem !== undefined; round++) {
     const searchOwners = round % 2 === 1;
     const error = finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners })), SETTLE_MS);
-    decideConflicts(world);
+    resolveConflicts(world);
     world.run(5000);
     problem = error ?? world.disagreement() ?? openSlots(world)[0] ?? world.ledger.findViolation();
   }

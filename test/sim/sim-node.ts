@@ -5,8 +5,8 @@ import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
 import type { NodesConf } from "../../src/cluster/nodes-conf.ts";
 import { SimKeys } from "./keys.ts";
-import { Listener } from "./listener.ts";
-import type { NodeMoves } from "./whole-slots/node-moves.ts";
+import { Subscribers } from "./listener.ts";
+import type { NodeMigrations } from "./whole-slots/node-moves.ts";
 import type { SimConnection } from "./wires.ts";
 
 export class SimNode {
@@ -42,16 +42,16 @@ export class SimNode {
   readonly leaving = new Map<number, NodeId>();
   /** All slots that this node has ever imported atomically. */
   readonly taken = new Set<number>();
-  migrations!: NodeMoves;
+  migrations!: NodeMigrations;
   readonly connections = new Set<SimConnection>();
   incarnation = 0;
   /** Events queued while the node is paused. Undefined if it is not paused. */
-  asleep: (() => void)[] | undefined;
+  pausedEvents: (() => void)[] | undefined;
   /** The replication offset. Each change counts as one byte. */
   offset = 0;
   following: NodeId | undefined;
   /** State of the full sync from the master. */
-  fullSync: "none" | "underway" | "complete" = "none";
+  fullSync: "none" | "inProgress" | "complete" = "none";
   /**
    * Name of the node whose dataset this node's dataset derives from. Either node may be ahead of the other.
    */
@@ -63,7 +63,7 @@ export class SimNode {
   /** Number of replicated changes in flight to this node. */
   changesInFlight = 0;
   /** Earliest arrival time of the next replicated change, which keeps the stream in order. */
-  streamClearAtMs = 0;
+  nextArrivalAtMs = 0;
   /** When the replication link was last up. Undefined if it has not been up since the process started. */
   masterSeenAtMs: number | undefined;
   writesPaused = false;
@@ -78,7 +78,7 @@ export class SimNode {
   /** Keys that MIGRATE is transferring. Writes to them are postponed. */
   readonly sending = new Set<string>();
   readonly log: string[] = [];
-  readonly listener = new Listener();
+  readonly subscribers = new Subscribers();
 
   constructor(
     readonly name: string,
@@ -93,7 +93,7 @@ export class SimNode {
   }
 
   /** True if the node is running and not paused. */
-  get awake(): boolean {
-    return this.running && this.asleep === undefined;
+  get isResponsive(): boolean {
+    return this.running && this.pausedEvents === undefined;
   }
 }

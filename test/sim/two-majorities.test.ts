@@ -4,7 +4,7 @@
 // side therefore has a majority.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
-import { startShards, untilWritten } from "./acked-chaos.ts";
+import { startShards, untilWriteAcked } from "./acked-chaos.ts";
 import { SLOTS } from "./acked-streams.ts";
 import { World } from "./world.ts";
 
@@ -47,7 +47,7 @@ test("with cluster-write-acks, two winners of one epoch lose no acknowledged wri
   world.heal();
   world.runUntil("agreed", 20_000);
   for (const slot of SLOTS) {
-    untilWritten(shards, slot, 20_000);
+    untilWriteAcked(shards, slot, 20_000);
     expect(streams.checkAckedWrites(world.ledger.ownerOf(slot)!, slot)).toBeUndefined();
   }
 });

@@ -7,7 +7,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { competingCandidatesOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
-import { startShards, startInSync, type Shards, untilWritten } from "./acked-chaos.ts";
+import { startShards, startInSync, type Shards, untilWriteAcked } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -32,10 +32,10 @@ function voted(how: "failed" | "manual", replicas = 6): Shards {
   return shards;
 }
 
-function expectLedBy(shards: Shards, name: string): void {
+function expectMaster(shards: Shards, name: string): void {
   const { world, streams } = shards;
   world.runUntil("agreed", LONG_MS);
-  untilWritten(shards, 0, LONG_MS);
+  untilWriteAcked(shards, 0, LONG_MS);
   expect([world.ownerOf(0), streams.checkAckedWrites(world.node(name), 0)]).toEqual([name, undefined]);
 }
 
@@ -53,7 +53,7 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
       world.restart("r3");
       world.run(LONG_MS);
       world.heal();
-      expectLedBy(shards, "r0");
+      expectMaster(shards, "r0");
     },
   );
 
@@ -74,7 +74,7 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
     world.runUntil(() => world.node("r3").following === world.node("r0").id, LONG_MS);
     expect(log.filter((line) => line.startsWith("Starting a failover election"))).toEqual([]);
     world.runUntil("agreed", LONG_MS);
-    untilWritten(shards, 0, LONG_MS);
+    untilWriteAcked(shards, 0, LONG_MS);
     expect(shards.streams.checkAckedWrites(world.ledger.ownerOf(0)!, 0)).toBeUndefined();
   });
 });
@@ -84,7 +84,7 @@ describe("a candidate that crashes before it wins", () => {
     const shards = voted("manual");
     shards.world.crash("r0");
     shards.world.run(LONG_MS);
-    expect(() => untilWritten(shards, 0, 1000)).toThrow("not within");
+    expect(() => untilWriteAcked(shards, 0, 1000)).toThrow("not within");
     expect(shards.world.node("r3").log.filter((line) => line.includes("may have taken over"))).toHaveLength(
       1,
     );
@@ -94,7 +94,7 @@ describe("a candidate that crashes before it wins", () => {
   test("reports the lost election after its restart, and writes resume", () => {
     const shards = died();
     shards.world.restart("r0");
-    expectLedBy(shards, "m0");
+    expectMaster(shards, "m0");
   });
 
   test("no longer fences its sibling once cluster-write-acks is 0", () => {
@@ -109,7 +109,7 @@ describe("a candidate that crashes before it wins", () => {
     const { world } = shards;
     const { id } = world.node("r0");
     for (const { name, running } of world.nodes) if (running) world.ask(name, { type: "forget", node: id });
-    expectLedBy(shards, "m0");
+    expectMaster(shards, "m0");
   });
 });
 
@@ -150,7 +150,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
 test("a replica that is not yet in sync cannot complete a manual failover without its sibling's reply", () => {
   const shards = startShards(1, { seed: 1, replicas: 6, delayMs: [10, 10] });
   const { world } = shards;
-  untilWritten(shards, 0, 5000);
+  untilWriteAcked(shards, 0, 5000);
   shards.streams.save(world.node("r0")); // a replica without any data refuses the failover
   world.crash("r0");
   world.run(1000);
@@ -190,7 +190,7 @@ test("a sibling that replied to two isolated winners acknowledges no write of th
   world.restart("m0");
   world.run(LONG_MS);
   expect(world.node("m0").following).toBe(world.node(earlier).id);
-  expect(() => untilWritten(shards, 0, 1000)).toThrow("not within");
+  expect(() => untilWriteAcked(shards, 0, 1000)).toThrow("not within");
 });
 
 test("a winner acknowledges no write while a sibling can still win with the offset that the winner reported to it", () => {
@@ -203,7 +203,7 @@ test("a winner acknowledges no write while a sibling can still win with the offs
   world.ask("m1", { type: "bumpEpoch" }); // r3 retries its election until the masters may vote again
   world.runUntil(() => isMaster(stateOf(world, "r3").myself), LONG_MS);
   world.heal();
-  expectLedBy(shards, "r3");
+  expectMaster(shards, "r3");
 });
 
 test("a candidate that cannot save its promotion acknowledges its master's writes again", () => {
@@ -211,7 +211,7 @@ test("a candidate that cannot save its promotion acknowledges its master's write
   shards.world.fillDisk("r0");
   shards.world.run(LONG_MS);
   shards.world.freeDisk("r0");
-  expectLedBy(shards, "m0");
+  expectMaster(shards, "m0");
 });
 
 test("a sibling that cannot save its fence does not reply to the candidate", () => {
@@ -220,7 +220,7 @@ test("a sibling that cannot save its fence does not reply to the candidate", () 
   world.fillDisk("r3");
   world.ask("r0", { type: "failover", how: "force" });
   world.run(6000);
-  expectLedBy(shards, "m0");
+  expectMaster(shards, "m0");
 });
 
 test("the candidate chosen by a restarted master fences the remaining in-sync replicas", () => {

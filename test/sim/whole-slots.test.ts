@@ -4,8 +4,8 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
-import { moveAround, survive } from "./whole-slots/chaos.ts";
-import { rest } from "./whole-slots/rest.ts";
+import { migrateRandomly, runWithFaults } from "./whole-slots/chaos.ts";
+import { verifyConvergence } from "./whole-slots/rest.ts";
 import { startMigration, PHASES, SLOTS, strike, FAULTS, worldOf } from "./whole-slots/strikes.ts";
 import type { World } from "./world.ts";
 
@@ -19,9 +19,9 @@ function loadStrictly(world: World, random: Random, slots: readonly number[]): r
   const last = new Map<string, number | undefined>();
   return slots.map((slot) => {
     const client = new SimClient(world, random);
-    const script = load(world, client, random, [slot], KEYS, ({ keys, does }, { versions }) => {
+    const script = load(world, client, random, [slot], KEYS, ({ keys, operation }, { versions }) => {
       for (const [n, key] of keys.entries()) {
-        if (does !== "read") last.set(key, versions[n]);
+        if (operation !== "read") last.set(key, versions[n]);
         else if (last.get(key) !== versions[n]) world.fail(`stale read of ${key}`);
       }
     });
@@ -50,7 +50,7 @@ describe("without faults", () => {
         expect(world.ownerOf(SLOTS[0]!)).toBe(to);
       }
       expect(clients.flatMap(({ failures }) => failures)).toEqual([]);
-      rest(world);
+      verifyConvergence(world);
     }
   });
 
@@ -66,7 +66,7 @@ describe("without faults", () => {
       expect(moves.map(({ machine }) => machine.phase)).toEqual(["done", "done"]);
       world.run(1000);
       expect([world.ownerOf(0), world.ownerOf(6000)]).toEqual(["m1", "m0"]);
-      rest(world);
+      verifyConvergence(world);
     }
   });
 
@@ -102,12 +102,14 @@ describe("without faults", () => {
       for (const slot of slots) world.invariants.watched.add(slot);
       const clients = loadStrictly(world, random, slots);
       let begun = 0;
-      const ends = [1, 2, 3].map(() => world.spawn(moveAround(world, random, slots, () => void begun++)));
+      const ends = [1, 2, 3].map(() =>
+        world.spawn(migrateRandomly(world, random, slots, () => void begun++)),
+      );
       world.run(15_000);
       for (const end of ends) end();
       expect(begun).toBeGreaterThan(5);
       expect(clients.flatMap(({ failures }) => failures)).toEqual([]);
-      rest(world);
+      verifyConvergence(world);
     }
   });
 });
@@ -128,7 +130,7 @@ test("a promoted replica that missed the ownership transfer deletes the keys, an
   expect(world.ask("m0", { type: "failover", how: "normal" })).toEqual({ status: "OK" });
   world.runUntil(() => isMaster(world.node("m0").machine.state.myself), 5000);
   expect(world.node("m0").keys.countIn(SLOTS[0]!)).toBe(0);
-  rest(world);
+  verifyConvergence(world);
 });
 
 test("the target keeps its imported slots after a power failure", () => {
@@ -143,7 +145,7 @@ test("the target keeps its imported slots after a power failure", () => {
   world.heal();
   world.run(5000);
   expect(world.ownerOf(SLOTS[0]!)).toBe("m1");
-  rest(world);
+  verifyConvergence(world);
 });
 
 test("a replica that is elected while its master takes slots gets a higher epoch than the master", () => {
@@ -159,16 +161,16 @@ test("a replica that is elected while its master takes slots gets a higher epoch
 });
 
 describe("a migration from m0 to m1 ends consistently when", () => {
-  const misfortunes = Object.entries(FAULTS).map(([name, misfortune], n) => [name, n, misfortune] as const);
-  test.each(misfortunes)("%s", (_, n, misfortune) => {
-    for (const phase of [PHASES[n % 7]!, "taken"] as const) strike(n, phase, misfortune);
+  const faults = Object.entries(FAULTS).map(([name, injectFault], n) => [name, n, injectFault] as const);
+  test.each(faults)("%s", (_, n, injectFault) => {
+    for (const phase of [PHASES[n % 7]!, "taken"] as const) strike(n, phase, injectFault);
   });
 });
 
 test.each(Array.from({ length: 12 }, (_, i) => i + 1))(
   "seed %d: migrations end consistently under random faults",
   (seed) => {
-    const { begun, answered } = survive(seed);
+    const { begun, answered } = runWithFaults(seed);
     expect(begun).toBeGreaterThan(0);
     expect(answered).toBeGreaterThan(20);
   },

@@ -22,14 +22,14 @@ export class SimConnection implements BusConnection {
   /** False once the connection drops all data. Such a connection may still be open. */
   isAlive = true;
   /** Earliest arrival time of the next data at the peer, which keeps the data in order. */
-  clearAtMs = 0;
+  nextArrivalAtMs = 0;
   /** Data delayed by a partition. It is delivered in order when the partition heals. */
-  readonly delayed: Parcel[] = [];
+  readonly delayed: Segment[] = [];
 
   constructor(
     readonly node: SimNode,
     readonly remoteAddress: string,
-    private readonly wires: Wires,
+    private readonly network: Network,
   ) {
     this.localAddress = node.ip;
     this.incarnation = node.incarnation;
@@ -37,11 +37,11 @@ export class SimConnection implements BusConnection {
   }
 
   send(bytes: Uint8Array): void {
-    this.wires.transmit(this, bytes);
+    this.network.transmit(this, bytes);
   }
 
   close(): void {
-    this.wires.close(this);
+    this.network.close(this);
   }
 
   finish(): void {
@@ -50,9 +50,9 @@ export class SimConnection implements BusConnection {
 }
 
 /** A chunk of sent data. Undefined marks the close of the connection. */
-type Parcel = Uint8Array | undefined;
+type Segment = Uint8Array | undefined;
 
-export class Wires {
+export class Network {
   sentMessages = 0;
   sentBytes = 0;
   /** The blocked directions. "a>b" means that data from a does not reach b. */
@@ -64,7 +64,7 @@ export class Wires {
   constructor(
     private readonly world: WorldContext,
     private readonly delayMs: readonly [number, number],
-    private readonly speaks: (node: SimNode) => void,
+    private readonly onSend: (node: SimNode) => void,
   ) {}
 
   /** Returns the transport for a node's bus. It is valid until the node crashes. */
@@ -92,7 +92,7 @@ export class Wires {
   heal(): void {
     this.#cut.clear();
     for (const from of this.#delayed)
-      for (const parcel of from.delayed.splice(0)) this.#deliver(from, parcel);
+      for (const segment of from.delayed.splice(0)) this.#deliver(from, segment);
     this.#delayed.clear();
   }
 
@@ -144,27 +144,27 @@ export class Wires {
 
   transmit(from: SimConnection, bytes: Uint8Array): void {
     if (from.isClosed) return;
-    this.speaks(from.node);
+    this.onSend(from.node);
     this.sentMessages++;
     this.sentBytes += bytes.length;
     this.#send(from, bytes);
   }
 
-  #send(from: SimConnection, parcel: Parcel): void {
+  #send(from: SimConnection, segment: Segment): void {
     if (!from.isAlive) return;
-    if (this.canReach(from.node, from.peer.node)) return this.#deliver(from, parcel);
-    from.delayed.push(parcel);
+    if (this.canReach(from.node, from.peer.node)) return this.#deliver(from, segment);
+    from.delayed.push(segment);
     this.#delayed.add(from);
   }
 
-  #deliver(from: SimConnection, parcel: Parcel): void {
+  #deliver(from: SimConnection, segment: Segment): void {
     const { peer } = from;
     const { nowMs } = this.world;
-    from.clearAtMs = Math.max(from.clearAtMs, nowMs + this.delay() + this.#lagOf(peer.node));
-    this.#later(peer, from.clearAtMs - nowMs, () => {
+    from.nextArrivalAtMs = Math.max(from.nextArrivalAtMs, nowMs + this.delay() + this.#lagOf(peer.node));
+    this.#later(peer, from.nextArrivalAtMs - nowMs, () => {
       if (!peer.isAlive || peer.isClosed) return;
-      if (parcel === undefined) this.#end(peer);
-      else peer.handler?.received(parcel);
+      if (segment === undefined) this.#end(peer);
+      else peer.handler?.received(segment);
     });
   }
 

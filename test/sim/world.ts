@@ -29,12 +29,12 @@ import { Replication } from "./replication.ts";
 import type { Script } from "./script.ts";
 import { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./surroundings.ts";
-import type { Sent } from "./whole-slots/messages.ts";
-import { NodeMoves } from "./whole-slots/node-moves.ts";
+import type { MigrationMessage } from "./whole-slots/messages.ts";
+import { NodeMigrations } from "./whole-slots/node-moves.ts";
 import { Streams } from "./whole-slots/streams.ts";
 import { Transcript } from "./transcript.ts";
 import { WatchedMachine } from "./watched-machine.ts";
-import { Wires } from "./wires.ts";
+import { Network } from "./wires.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;
@@ -63,13 +63,13 @@ export interface WorldOptions {
    */
   readonly compact?: boolean;
   /** Creates a replacement for the default replication model. See acked-streams.ts. */
-  readonly replicate?: (world: World, wires: Wires) => Replication;
+  readonly replicate?: (world: World, network: Network) => Replication;
 }
 
 const SHARED_FLAGS = FLAG_MASTER | FLAG_REPLICA | FLAG_PFAIL | FLAG_FAIL | FLAG_HANDSHAKE | FLAG_NOADDR;
 
 /** Returns true if two views of one node agree on its flags, master and slots. */
-function isSeenAlike(a: ClusterNode, b: ClusterNode): boolean {
+function isSameView(a: ClusterNode, b: ClusterNode): boolean {
   return (
     ((a.flags ^ b.flags) & SHARED_FLAGS) === 0 &&
     a.masterId === b.masterId &&
@@ -100,10 +100,10 @@ export class World implements WorldContext {
   readonly random: () => number;
   readonly invariants = new Invariants(this);
   readonly ledger = new Ledger(this);
-  readonly wires: Wires;
+  readonly network: Network;
   readonly replication: Replication;
   /** Connections to client ports, used by atomic slot migrations. */
-  readonly streams: Streams<Sent>;
+  readonly streams: Streams<MigrationMessage>;
   /** Keys that `fix` found with different values on two nodes. An operator must resolve them. */
   readonly conflicts: Conflict[] = [];
   readonly #transcript = new Transcript();
@@ -111,11 +111,11 @@ export class World implements WorldContext {
 
   constructor(readonly config: WorldOptions) {
     this.random = seeded(config.seed);
-    this.wires = new Wires(this, config.delayMs ?? [1, 1], (node) => this.invariants.speaks(node));
+    this.network = new Network(this, config.delayMs ?? [1, 1], (node) => this.invariants.onSend(node));
     this.replication =
-      config.replicate?.(this, this.wires) ??
-      new Replication(this, this.wires, (node, change) => node.migrations.wrote(change));
-    this.streams = new Streams(this, this.wires, (end) => end.node.migrations.accept(end));
+      config.replicate?.(this, this.network) ??
+      new Replication(this, this.network, (node, change) => node.migrations.onWrite(change));
+    this.streams = new Streams(this, this.network, (end) => end.node.migrations.accept(end));
     const replicas = config.replicas ?? 0;
     for (let i = 0; i < config.masters; i++) this.#addNode(`m${i}`);
     for (let i = 0; i < replicas; i++) this.#addNode(`r${i}`);
@@ -143,11 +143,11 @@ export class World implements WorldContext {
   }
 
   get sentMessages(): number {
-    return this.wires.sentMessages;
+    return this.network.sentMessages;
   }
 
   get sentBytes(): number {
-    return this.wires.sentBytes;
+    return this.network.sentBytes;
   }
 
   nameOf(id: NodeId | undefined): string | undefined {
@@ -220,8 +220,10 @@ export class World implements WorldContext {
    */
   disagreement(): string | undefined {
     const running = this.nodes.filter((node) => node.running);
-    const ill = running.find(({ machine: { state } }) => !state.ok && state.slots.assigned === SLOT_COUNT);
-    if (ill !== undefined) return `${ill.name} reports cluster_state:fail`; // checked first: the comparison below is slow in large clusters
+    const unhealthy = running.find(
+      ({ machine: { state } }) => !state.ok && state.slots.assigned === SLOT_COUNT,
+    );
+    if (unhealthy !== undefined) return `${unhealthy.name} reports cluster_state:fail`; // checked first: the comparison below is slow in large clusters
     const ids = new Set(running.map(({ id }) => id));
     const [first] = running;
     for (const node of running) {
@@ -233,7 +235,7 @@ export class World implements WorldContext {
       if (seenCount !== running.length) return `${node.name} knows only ${seenCount} of the running nodes`;
       for (const id of ids) {
         const [seen, reference] = [node, first!].map(({ machine }) => machine.state.nodes.get(id)!);
-        if (!isSeenAlike(seen!, reference!))
+        if (!isSameView(seen!, reference!))
           return `${node.name} and ${first!.name} disagree about ${this.nameOf(id)}`;
       }
     }
@@ -258,7 +260,7 @@ export class World implements WorldContext {
     );
     this.#note(name, `runs ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
     const saveError = node.bus.perform(effects);
-    this.invariants.stepped(node);
+    this.invariants.onStep(node);
     return saveError === undefined ? answer : saveFailedError(saveError);
   }
 
@@ -284,13 +286,13 @@ export class World implements WorldContext {
     this.#note(name, isPowerFailure ? "loses power" : "is killed");
     if (isPowerFailure) node.disk = node.syncedDisk;
     node.running = false;
-    node.asleep = undefined;
+    node.pausedEvents = undefined;
     node.incarnation++;
     node.sending.clear();
     node.writesPaused = false;
-    this.wires.dropAll(node, isPowerFailure);
+    this.network.dropAll(node, isPowerFailure);
     this.streams.dropAll(node);
-    this.replication.died(node);
+    this.replication.onCrash(node);
   }
 
   /**
@@ -336,14 +338,14 @@ export class World implements WorldContext {
   /** Pauses a node, like SIGSTOP. Its connections stay open and incoming events are queued. */
   pause(name: string): void {
     this.#note(name, "is paused");
-    this.node(name).asleep ??= [];
+    this.node(name).pausedEvents ??= [];
   }
 
   resume(name: string): void {
     const node = this.node(name);
-    const waiting = node.asleep ?? [];
-    if (node.asleep !== undefined) this.#note(name, "resumes");
-    node.asleep = undefined;
+    const waiting = node.pausedEvents ?? [];
+    if (node.pausedEvents !== undefined) this.#note(name, "resumes");
+    node.pausedEvents = undefined;
     if (node.migrations.isBusy && this.random() < 0.5) node.migrations.tick(); // its timer may fire before the queued I/O
     for (const run of waiting) this.dispatch(node, run);
   }
@@ -366,32 +368,32 @@ export class World implements WorldContext {
    */
   cut(from: string, to: string): void {
     this.#note(from, `can no longer reach ${to}`);
-    this.wires.cut(from, to);
+    this.network.cut(from, to);
   }
 
   partition(side: readonly string[]): void {
     this.#note("", `${side.join(", ")} are partitioned from the other nodes`);
     for (const a of this.nodes) {
       for (const b of this.nodes)
-        if (side.includes(a.name) !== side.includes(b.name)) this.wires.cut(a.name, b.name);
+        if (side.includes(a.name) !== side.includes(b.name)) this.network.cut(a.name, b.name);
     }
   }
 
   heal(): void {
     this.#note("", "all partitions heal");
-    this.wires.heal();
+    this.network.heal();
   }
 
   /** Resets a random bus connection. Both ends see the close. */
   breakLink(): void {
-    const connection = this.wires.any();
-    if (connection !== undefined) this.wires.break(connection);
+    const connection = this.network.any();
+    if (connection !== undefined) this.network.break(connection);
   }
 
   /** Drops a random bus connection silently: all data is lost and neither end is notified. */
   freezeLink(): void {
-    const connection = this.wires.any();
-    if (connection !== undefined) this.wires.freeze(connection);
+    const connection = this.network.any();
+    if (connection !== undefined) this.network.freeze(connection);
   }
 
   #note(who: string, what: string): void {
@@ -427,9 +429,9 @@ export class World implements WorldContext {
       isEmpty: () => node.keys.size === 0,
       isDurable: () => true,
       replicationOffset: () => node.offset,
-      interest: () => node.listener.interest,
+      interest: () => node.subscribers.interest,
     };
-    node.migrations = new NodeMoves(this, node);
+    node.migrations = new NodeMigrations(this, node);
     const random = seeded(Math.floor(this.random() * 2 ** 32));
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
@@ -441,9 +443,9 @@ export class World implements WorldContext {
       save: (when) => this.#save(node, when),
       execute: (effect) => this.#execute(node, effect),
     };
-    node.bus = new ClusterBus(node.machine, this.wires.transportOf(node), handlers, node.supportsCompact);
+    node.bus = new ClusterBus(node.machine, this.network.transportOf(node), handlers, node.supportsCompact);
     node.bus.perform(node.machine.start(nowMs));
-    this.invariants.stepped(node);
+    this.invariants.onStep(node);
     this.#tick(node, node.incarnation, this.random() * TICK_MS);
   }
 
@@ -452,8 +454,8 @@ export class World implements WorldContext {
       if (!node.running || node.incarnation !== incarnation) return;
       if (node.unsaved) this.#saveLate(node);
       this.#reportReplication(node);
-      if (node.awake) node.bus.tick();
-      if (node.awake) node.migrations.tick();
+      if (node.isResponsive) node.bus.tick();
+      if (node.isResponsive) node.migrations.tick();
       this.#tick(node, incarnation, TICK_MS + (node.lagMs === 0 ? 0 : this.random() * node.lagMs));
     });
   }
@@ -471,7 +473,7 @@ export class World implements WorldContext {
    * skips unchanged reports, except while the link is down or `cluster-write-acks` is active.
    */
   #reportReplication(node: SimNode): void {
-    if (!node.awake) return;
+    if (!node.isResponsive) return;
     const facts = this.replication.report(node, this.clockOf(node));
     const { offset, masterLinkUp, writesPaused } = node.machine.state.replication;
     const isAsBefore =
@@ -486,10 +488,10 @@ export class World implements WorldContext {
 
   dispatch(node: SimNode, run: () => void): void {
     if (!node.running) return;
-    if (node.asleep !== undefined) return void node.asleep.push(run);
+    if (node.pausedEvents !== undefined) return void node.pausedEvents.push(run);
     run();
     this.ledger.forcedClaims.noteStep(node);
-    this.invariants.stepped(node);
+    this.invariants.onStep(node);
   }
 
   feed(node: SimNode, event: ClusterEvent): void {
@@ -525,7 +527,7 @@ export class World implements WorldContext {
         return this.replication.empty(node);
       case "deleteSlotKeys":
         for (const slot of effect.slots) {
-          this.ledger.deletes(node, slot);
+          this.ledger.onDeleteSlotKeys(node, slot);
           for (const key of node.keys.in(slot))
             this.replication.write(node, { slot, key, version: undefined });
         }
@@ -544,11 +546,11 @@ export class World implements WorldContext {
         return;
       case "log":
         if (effect.level === "notice" || effect.level === "warning") this.#note(node.name, effect.text);
-        if (effect.text.startsWith("Failover election won")) this.invariants.won(node);
+        if (effect.text.startsWith("Failover election won")) this.invariants.onEpochWon(node);
         node.log.push(effect.text);
         return;
       case "deliver":
-        return node.listener.deliver(effect.channel, effect.payload);
+        return node.subscribers.deliver(effect.channel, effect.payload);
       case "epochReserved":
         return this.later(0, () => this.dispatch(node, () => node.migrations.tick()));
       case "subscriptionsKnown":

@@ -16,16 +16,16 @@ function injectFault(world: SentinelWorld, random: Random): void {
     [3, () => () => world.crash(name)],
     [4, () => () => world.restart(name)],
     [3, () => () => world.cut(name, random.pick(world.all).name)],
-    [3, () => () => world.breakSome()],
+    [3, () => () => world.breakRandomConnection()],
     [3, () => () => world.heal()],
     [1, () => () => world.jumpClock(sentinel.name, random.between(-5000, 5000))],
     [1, () => () => world.fillDisk(sentinel.name)],
     [2, () => () => world.freeDisk(sentinel.name)],
-    [1, () => () => orderFailover(world, sentinel, random)],
+    [1, () => () => requestFailover(world, sentinel, random)],
   ])();
 }
 
-function orderFailover(world: SentinelWorld, sentinel: SimSentinel, random: Random): void {
+function requestFailover(world: SentinelWorld, sentinel: SimSentinel, random: Random): void {
   if (!sentinel.isRunning) return;
   try {
     world.ask(sentinel, (step) => failOver(step, step.state.masters.get(random.pick(world.names))!));
@@ -34,7 +34,7 @@ function orderFailover(world: SentinelWorld, sentinel: SimSentinel, random: Rand
   }
 }
 
-function calm(world: SentinelWorld): void {
+function endFaults(world: SentinelWorld): void {
   world.heal();
   for (const { name } of world.all) world.restart(name);
   for (const { name } of world.sentinels) world.freeDisk(name);
@@ -54,7 +54,7 @@ export function runWithFaults(seed: number): void {
     injectFault(world, random);
     world.run(random.between(10, 4000));
   }
-  calm(world);
+  endFaults(world);
   world.runUntil(() => world.disagreement() === undefined, SETTLE_MS);
 }
 

@@ -50,7 +50,7 @@ export interface SentinelWorldOptions {
   readonly delayMs?: readonly [number, number];
 }
 
-interface Wire {
+interface Connection {
   readonly from: SimSentinel;
   readonly to: SimSentinel | SimServer;
   /** The sentinel's ID for this connection. Undefined once the connection is broken. */
@@ -82,7 +82,7 @@ export class SentinelWorld {
   /** Outcomes that must never change, keyed by a description such as `vote of w0 on mymaster in epoch 3`. */
   readonly #facts = new Map<string, string>();
   readonly #queue = new EventQueue();
-  #wires: Wire[] = [];
+  #connections: Connection[] = [];
   readonly #cuts = new Set<string>();
 
   constructor(readonly options: SentinelWorldOptions) {
@@ -166,7 +166,8 @@ export class SentinelWorld {
     if (!found.isRunning) return;
     found.isRunning = false;
     if (found instanceof SimSentinel) found.incarnation++;
-    for (const wire of this.#wires) if (wire.from === found || wire.to === found) this.#break(wire);
+    for (const connection of this.#connections)
+      if (connection.from === found || connection.to === found) this.#break(connection);
   }
 
   restart(name: string): void {
@@ -331,8 +332,8 @@ export class SentinelWorld {
           this.#connect(sentinel, effect.channel, effect.port);
           break;
         case "disconnect":
-          this.#wires = this.#wires.filter(
-            (wire) => wire.from !== sentinel || wire.channel !== effect.channel,
+          this.#connections = this.#connections.filter(
+            (connection) => connection.from !== sentinel || connection.channel !== effect.channel,
           );
           break;
         case "send":
@@ -384,76 +385,80 @@ export class SentinelWorld {
   #connect(from: SimSentinel, channel: number, port: number): void {
     const to = this.all.find((each) => each.port === port);
     if (to === undefined) return this.fail(`no process listens on port ${port}`);
-    const wire: Wire = { from, to, channel, isSubscribed: false, readyAtMs: this.nowMs };
-    this.#wires.push(wire);
+    const connection: Connection = { from, to, channel, isSubscribed: false, readyAtMs: this.nowMs };
+    this.#connections.push(connection);
     this.later(this.#delay(), () => {
-      if (wire.channel === undefined || !this.#wires.includes(wire)) return;
+      if (connection.channel === undefined || !this.#connections.includes(connection)) return;
       if (this.#isCut(from, to)) return; // the attempt hangs until the sentinel times out
       if (to.isRunning) this.feed(from, { type: "connected", channel, localIp: "127.0.0.1" });
-      else this.#break(wire);
+      else this.#break(connection);
     });
   }
 
   /** Breaks a connection. The sentinel sees the close after a network delay. */
-  #break(wire: Wire): void {
-    const { channel, from } = wire;
+  #break(connection: Connection): void {
+    const { channel, from } = connection;
     if (channel === undefined) return;
-    wire.channel = undefined;
+    connection.channel = undefined;
     const { incarnation } = from;
     this.later(this.#delay(), () => {
-      const isOpen = this.#wires.includes(wire);
-      this.#wires = this.#wires.filter((other) => other !== wire);
+      const isOpen = this.#connections.includes(connection);
+      this.#connections = this.#connections.filter((other) => other !== connection);
       if (isOpen && from.isRunning && from.incarnation === incarnation)
         this.feed(from, { type: "closed", channel });
     });
   }
 
-  breakSome(): void {
-    if (this.#wires.length > 0) this.#break(this.random.pick(this.#wires));
+  breakRandomConnection(): void {
+    if (this.#connections.length > 0) this.#break(this.random.pick(this.#connections));
   }
 
   #send(from: SimSentinel, channel: number, request: readonly string[]): void {
-    const wire = this.#wires.find((each) => each.from === from && each.channel === channel);
-    if (wire !== undefined) this.#transmit(wire, () => this.#answer(wire, request));
+    const connection = this.#connections.find((each) => each.from === from && each.channel === channel);
+    if (connection !== undefined) this.#transmit(connection, () => this.#answer(connection, request));
   }
 
   /**
    * Runs `run` after a network delay, in order with the connection's earlier messages. Drops it if the
    * connection is broken or partitioned.
    */
-  #transmit(wire: Wire, run: () => void): void {
-    wire.readyAtMs = Math.max(wire.readyAtMs, this.nowMs + this.#delay());
-    this.#queue.add(wire.readyAtMs, () => {
-      if (wire.channel === undefined || this.#isCut(wire.from, wire.to) || !this.#wires.includes(wire))
+  #transmit(connection: Connection, run: () => void): void {
+    connection.readyAtMs = Math.max(connection.readyAtMs, this.nowMs + this.#delay());
+    this.#queue.add(connection.readyAtMs, () => {
+      if (
+        connection.channel === undefined ||
+        this.#isCut(connection.from, connection.to) ||
+        !this.#connections.includes(connection)
+      )
         return;
       run();
     });
   }
 
-  #reply(wire: Wire, value: ReplyValue): void {
-    this.#transmit(wire, () => {
-      const { channel, from } = wire;
+  #reply(connection: Connection, value: ReplyValue): void {
+    this.#transmit(connection, () => {
+      const { channel, from } = connection;
       if (channel !== undefined && from.isRunning) this.feed(from, { type: "replied", channel, value });
     });
   }
 
-  #answer(wire: Wire, request: readonly string[]): void {
-    const { to } = wire;
+  #answer(connection: Connection, request: readonly string[]): void {
+    const { to } = connection;
     if (!to.isRunning) return;
     const [command = "", channel = "", text = ""] = request;
-    if (to instanceof SimSentinel) return this.#reply(wire, this.#answerOf(to, request));
+    if (to instanceof SimSentinel) return this.#reply(connection, this.#answerOf(to, request));
     if (command === "SUBSCRIBE") {
-      wire.isSubscribed = true;
-      return this.#reply(wire, ["subscribe", channel, 1]);
+      connection.isSubscribed = true;
+      return this.#reply(connection, ["subscribe", channel, 1]);
     }
     if (command === "PUBLISH") {
-      for (const other of this.#wires)
+      for (const other of this.#connections)
         if (other.to === to && other.isSubscribed) this.#reply(other, ["message", channel, text]);
     }
     const replicas = this.servers.filter(
       ({ follows, isLinked, isRunning }) => follows === to.port && isLinked && isRunning,
     );
-    this.#reply(wire, to.answer(request, replicas, this.#clock()));
+    this.#reply(connection, to.answer(request, replicas, this.#clock()));
   }
 
   #answerOf(sentinel: SimSentinel, request: readonly string[]): ReplyValue {

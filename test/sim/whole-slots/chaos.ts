@@ -5,14 +5,14 @@ import { Random } from "../../support/random.ts";
 import { load, SimClient } from "../client.ts";
 import type { Script } from "../script.ts";
 import type { World } from "../world.ts";
-import { rest } from "./rest.ts";
+import { verifyConvergence } from "./rest.ts";
 import { worldOf } from "./strikes.ts";
 
 const FAULTS = 20;
 const KEYS_PER_SLOT = 5;
 const CLIENTS = 3;
 
-export interface Survived {
+export interface RunResult {
   readonly world: World;
   /** Number of migrations that were started. */
   readonly begun: number;
@@ -23,7 +23,7 @@ export interface Survived {
  * Keeps starting atomic migrations of random slots between random nodes. Migrations may overlap, and a tenth
  * are cancelled.
  */
-export function* moveAround(
+export function* migrateRandomly(
   world: World,
   random: Random,
   slots: readonly number[],
@@ -32,7 +32,7 @@ export function* moveAround(
   for (;;) {
     yield random.between(0, 700);
     const source = random.pick(world.nodes);
-    if (!source.awake || !isMaster(source.machine.state.myself)) continue;
+    if (!source.isResponsive || !isMaster(source.machine.state.myself)) continue;
     // Wait while a key-by-key migration is open: a third node may have keys of that slot.
     if (
       world.nodes.some(
@@ -52,8 +52,8 @@ export function* moveAround(
 }
 
 /** Injects a random fault, ends a fault, or starts a normal manual failover. */
-export function accident(world: World, random: Random): void {
-  const { name, awake } = random.pick(world.nodes);
+export function injectAccident(world: World, random: Random): void {
+  const { name, isResponsive } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
   const some = world.nodes.filter(() => random.chance(0.3)).map((node) => node.name);
   const stream = world.streams.any();
@@ -72,7 +72,7 @@ export function accident(world: World, random: Random): void {
     [1, () => () => world.jumpClock(name, random.between(-20_000, 20_000))],
     [1, () => () => world.fillDisk(name)],
     [3, () => () => world.freeDisk(name)],
-    [3, () => () => awake && world.ask(name, { type: "failover", how: "normal" })],
+    [3, () => () => isResponsive && world.ask(name, { type: "failover", how: "normal" })],
   ])();
 }
 
@@ -93,7 +93,7 @@ function runUntilTaking(world: World, longestMs: number): void {
  * Runs one seed and throws if a check fails.
  * @param isMoving false to inject faults without any migration, as a control
  */
-export function survive(seed: number, isMoving = true): Survived {
+export function runWithFaults(seed: number, isMoving = true): RunResult {
   const random = new Random(seed);
   const masters = random.between(3, 4);
   const spares = random.below(2);
@@ -106,18 +106,18 @@ export function survive(seed: number, isMoving = true): Survived {
   world.run(1000);
   let begun = 0;
   const count = (): void => void begun++;
-  if (isMoving) ends.push(world.spawn(moveAround(world, random, slots, count)));
+  if (isMoving) ends.push(world.spawn(migrateRandomly(world, random, slots, count)));
   for (let n = 0; n < FAULTS; n++) {
     const longestMs = random.between(10, 3000);
     if (random.chance(0.5)) world.run(longestMs);
     else runUntilTaking(world, longestMs);
     // Inject up to three faults in quick succession, so that they combine within one short phase.
     for (let more = random.between(1, 3); more > 0; more--) {
-      accident(world, random);
+      injectAccident(world, random);
       world.run(random.between(0, 60));
     }
   }
   for (const end of ends) end();
-  rest(world);
+  verifyConvergence(world);
   return { world, begun, answered: clients.reduce((sum, client) => sum + client.answered, 0) };
 }

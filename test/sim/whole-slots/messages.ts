@@ -2,7 +2,7 @@
 import type { Version } from "../keys.ts";
 import type { Change } from "../replication.ts";
 
-export type Sent =
+export type MigrationMessage =
   /** A key from the source's snapshot. */
   | { readonly type: "key"; readonly slot: number; readonly key: string; readonly version: Version }
   /** A write on the source after the snapshot. */

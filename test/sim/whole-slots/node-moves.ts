@@ -6,14 +6,14 @@ import type { ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { Change } from "../replication.ts";
 import type { SimNode } from "../sim-node.ts";
 import type { World } from "../world.ts";
-import type { Sent } from "./messages.ts";
-import { MoveSource } from "./source.ts";
+import type { MigrationMessage } from "./messages.ts";
+import { MigrationSource } from "./source.ts";
 import type { StreamEnd } from "./streams.ts";
-import { MoveTarget } from "./target.ts";
+import { MigrationTarget } from "./target.ts";
 
-export class NodeMoves {
-  readonly sources = new Set<MoveSource>();
-  readonly targets = new Set<MoveTarget>();
+export class NodeMigrations {
+  readonly sources = new Set<MigrationSource>();
+  readonly targets = new Set<MigrationTarget>();
   #lastId = 0;
 
   constructor(
@@ -26,26 +26,26 @@ export class NodeMoves {
   }
 
   /** Runs CLUSTER MIGRATESLOTS. Returns the migration, or an error message. */
-  migrate(slots: readonly number[], target: string): MoveSource | string {
+  migrate(slots: readonly number[], target: string): MigrationSource | string {
     const refusal = checkCanExport(this.node.machine.state, slots, target);
     if (refusal !== undefined) return refusal.error;
     for (const other of this.sources)
       if (!other.machine.isOver && other.slots.some((slot) => slots.includes(slot)))
         return "ERR one of the slots is already being migrated";
-    return this.#begin(new MoveSource(this.world, this.node, this.#nextId(), slots, target));
+    return this.#begin(new MigrationSource(this.world, this.node, this.#nextId(), slots, target));
   }
 
   #nextId(): string {
     return `${this.node.name}/${this.node.incarnation}/${++this.#lastId}`;
   }
 
-  #begin(source: MoveSource): MoveSource {
+  #begin(source: MigrationSource): MigrationSource {
     this.sources.add(source);
     source.begin();
     return source;
   }
 
-  accept(end: StreamEnd<Sent>): void {
+  accept(end: StreamEnd<MigrationMessage>): void {
     end.handler = {
       received: (item) => {
         if (item.type !== "request")
@@ -60,8 +60,8 @@ export class NodeMoves {
     };
   }
 
-  wrote(change: Change): void {
-    for (const source of this.sources) source.wrote(change);
+  onWrite(change: Change): void {
+    for (const source of this.sources) source.onWrite(change);
   }
 
   tick(): void {
@@ -118,19 +118,19 @@ export class NodeMoves {
       if ("error" in answer) return;
     }
     world.replication.note(node, { note: "leaving", slots, target });
-    this.#begin(new MoveSource(world, node, this.#nextId(), slots, target, "doubting"));
+    this.#begin(new MigrationSource(world, node, this.#nextId(), slots, target, "doubting"));
   }
 
-  #forget(party: MoveSource | MoveTarget): void {
-    if (party instanceof MoveSource) this.sources.delete(party);
+  #forget(party: MigrationSource | MigrationTarget): void {
+    if (party instanceof MigrationSource) this.sources.delete(party);
     else this.targets.delete(party);
   }
 
-  #startImport(end: StreamEnd<Sent>, id: string, source: string, slots: readonly number[]): void {
+  #startImport(end: StreamEnd<MigrationMessage>, id: string, source: string, slots: readonly number[]): void {
     const refusal = checkCanImport(this.node.machine.state, slots, source);
     if (refusal !== undefined) return end.send({ type: "line", line: `-${refusal.error}` });
     this.#abortImports(slots, { type: "closed", reason: "the source started a new migration" });
-    this.targets.add(new MoveTarget(this.world, this.node, id, source, slots, end));
+    this.targets.add(new MigrationTarget(this.world, this.node, id, source, slots, end));
   }
 
   /** Handles an OUTCOME request. Aborts any import of the slots first, so that the reply is final. */

@@ -1,6 +1,6 @@
 // The final checks of an atomic migration simulation. Soon after the last fault, all migrations must end and
 // the cluster must become consistent without `redis-cli --cluster fix`.
-import { calm, openSlots } from "../settle.ts";
+import { endFaults, openSlots } from "../settle.ts";
 import type { World } from "../world.ts";
 
 /**
@@ -11,7 +11,7 @@ const END_MS = 11_000;
 /** Time allowed for the nodes to converge. */
 const CONVERGENCE_MS = 30_000;
 
-function movesUnderWay(world: World): string | undefined {
+function findActiveMigration(world: World): string | undefined {
   for (const { name, migrations } of world.nodes) {
     for (const { machine } of migrations.sources)
       if (!machine.isOver) return `the export on ${name} is still in phase ${machine.phase}`;
@@ -22,9 +22,12 @@ function movesUnderWay(world: World): string | undefined {
 }
 
 /** Returns the reason why the cluster has not converged, or undefined if it has. */
-export function unrest(world: World): string | undefined {
+export function findInconsistency(world: World): string | undefined {
   const problem =
-    movesUnderWay(world) ?? world.disagreement() ?? openSlots(world)[0] ?? world.invariants.collision();
+    findActiveMigration(world) ??
+    world.disagreement() ??
+    openSlots(world)[0] ??
+    world.invariants.findCollision();
   if (problem !== undefined) return problem;
   for (const { name, staged, leaving } of world.nodes) {
     const [slot] = staged.slots;
@@ -39,7 +42,7 @@ export function unrest(world: World): string | undefined {
  * receives its claim, its promoted replica keeps the imported keys, because they might be the only copy. This
  * deletes them, as an operator would.
  */
-function tidy(world: World): void {
+function deleteOrphanedKeys(world: World): void {
   for (const node of world.ledger.uninformed) {
     const { slots, myself } = node.machine.state;
     for (const slot of node.keys.slots) {
@@ -51,16 +54,16 @@ function tidy(world: World): void {
 }
 
 /** Ends all faults. Fails unless all migrations end and the cluster converges in time. */
-export function rest(world: World): void {
-  calm(world);
-  world.runUntil(() => movesUnderWay(world) === undefined, END_MS);
+export function verifyConvergence(world: World): void {
+  endFaults(world);
+  world.runUntil(() => findActiveMigration(world) === undefined, END_MS);
   // Check twice: a replica migration or a delayed deletion of keys may happen after the first check.
   for (const waitMs of [5000, 8000]) {
     world.run(waitMs);
-    tidy(world);
+    deleteOrphanedKeys(world);
     const endAtMs = world.nowMs + CONVERGENCE_MS;
-    while (unrest(world) !== undefined && world.nowMs < endAtMs) world.run(100);
-    const problem = unrest(world);
+    while (findInconsistency(world) !== undefined && world.nowMs < endAtMs) world.run(100);
+    const problem = findInconsistency(world);
     if (problem !== undefined) world.fail(problem);
   }
 }

@@ -11,7 +11,7 @@ import {
 import type { Change } from "../replication.ts";
 import type { SimNode } from "../sim-node.ts";
 import type { World } from "../world.ts";
-import type { Sent } from "./messages.ts";
+import type { MigrationMessage } from "./messages.ts";
 import type { StreamEnd } from "./streams.ts";
 
 /**
@@ -22,19 +22,19 @@ const CHANGE_BYTES = 30_000;
 /** Interval between two keys of the snapshot. */
 const PACE_MS = 2;
 
-export class MoveSource {
+export class MigrationSource {
   readonly machine: SlotExport;
   readonly #incarnation: number;
-  #link: StreamEnd<Sent> | undefined;
+  #link: StreamEnd<MigrationMessage> | undefined;
   /** Number of the latest connection attempt. Results of earlier attempts are ignored. */
   #attempt = 0;
   /** Snapshot keys that have not been sent yet. */
-  #snapshot: Sent[] = [];
+  #snapshot: MigrationMessage[] = [];
   /**
    * Writes and requests to send after the snapshot. Undefined before the snapshot is taken and after the
    * migration ends.
    */
-  #log: Sent[] | undefined;
+  #log: MigrationMessage[] | undefined;
   #changes = 0;
   #changesAtMark = 0;
   #isSnapshotSent = false;
@@ -72,7 +72,7 @@ export class MoveSource {
   }
 
   /** Queues a write on this node for the target, if the write is to a migrating slot. */
-  wrote(change: Change): void {
+  onWrite(change: Change): void {
     if (this.#log === undefined || change.staged === true || !this.slots.includes(change.slot)) return;
     this.#changes++;
     this.#log.push({ type: "change", change });
@@ -168,7 +168,7 @@ export class MoveSource {
     });
   }
 
-  #send(item: Sent): void {
+  #send(item: MigrationMessage): void {
     if (this.#log === undefined || this.machine.phase === "doubting") return this.#link?.send(item);
     this.#log.push(item);
     this.#changesAtMark = this.#changes;

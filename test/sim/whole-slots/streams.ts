@@ -3,21 +3,21 @@
 // node receives them when it resumes. Only a broken or silently dropped connection loses items.
 import type { SimNode } from "../sim-node.ts";
 import type { WorldContext } from "../surroundings.ts";
-import type { Wires } from "../wires.ts";
+import type { Network } from "../wires.ts";
 
 /** Retransmission interval during a partition. */
 const RETRANSMIT_MS = 200;
 /** Maximum number of items in flight before the sender must wait. */
 const WINDOW = 8;
 
-export interface StreamUser<T> {
+export interface StreamHandler<T> {
   received(item: T): void;
   /** Called once when the connection ends, unless this end closed it. */
   closed(): void;
 }
 
 export class StreamEnd<T> {
-  handler: StreamUser<T> | undefined;
+  handler: StreamHandler<T> | undefined;
   peer!: StreamEnd<T>;
   isClosed = false;
   readonly incarnation: number;
@@ -52,7 +52,7 @@ export class Streams<T> {
 
   constructor(
     private readonly world: WorldContext,
-    private readonly wires: Wires,
+    private readonly network: Network,
     private readonly accept: (end: StreamEnd<T>) => void,
   ) {}
 
@@ -70,9 +70,9 @@ export class Streams<T> {
     const report = (end: StreamEnd<T> | undefined): void => {
       if (node.incarnation === incarnation) this.world.dispatch(node, () => done(end));
     };
-    if (peer === undefined || !this.wires.areConnected(node, peer))
+    if (peer === undefined || !this.network.areConnected(node, peer))
       return this.world.later(timeoutMs, () => report(undefined));
-    this.world.later(this.wires.delay() + this.wires.delay(), () => {
+    this.world.later(this.network.delay() + this.network.delay(), () => {
       if (!peer.running || !node.running || node.incarnation !== incarnation) return report(undefined);
       const [here, there] = [new StreamEnd(node, this), new StreamEnd(peer, this)];
       here.peer = there;
@@ -85,7 +85,7 @@ export class Streams<T> {
 
   transmit(from: StreamEnd<T>, item: T | undefined): void {
     const last = from.sent.at(-1)?.atMs ?? 0;
-    const atMs = Math.max(last, this.world.nowMs + this.wires.delay());
+    const atMs = Math.max(last, this.world.nowMs + this.network.delay());
     from.sent.push({ item, atMs });
     if (from.sent.length === 1) this.#await(from, atMs);
   }
@@ -111,7 +111,7 @@ export class Streams<T> {
   /** Resets a connection: items in flight are lost and both ends see the close. */
   break(end: StreamEnd<T>): void {
     this.freeze(end);
-    for (const one of [end, end.peer]) this.#later(one, this.wires.delay(), () => this.#end(one));
+    for (const one of [end, end.peer]) this.#later(one, this.network.delay(), () => this.#end(one));
   }
 
   /** Drops a connection silently: nothing more arrives and neither end is notified. */
@@ -130,7 +130,7 @@ export class Streams<T> {
     const { peer } = from;
     const [first] = from.sent;
     if (first === undefined || this.#dead.has(from)) return;
-    if (!this.wires.canReach(from.node, peer.node))
+    if (!this.network.canReach(from.node, peer.node))
       return this.#await(from, this.world.nowMs + RETRANSMIT_MS);
     from.sent.shift();
     const { item } = first;

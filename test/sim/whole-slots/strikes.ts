@@ -5,8 +5,8 @@ import { Random } from "../../support/random.ts";
 import { load, SimClient } from "../client.ts";
 import type { SimNode } from "../sim-node.ts";
 import { World, type WorldOptions } from "../world.ts";
-import { rest } from "./rest.ts";
-import type { MoveSource } from "./source.ts";
+import { verifyConvergence } from "./rest.ts";
+import type { MigrationSource } from "./source.ts";
 
 export const SLOTS: readonly number[] = [0, 1, 2];
 const KEYS = 6;
@@ -27,17 +27,17 @@ export const PHASES = [
 export type Phase = (typeof PHASES)[number];
 
 /** Injects a fault while m0 migrates `SLOTS` to m1. The replicas of m0, m1 and m2 are r0, r1 and r2. */
-export type Strike = (world: World, random: Random) => void;
+export type Fault = (world: World, random: Random) => void;
 
 const crash =
-  (name: string, forMs: readonly [number, number]): Strike =>
+  (name: string, forMs: readonly [number, number]): Fault =>
   (world, random) => {
     world.crash(name);
     world.later(random.between(...forMs), () => world.restart(name));
   };
 
 const pause =
-  (name: string, forMs: readonly [number, number]): Strike =>
+  (name: string, forMs: readonly [number, number]): Fault =>
   (world, random) => {
     world.pause(name);
     world.later(random.between(...forMs), () => world.resume(name));
@@ -45,7 +45,7 @@ const pause =
 
 /** Returns a fault that blocks traffic between two nodes in both directions, for a random time. */
 const disconnect =
-  (a: string, b: string): Strike =>
+  (a: string, b: string): Fault =>
   (world, random) => {
     world.cut(a, b);
     world.cut(b, a);
@@ -53,19 +53,19 @@ const disconnect =
   };
 
 const isolate =
-  (...side: readonly string[]): Strike =>
+  (...side: readonly string[]): Fault =>
   (world, random) => {
     world.partition(side);
     world.later(random.between(50, 8000), () => world.heal());
   };
 
 const failover =
-  (name: string, how: "normal" | "force" | "takeover"): Strike =>
+  (name: string, how: "normal" | "force" | "takeover"): Fault =>
   (world) =>
     void world.ask(name, { type: "failover", how });
 
 const fullDisk =
-  (name: string): Strike =>
+  (name: string): Fault =>
   (world, random) => {
     world.fillDisk(name);
     world.later(random.between(50, 8000), () => world.freeDisk(name));
@@ -74,7 +74,7 @@ const fullDisk =
 const SHORT: readonly [number, number] = [10, 900];
 const LONG: readonly [number, number] = [2100, 9000];
 
-export const FAULTS: Readonly<Record<string, Strike>> = {
+export const FAULTS: Readonly<Record<string, Fault>> = {
   "no fault is injected": () => {},
   ...Object.fromEntries(
     ["m0", "m1", "r0", "r1", "m2"].flatMap((name) => [
@@ -142,7 +142,7 @@ export const FAULTS: Readonly<Record<string, Strike>> = {
   },
 };
 
-export function startMigration(world: World, from: string, to: string, slots = SLOTS): MoveSource {
+export function startMigration(world: World, from: string, to: string, slots = SLOTS): MigrationSource {
   const move = world.node(from).migrations.migrate(slots, world.node(to).id);
   return typeof move === "string" ? world.fail(move) : move;
 }
@@ -154,12 +154,16 @@ export function startMigration(world: World, from: string, to: string, slots = S
 export function worldOf(seed: number, options: Omit<WorldOptions, "seed" | "compact">): World {
   const isMixed = seed % 5 === 0;
   const world = new World({ ...options, seed, ...(!isMixed && { compact: true }) });
-  world.invariants.allowsTwins = isMixed;
+  world.invariants.allowsEpochCollisions = isMixed;
   return world;
 }
 
 /** Runs one scenario: migrates under load, injects the fault in `phase` and checks the final state. */
-export function strike(seed: number, phase: Phase, misfortune: Strike): { world: World; move: MoveSource } {
+export function strike(
+  seed: number,
+  phase: Phase,
+  injectFault: Fault,
+): { world: World; move: MigrationSource } {
   const random = new Random(seed);
   const world = worldOf(seed, { masters: 3, replicas: 3, delayMs: [1, random.pick([2, 10, 40])] });
   for (const slot of SLOTS) world.invariants.watched.add(slot);
@@ -174,11 +178,11 @@ export function strike(seed: number, phase: Phase, misfortune: Strike): { world:
       : move.machine.phase === phase;
   world.runUntil(() => isThere() || move.machine.isOver, 10_000);
   if (phase !== "taken" && random.chance(0.7)) world.run(random.between(0, 60));
-  misfortune(world, random);
+  injectFault(world, random);
   world.run(random.between(500, 12_000));
   for (const end of ends) end();
   world.run(2500);
-  rest(world);
+  verifyConvergence(world);
   return { world, move };
 }
 

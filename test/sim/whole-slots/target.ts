@@ -4,10 +4,10 @@ import { checkCanImport } from "../../../src/cluster/requests/handover.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { SimNode } from "../sim-node.ts";
 import type { World } from "../world.ts";
-import type { Sent } from "./messages.ts";
+import type { MigrationMessage } from "./messages.ts";
 import type { StreamEnd } from "./streams.ts";
 
-export class MoveTarget {
+export class MigrationTarget {
   readonly machine: SlotImport;
 
   constructor(
@@ -16,12 +16,12 @@ export class MoveTarget {
     readonly id: string,
     readonly source: string,
     readonly slots: readonly number[],
-    private readonly end: StreamEnd<Sent>,
+    private readonly end: StreamEnd<MigrationMessage>,
   ) {
     const { nodeTimeoutMs } = node.machine.state.options;
     this.machine = new SlotImport(nodeTimeoutMs / 2, world.nowMs);
     for (const slot of slots) {
-      world.ledger.clearsForImport(node, slot);
+      world.ledger.onClearForImport(node, slot);
       for (const key of node.keys.in(slot)) world.replication.write(node, { slot, key, version: undefined });
       this.#deleteStaged(slot);
     }
@@ -44,7 +44,7 @@ export class MoveTarget {
     this.#execute(this.machine.step(event, this.world.nowMs));
   }
 
-  #received(item: Sent): void {
+  #received(item: MigrationMessage): void {
     const { world, node, machine } = this;
     machine.onData(world.nowMs);
     if (machine.isOver) return;
