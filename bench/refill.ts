@@ -12,7 +12,7 @@ import { type Findings, type Options, ratio } from "./report.ts";
 const KEYS = 5_000_000;
 const KEPT = 10;
 /** Maximum time to wait for resident memory to stop falling. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const TOLERANCE_BYTES = 4 * 2 ** 20;
 
 /**
@@ -69,7 +69,7 @@ async function settledBytes(target: Target): Promise<number> {
       }
       return performance.now() - sinceMs > 5000;
     },
-    PATIENCE_MS,
+    TIMEOUT_MS,
     "resident memory has stopped falling",
   );
   return residentBytes(target.pid);

@@ -9,7 +9,7 @@ import { type Findings, median, type Options } from "../report.ts";
 
 const SIZES = [60, 100];
 const HOST = fileURLToPath(new URL("crowd-host.ts", import.meta.url));
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** Length of each of the two CPU measurements. The first includes the initial gossip and JIT compilation. */
 const PERIOD_MS = 60_000;
 
@@ -21,7 +21,7 @@ async function measure(size: number, periodMs: number): Promise<readonly number[
   try {
     const host = spawn(scope, [process.execPath, HOST, String(size / 2)]);
     const ready = /ready in (\d+) ms/;
-    await host.waitForOutput(ready, PATIENCE_MS);
+    await host.waitForOutput(ready, TIMEOUT_MS);
     const files = readdirSync(`/proc/${host.pid}/fd`).length;
     const percentOfCore = async (): Promise<number> => {
       const beforeMs = processorMs(host.pid);

@@ -20,7 +20,7 @@ const seconds = (ms: number): string => (ms / 1000).toFixed(1);
  * Kills `count` masters that have a running replica.
  * @returns milliseconds until all nodes have marked them as FAIL, and until every slot is served again
  */
-function strike(cluster: LargeCluster, count: number): { detected: number; recovered: number } {
+function killMasters(cluster: LargeCluster, count: number): { detected: number; recovered: number } {
   const masters = cluster.masters();
   const followed = new Set(cluster.running.map(({ following }) => following));
   const victims = masters.filter(({ machine }) => followed.has(machine.state.myself.id)).slice(-count);
@@ -51,7 +51,7 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     const recoveries = KILL_PERCENTAGES.map((percent) => {
       const count = Math.round((percent * size) / 200);
       if (count === 0) return "-";
-      const { detected, recovered } = strike(cluster, count);
+      const { detected, recovered } = killMasters(cluster, count);
       figures[`large.${size}.recovered.${percent}`] = recovered;
       return `${seconds(detected)} / ${seconds(recovered)}`;
     });

@@ -17,7 +17,7 @@ import { waitsDuring } from "../probe.ts";
 import { type Findings, median, type Options, pairedRatio, ratio, times } from "../report.ts";
 
 const KEYS = 5_000_000;
-const PATIENCE_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 const SAMPLE_MS = 50;
 /** Number of keys per batch of the write load, which runs before and during BGSAVE. */
 const WRITES = 100;
@@ -73,7 +73,7 @@ async function costsOf({ command, start }: Subject, keys: number): Promise<Costs
     const client = await server.connect();
     const startedAtMs = performance.now();
     client.write("SAVE\r\n");
-    await eventually(() => client.received.includes("OK"), PATIENCE_MS, "SAVE has finished");
+    await eventually(() => client.received.includes("OK"), TIMEOUT_MS, "SAVE has finished");
     const saveSeconds = (performance.now() - startedAtMs) / 1000;
     const fileBytes = statSync(join(server.dir, "dump.rdb")).size;
     const background = await saveInBackground(server, keys);
@@ -167,7 +167,7 @@ async function load(
   dir: string,
 ): Promise<Pick<Costs, "loadSeconds" | "loadExtraBytes">> {
   const child = startLoading(scope, command, dir, await freePort());
-  const [, peakBytes] = await peakDuring(child.pid, () => child.waitForOutput(LOADED, PATIENCE_MS));
+  const [, peakBytes] = await peakDuring(child.pid, () => child.waitForOutput(LOADED, TIMEOUT_MS));
   await setTimeout(SETTLED_MS);
   const loadExtraBytes = peakBytes - memoryOf(child.pid);
   child.kill("SIGKILL");
@@ -185,8 +185,8 @@ async function loadWhileProbed(
 ): Promise<Pick<Costs, "loadP999Ms" | "askedLoadSeconds">> {
   const port = await freePort();
   const child = startLoading(scope, command, dir, port);
-  await child.waitForOutput(/Loading RDB produced by/, PATIENCE_MS); // the port is open by now
-  const { p999Ms } = await waitsDuring(port, () => child.waitForOutput(LOADED, PATIENCE_MS));
+  await child.waitForOutput(/Loading RDB produced by/, TIMEOUT_MS); // the port is open by now
+  const { p999Ms } = await waitsDuring(port, () => child.waitForOutput(LOADED, TIMEOUT_MS));
   return { loadP999Ms: p999Ms, askedLoadSeconds: loadSecondsOf(child) };
 }
 

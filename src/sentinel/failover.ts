@@ -259,10 +259,10 @@ function abort(step: StepContext, master: Master, event: string): void {
  */
 export function sendReplicaOf(step: StepContext, server: Server, master: Address | undefined): void {
   const { state } = step;
-  const whom = master === undefined ? ["NO", "ONE"] : [state.announcedHost(master), String(master.port)];
+  const target = master === undefined ? ["NO", "ONE"] : [state.announcedHost(master), String(master.port)];
   for (const request of [
     ["MULTI"],
-    ["SLAVEOF", ...whom],
+    ["SLAVEOF", ...target],
     ["CONFIG", "REWRITE"],
     ["CLIENT", "KILL", "TYPE", "normal"],
     ["CLIENT", "KILL", "TYPE", "pubsub"],

@@ -2,7 +2,7 @@
 // accepts when it is dumped again, looked through to its last byte, and sees the same value in it.
 import { expect, test } from "bun:test";
 import { mutated } from "../support/attack/mutations.ts";
-import { RestoreAttack } from "../support/attack/restore-attack.ts";
+import { RestoreFuzzer } from "../support/attack/restore-attack.ts";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { type Random, seeded } from "../support/random.ts";
@@ -51,7 +51,7 @@ test("what is accepted here is a value there", async () => {
   ]);
   const [subject, judge] = await Promise.all([ours.connect(), theirs.connect()]);
   await seeded(async (random) => {
-    const attack = new RestoreAttack(random.below(2 ** 31));
+    const attack = new RestoreFuzzer(random.below(2 ** 31));
     const values = await judgesValues(judge, random);
     const pick = (): Buffer => {
       const value = random.pick(values);

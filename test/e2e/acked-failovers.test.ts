@@ -1,14 +1,14 @@
 // No write that was acknowledged is lost with cluster-write-acks: a few failovers of each kind; test/long has two hundred.
 import { expect, test } from "bun:test";
-import { type Blow, strikeMasters } from "../support/acked-failovers.ts";
+import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import { seeded } from "../support/random.ts";
 
 const LIMIT_MS = 300_000;
 
-function failOver(blow: Blow): Promise<void> {
+function failOver(blow: Fault): Promise<void> {
   return seeded(async (random) => {
-    const report = await strikeMasters(random, { requiredAcks: 1, replicas: 2 }, blow, 2);
+    const report = await failMasters(random, { requiredAcks: 1, replicas: 2 }, blow, 2);
     expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] });
   });
 }

@@ -192,7 +192,7 @@ test("a script waits for MIGRATE, even for keys that it does not declare", async
   const [server, client] = await startWithKeys(STANDALONE);
   const target = await FakeTarget.start(scope);
   const migrated = (await server.connect()).ask("MIGRATE", "127.0.0.1", target.port, KEYS[1]!, 0, LIMIT_MS);
-  await target.got(2);
+  await target.untilReceived(2);
   const script = `redis.call('set', KEYS[1], 'new') redis.call('set', '${KEYS[1]}', 'new') return 1`;
   const reply = (await server.connect()).ask("EVAL", script, 1, KEYS[0]!);
   await eventually(async () => (await client.text("CLIENT", "LIST")).includes("cmd=eval"), LIMIT_MS);

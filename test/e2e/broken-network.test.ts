@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";
 import type { ClusterMember, ClusterOptions, EmbeddedCluster } from "../../src/embed/index.ts";
-import { alsoElsewhere } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
 import { ask, Client } from "../support/client.ts";
 import { clusterInfo, info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
@@ -157,4 +157,4 @@ test("says what cannot be", async () => {
   expect(() => cluster.drop(1)).toThrow("not 1");
 });
 
-alsoElsewhere("it breaks and heals as well", "broken-network.mjs");
+testUnderOtherRuntimes("it breaks and heals as well", "broken-network.mjs");

@@ -287,7 +287,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
   test("set-timeout reaches every node and its configuration file", async () => {
     expect(await twins.same("set-timeout @a 6000")).toContain("4 OK, 0 ERR");
     expect(await twins.same("set-timeout @a 50")).toContain("less than 100 milliseconds");
-    for (const twin of [twins.judge, twins.subject]) {
+    for (const twin of [twins.reference, twins.subject]) {
       for (const name of [...MASTERS, "e"]) {
         const file = readFileSync(join(twin.server(name).dir, "server.conf"), "utf8");
         expect(file).toMatch(/^cluster-node-timeout 6000$/m);

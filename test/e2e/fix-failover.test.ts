@@ -15,9 +15,9 @@ import {
   type CliSummary,
   type SlotViews,
 } from "../support/half-done/outcome.ts";
-import { ATTEMPTS, unlessOvertaken } from "../support/half-done/overtaken.ts";
-import { Scene } from "../support/half-done/scene.ts";
-import { Stage, type Kind, type Role, type StageNode } from "../support/half-done/stage.ts";
+import { ATTEMPTS, retryOnGossipRace } from "../support/half-done/overtaken.ts";
+import { SlotFixture } from "../support/half-done/scene.ts";
+import { FixtureCluster, type Kind, type Role, type FixtureNode } from "../support/half-done/stage.ts";
 import { slotsOfTags, type Tag } from "../support/half-done/tags.ts";
 import { Writer } from "../support/half-done/writer.ts";
 import { subjectIsRedis } from "../support/servers.ts";
@@ -39,31 +39,34 @@ const roles = (kind: Kind): Role[] =>
   ]);
 
 const scope = fileScope();
-let stages: Stage[];
+let stages: FixtureCluster[];
 let tags: Tag[];
 
 beforeAll(async () => {
   const kinds = ["redis", "ours"] as const;
-  stages = await Promise.all(kinds.map((kind) => Stage.start(scope, roles(kind), NODE_TIMEOUT_MS)));
+  stages = await Promise.all(kinds.map((kind) => FixtureCluster.start(scope, roles(kind), NODE_TIMEOUT_MS)));
   for (const { nodes } of stages)
     for (const node of nodes) if (node.role.replicaOf !== undefined) await letTakeOver(node, false);
   tags = await slotsOfTags(stages[0]!.node("A").client, 20_000);
 }, 120_000);
 
 /** No replica takes over of its own accord but the one that is to: on a busy machine others' masters are taken for dead too. */
-async function letTakeOver({ client }: StageNode, may: boolean): Promise<void> {
+async function letTakeOver({ client }: FixtureNode, may: boolean): Promise<void> {
   await client.ok("CONFIG", "SET", "cluster-replica-no-failover", may ? "no" : "yes");
 }
 
 /** A master and its replica, whichever of the two is which now. */
-async function pairOf(stage: Stage, name: "A" | "B"): Promise<{ master: StageNode; replica: StageNode }> {
+async function pairOf(
+  stage: FixtureCluster,
+  name: "A" | "B",
+): Promise<{ master: FixtureNode; replica: FixtureNode }> {
   const masters = await mastersOf(stage);
   const [upper, lower] = [stage.node(name), stage.node(name.toLowerCase())];
   return masters.includes(upper) ? { master: upper, replica: lower } : { master: lower, replica: upper };
 }
 
 /** Whether all nodes that run take a node for a master that owns slots. */
-async function isTakenOver(stage: Stage, heir: StageNode): Promise<boolean> {
+async function isTakenOver(stage: FixtureCluster, heir: FixtureNode): Promise<boolean> {
   const views = await Promise.all(
     stage.running.map(async ({ port }) => {
       const line = (await nodesOf(port)).find(({ id }) => id === heir.id);
@@ -76,7 +79,7 @@ async function isTakenOver(stage: Stage, heir: StageNode): Promise<boolean> {
 type How = "is asked to" | "must, its master killed";
 
 /** The replica of a node takes over. @returns the node that was master */
-async function takeOver(stage: Stage, name: "A" | "B", how: How): Promise<StageNode> {
+async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promise<FixtureNode> {
   const { master, replica } = await pairOf(stage, name);
   await untilReplicating([replica.port]);
   await letTakeOver(replica, true);
@@ -91,7 +94,7 @@ async function takeOver(stage: Stage, name: "A" | "B", how: How): Promise<StageN
 }
 
 /** A killed node comes back, and is a replica of the one that took its place. */
-async function comeBack(stage: Stage, node: StageNode): Promise<void> {
+async function comeBack(stage: FixtureCluster, node: FixtureNode): Promise<void> {
   if (node.isRunning) return;
   await node.start();
   await untilReplicating([node.port], TAKEOVER_MS);
@@ -109,16 +112,16 @@ interface End {
 }
 
 async function endOf(
-  stage: Stage,
+  stage: FixtureCluster,
   end: "A" | "B",
   how: How,
   { tag, slot }: Tag,
 ): Promise<{ end: End; hadGossipRace: boolean }> {
   const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
-  const scene = new Scene(stage, slot, tag);
+  const scene = new SlotFixture(stage, slot, tag);
   await scene.fill(source.name);
   await scene.open(source.name, target.name);
-  await scene.moveKeys(source.name, target.name, Scene.SAMPLES.slice(0, 5));
+  await scene.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
   const former = await takeOver(stage, end, how);
   if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // no node waits for the fix
@@ -162,13 +165,13 @@ describe("part of the keys moved, and a replica takes over", () => {
     // No slots that redis-cli takes first, for they move below.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
     const place = ENDS.findIndex((each) => each[1] === end && each[2] === how);
-    const ends = await unlessOvertaken(late.slice(place * ATTEMPTS), (tag) =>
+    const ends = await retryOnGossipRace(late.slice(place * ATTEMPTS), (tag) =>
       Promise.all(stages.map((stage) => endOf(stage, end, how, tag))),
     );
     const [theirs, ours] = ends.map((each) => each.end);
     expect(ours!.mended.after.code).toBe(0);
     expect(isSettled(ours!.slot)).toBe(true);
-    expect(Object.keys(ours!.keys).toSorted()).toEqual(Scene.SAMPLES.toSorted());
+    expect(Object.keys(ours!.keys).toSorted()).toEqual(SlotFixture.SAMPLES.toSorted());
     expect(ours).toEqual(end === "A" && !subjectIsRedis() ? agreeing(theirs!) : theirs!);
   });
 });
@@ -179,13 +182,13 @@ describe("part of the keys moved, and a replica takes over", () => {
 const MOVING_SLOTS = 24;
 const KEYS_PER_TAG = 60;
 
-async function keysAt(node: StageNode, slots: readonly number[]): Promise<number> {
+async function keysAt(node: FixtureNode, slots: readonly number[]): Promise<number> {
   const replies = await node.client.pipeline(slots.map((slot) => ["CLUSTER", "COUNTKEYSINSLOT", slot]));
   return replies.reduce((sum, { value }) => sum + (value.kind === "integer" ? Number(value.text) : 0), 0);
 }
 
 /** The first slots a node owns, which are the first redis-cli takes from it, with a hash tag of each that has one. */
-async function firstSlots(node: StageNode): Promise<{ slots: number[]; tags: string[] }> {
+async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: string[] }> {
   const own = (await nodesOf(node.port)).find(({ id }) => id === node.id)!;
   const slots = own.slots
     .flatMap((range) => {
@@ -232,7 +235,7 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
     const former = await taking;
     const { output } = await mover.exited;
     await writer.stop();
-    expect(writer.strange).toEqual([]);
+    expect(writer.unexpectedReplies).toEqual([]);
 
     const fixed = await eventually(
       async () => {
@@ -250,8 +253,8 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
     await comeBack(stage, former);
     const why = `${stage.named(output).slice(-1500)}\n${fixed}`;
     await eventually(isFine, 5000, `check ends well\n${why}`);
-    for (const [key, value] of writer.safe) wanted.set(key, value);
-    expect(writer.safe.size).toBeGreaterThan(0);
+    for (const [key, value] of writer.replicated) wanted.set(key, value);
+    expect(writer.replicated.size).toBeGreaterThan(0);
     const { lost, doubled, changed } = await compare(stage, moving.slots, wanted);
     expect({ lost, doubled, changed }, why).toEqual({ lost: [], doubled: [], changed: [] });
   });
@@ -259,7 +262,7 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
 
 /** What of these keys is nowhere, in two places, or has another value than it should. */
 async function compare(
-  stage: Stage,
+  stage: FixtureCluster,
   slots: readonly number[],
   wanted: ReadonlyMap<string, string>,
 ): Promise<{ lost: string[]; doubled: string[]; changed: string[] }> {

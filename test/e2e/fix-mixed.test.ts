@@ -1,9 +1,9 @@
 // Half-done moves in mixed clusters: the source is a redis-server and all others are ours, and the other way round.
 import { fileScope } from "../support/cleanup.ts";
-import { judge } from "../support/half-done/judge.ts";
+import { describeFixCases } from "../support/half-done/judge.ts";
 import { FIX_CASES } from "../support/half-done/kinds.ts";
 
-judge(
+describeFixCases(
   fileScope(),
   [
     ["redis", "ours"],

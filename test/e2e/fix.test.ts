@@ -1,12 +1,12 @@
 // Half-done moves of slots, of every kind: `redis-cli --cluster fix` comes to the same end as with redis-server.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { judge } from "../support/half-done/judge.ts";
+import { describeFixCases } from "../support/half-done/judge.ts";
 import { FIX_CASES } from "../support/half-done/kinds.ts";
 import { runDeadNodeCase } from "../support/half-done/dead-node.ts";
 
 const kinds = FIX_CASES.filter(({ long }) => long !== true);
-const stages = judge(fileScope(), [["ours", "ours"]], kinds);
+const stages = describeFixCases(fileScope(), [["ours", "ours"]], kinds);
 
 test("a node without a replica dies, the target of one move and the source of another", async () => {
   const { reference, subjects } = stages();

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { relative } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";
 import { fileScope } from "../support/cleanup.ts";
-import { alsoElsewhere } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
 import { run } from "../support/process.ts";
 import { commandOf } from "../support/runtimes.ts";
 import { ROOT } from "../support/servers.ts";
@@ -16,7 +16,7 @@ test(`under bun ${NAME}`, async () => {
   expect([code, output]).toEqual([0, ""]);
 }, 70_000);
 
-alsoElsewhere(NAME, "handles.mjs");
+testUnderOtherRuntimes(NAME, "handles.mjs");
 
 test("a relative dir becomes absolute, for added nodes too", async () => {
   const dir = tempDir(fileScope());

@@ -117,7 +117,7 @@ describe("rebalance", () => {
     const cluster = await FakeCluster.start(scope, 2);
     cluster.keysOfSlot = () => 40;
     const weighted = ["rebalance", "--weight", `${cluster.ports[1]}=3`, "--yes"];
-    cluster.course = (job) => {
+    cluster.onPoll = (job) => {
       job.state = cluster.jobs.length === 1 ? "success" : "failed";
       job.message = cluster.jobs.length === 1 ? "" : "the target is full";
     };
@@ -125,7 +125,7 @@ describe("rebalance", () => {
     expect(code).toBe(1);
     expect(output).toContain("failed: the target is full");
     expect(output).toContain("Moved so far: 2,500 of 4,096 slots, with 100,000 keys.");
-    cluster.course = (job) => {
+    cluster.onPoll = (job) => {
       job.state = "success";
     };
     expect((await run(cluster, ...weighted)).output).toContain("Moved 1,596 slots");
@@ -135,7 +135,7 @@ describe("rebalance", () => {
   test("ctrl-C leaves what is on its way to the masters, and another run waits for it", async () => {
     const cluster = await FakeCluster.start(scope, 2);
     let looks = 0;
-    cluster.course = (job) => {
+    cluster.onPoll = (job) => {
       job.keysSent = Math.min(5000, ++looks * 1000);
     };
     const weighted = ["rebalance", "--weight", `${cluster.ports[1]}=3`];
@@ -149,7 +149,7 @@ describe("rebalance", () => {
 
     const next = begin(cluster, ...weighted);
     await next.waitForOutput("are on their way from");
-    cluster.course = (job) => {
+    cluster.onPoll = (job) => {
       job.state = "success";
     };
     expect((await next.exited).output).toContain("Every master has its share.");

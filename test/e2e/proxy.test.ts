@@ -15,11 +15,11 @@ import { freePort, freePortRun } from "../support/ports.ts";
 import { run, spawn } from "../support/process.ts";
 import { serverLines, startProxy } from "../support/proxy.ts";
 import {
-  CALM_MS,
-  DEAD_MS,
+  LONG_DOWN_AFTER_MS,
+  SHORT_DOWN_AFTER_MS,
   killMaster,
   MASTER,
-  PATIENCE_MS,
+  SENTINEL_TIMEOUT_MS,
   setDownAfter,
   startReplicated,
   watch,
@@ -58,7 +58,7 @@ test("a master dies under load: its shard is back as soon as sentinels have repl
   await set.waitForOutput("ready in");
   const sentinels = [6, 7, 8].map((i) => ({ port: port + i }));
   const names = [MASTER, `${MASTER}2`, `${MASTER}3`];
-  for (const name of names) await setDownAfter(sentinels, CALM_MS, name);
+  for (const name of names) await setDownAfter(sentinels, LONG_DOWN_AFTER_MS, name);
   const proxy = await startProxy(scope, {
     sentinels: sentinels.map((sentinel) => `127.0.0.1:${sentinel.port}`),
     servers: names,
@@ -80,10 +80,14 @@ test("a master dies under load: its shard is back as soon as sentinels have repl
   await eventually(() => written.every((count) => count > 50), 10_000, "all shards take writes");
   const master = await Client.open(port);
   process.kill(Number(/^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1]), "SIGKILL");
-  await setDownAfter(sentinels, DEAD_MS);
+  await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS);
   await eventually(() => failed[0]! > 0, 10_000, "writes fail");
   const before = [...written];
-  await eventually(() => written.every((count, i) => count > before[i]! + 50), PATIENCE_MS, "all go on");
+  await eventually(
+    () => written.every((count, i) => count > before[i]! + 50),
+    SENTINEL_TIMEOUT_MS,
+    "all go on",
+  );
   load.isOver = true;
   await Promise.all(writers);
   expect(failed.slice(1)).toEqual([0, 0]);

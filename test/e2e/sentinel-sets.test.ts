@@ -7,7 +7,13 @@ import { startSentinels } from "../../src/embed/index.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
 import { untilLinked } from "../support/replication.ts";
-import { CALM_MS, fieldsOf, masterPort, PATIENCE_MS, setDownAfter } from "../support/sentinels.ts";
+import {
+  LONG_DOWN_AFTER_MS,
+  fieldsOf,
+  masterPort,
+  SENTINEL_TIMEOUT_MS,
+  setDownAfter,
+} from "../support/sentinels.ts";
 import { MAIN, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -46,17 +52,17 @@ test("slotmesh cluster --sentinels: a master killed is replaced, and the next st
   const [sentinel] = sentinels as [Client, ...Client[]];
   expect(await masterPort(sentinel)).toBe(port);
   const watchers = [0, 1, 2].map((i) => ({ port: sentinelPort + i }));
-  await setDownAfter(watchers, CALM_MS, "mymaster2"); // a busy machine would have it replaced too
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // a busy machine would have it replaced too
   const master = await open(port);
   const pid = /^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1];
   process.kill(Number(pid), "SIGKILL");
   await eventually(
     async () => (await Promise.all(sentinels.map(masterPort))).every((each) => each === port + 2),
-    PATIENCE_MS,
+    SENTINEL_TIMEOUT_MS,
     "all know that the replica is the master",
   );
   expect((await fieldsOf(sentinel, "master", "mymaster2")).get("port")).toBe(String(port + 1));
-  await setDownAfter(watchers, CALM_MS); // the next start is busier still
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS); // the next start is busier still
   await child.stop("SIGINT");
 
   const again = await startSet(flags, port, 4);
@@ -77,7 +83,7 @@ test("a master that crashes comes back once its replica has its place, and no ke
   for (let i = 0; i < 20; i++) await master.ok("SET", `key${i}`, i);
   expect(await master.ask("WAIT", 1, 10_000)).toBe(1);
   await master.ask("DEBUG", "PANIC").catch(() => {});
-  await child.waitForOutput(`node ${port} was started again`, PATIENCE_MS);
+  await child.waitForOutput(`node ${port} was started again`, SENTINEL_TIMEOUT_MS);
   await untilLinked(await connect(port));
   expect(await (await connect(port)).ask("DBSIZE")).toBe(20);
   expect((await (await connect(port + 1)).text("INFO", "replication")).includes("role:master")).toBe(true);
@@ -90,7 +96,7 @@ test("startSentinels: all know each other when it resolves, and a simulated fail
     masters: 1,
     replicas: 2,
     config: { requirepass: "secret" },
-    downAfterMs: CALM_MS,
+    downAfterMs: LONG_DOWN_AFTER_MS,
     onCrash: (_, port) => crashed.push(port),
   });
   scope.defer(() => set.stop());

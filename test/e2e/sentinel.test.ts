@@ -15,7 +15,7 @@ import {
   type Implementation,
   MASTER,
   masterPort,
-  PATIENCE_MS,
+  SENTINEL_TIMEOUT_MS,
   replaceMaster,
   startReplicated,
   startSentinel,
@@ -57,7 +57,7 @@ async function untilSo(server: Server, look: (client: Client) => Promise<boolean
         client.close();
       }
     },
-    PATIENCE_MS,
+    SENTINEL_TIMEOUT_MS,
     `${server.name}: ${look.toString()}`,
   );
 }
@@ -126,7 +126,11 @@ test("an operator's failover, a sentinel killed in the middle of one, and one th
     await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
   }
   await killMaster(sentinels, switched);
-  await eventually(() => sentinels.some(({ child }) => !child.isRunning), PATIENCE_MS, "the leader crashes");
+  await eventually(
+    () => sentinels.some(({ child }) => !child.isRunning),
+    SENTINEL_TIMEOUT_MS,
+    "the leader crashes",
+  );
   const left = sentinels.filter(({ child }) => child.isRunning);
   expect(left.length).toBe(2);
   for (const sentinel of left) {
@@ -176,7 +180,7 @@ test("scripts are told of events and of the new master, and run again when they 
   await client.ok("SENTINEL", "DEBUG", "script-retry-delay", 200);
   const [old, heir] = servers;
   await killMaster([sentinel!], old!);
-  await eventually(() => reconfig.calls().length === 3, PATIENCE_MS, "the third try succeeds");
+  await eventually(() => reconfig.calls().length === 3, SENTINEL_TIMEOUT_MS, "the third try succeeds");
   const call = `${MASTER} leader start 127.0.0.1 ${old!.port} 127.0.0.1 ${heir!.port}`;
   expect(reconfig.calls()).toEqual([call, call, call]);
   expect(await masterPort(client)).toBe(heir!.port);

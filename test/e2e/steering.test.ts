@@ -9,7 +9,7 @@ import {
   type SlotRange,
   startCluster,
 } from "../../src/embed/index.ts";
-import { alsoElsewhere } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
 import { redisCli } from "../support/servers.ts";
 
 describe("a cluster of three masters with a replica each", () => {
@@ -236,4 +236,4 @@ test("a failover is waited for before and after it has happened, each once", asy
   expect((await cluster.events().next()).done).toBe(true);
 });
 
-alsoElsewhere("it does what it is told as well", "steered-cluster.mjs");
+testUnderOtherRuntimes("it does what it is told as well", "steered-cluster.mjs");

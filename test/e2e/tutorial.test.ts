@@ -6,7 +6,13 @@ import { Client } from "../support/client.ts";
 import { nodesOf, untilAgreed, untilOk } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { untilFree } from "../support/ports.ts";
-import { CALM_MS, DEAD_MS, MASTER, masterPort, PATIENCE_MS } from "../support/sentinels.ts";
+import {
+  LONG_DOWN_AFTER_MS,
+  SHORT_DOWN_AFTER_MS,
+  MASTER,
+  masterPort,
+  SENTINEL_TIMEOUT_MS,
+} from "../support/sentinels.ts";
 import { ROOT } from "../support/servers.ts";
 import { type Mode, parseSteps, type Step, Terminal } from "../support/transcript.ts";
 
@@ -43,13 +49,13 @@ async function settleSentinels(terminal: Terminal, isMasterStopped: boolean): Pr
   try {
     for (const sentinel of sentinels) {
       for (const name of [MASTER, `${MASTER}2`, `${MASTER}3`]) {
-        const ms = isMasterStopped && name === MASTER ? DEAD_MS : CALM_MS;
+        const ms = isMasterStopped && name === MASTER ? SHORT_DOWN_AFTER_MS : LONG_DOWN_AFTER_MS;
         await sentinel.ok("SENTINEL", "SET", name, "down-after-milliseconds", ms);
       }
     }
     await eventually(
       async () => new Set(await Promise.all(sentinels.map(masterPort))).size === 1,
-      PATIENCE_MS,
+      SENTINEL_TIMEOUT_MS,
     );
   } finally {
     for (const sentinel of sentinels) sentinel.close();

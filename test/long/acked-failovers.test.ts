@@ -2,7 +2,7 @@
 // and none comes back. The same without it shows what is lost otherwise. SLOTMESH_FAILOVERS says how many.
 // Each master has two replicas, so one of them may lack what was acknowledged.
 import { expect, test } from "bun:test";
-import { type Blow, strikeMasters } from "../support/acked-failovers.ts";
+import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import type { Report } from "../support/cluster-load.ts";
 import { seeded } from "../support/random.ts";
@@ -13,9 +13,9 @@ const HOURS_MS = 4 * 3_600_000;
 const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
 
 /** @param check of what the clients saw */
-function failOver(requiredAcks: number, blow: Blow, check?: (report: Report) => void): Promise<void> {
+function failOver(requiredAcks: number, blow: Fault, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
-    const report = await strikeMasters(random, { requiredAcks, replicas: 2 }, blow, ROUNDS);
+    const report = await failMasters(random, { requiredAcks, replicas: 2 }, blow, ROUNDS);
     const { lost, stale, wrong, findings } = report;
     console.log(
       `cluster-write-acks ${requiredAcks}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +

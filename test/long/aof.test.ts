@@ -2,7 +2,7 @@
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
-import { FragileDisk } from "../support/power.ts";
+import { PowerLossDisk } from "../support/power.ts";
 import { seeded } from "../support/random.ts";
 
 const scope = fileScope();
@@ -20,7 +20,7 @@ test(
   "on a machine that loses power thirty times",
   () =>
     seeded(async (random) => {
-      const disk = await FragileDisk.mount(scope);
+      const disk = await PowerLossDisk.mount(scope);
       if (disk !== undefined) await killUnderLoad(scope, { policies: ["always"], rounds: 30, random, disk });
     }),
   600_000,

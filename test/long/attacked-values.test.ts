@@ -1,6 +1,6 @@
 // As test/unit/engine/attacked-values.test.ts, for as many cases as take some minutes; SLOTMESH_CASES sets how many.
 import { expect, test } from "bun:test";
-import { attacked } from "../support/attack/attack.ts";
+import { runFuzzer } from "../support/attack/attack.ts";
 
 const CASES = Number(process.env["SLOTMESH_CASES"] ?? 200_000);
 const HOUR_MS = 3_600_000;
@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 test(
   "RESTORE bears what is wrong",
   async () => {
-    expect(await attacked("restore", CASES)).toBeGreaterThan(CASES / 10);
+    expect(await runFuzzer("restore", CASES)).toBeGreaterThan(CASES / 10);
   },
   HOUR_MS,
 );
@@ -16,7 +16,7 @@ test(
 test(
   "a file bears what is wrong",
   async () => {
-    expect(await attacked("file", CASES / 4)).toBeGreaterThan(CASES / 60);
+    expect(await runFuzzer("file", CASES / 4)).toBeGreaterThan(CASES / 60);
   },
   HOUR_MS,
 );

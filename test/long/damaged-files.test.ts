@@ -1,7 +1,7 @@
 // Files that were damaged after they were written, as a failing disk or a broken copy leaves them: bits flipped, pieces cut off,
 // doubled and exchanged. SLOTMESH_CASES sets how many of each kind.
 import { expect, test } from "bun:test";
-import { attacked } from "../support/attack/attack.ts";
+import { runFuzzer } from "../support/attack/attack.ts";
 
 const CASES = Number(process.env["SLOTMESH_CASES"] ?? 50_000);
 const HOUR_MS = 3_600_000;
@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000;
 test(
   "a dump is never loaded",
   async () => {
-    expect(await attacked("damage", CASES)).toBe(0);
+    expect(await runFuzzer("damage", CASES)).toBe(0);
   },
   HOUR_MS,
 );
@@ -17,7 +17,7 @@ test(
 test(
   "an append-only file is loaded or refused, and never with a base whose checksum is wrong",
   async () => {
-    expect(await attacked("aof", CASES)).toBeGreaterThan(CASES / 20);
+    expect(await runFuzzer("aof", CASES)).toBeGreaterThan(CASES / 20);
   },
   HOUR_MS,
 );

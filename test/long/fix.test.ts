@@ -1,9 +1,9 @@
 // All half-done moves, those that take seconds too, in a cluster of ours and in mixed ones.
 import { fileScope } from "../support/cleanup.ts";
-import { judge } from "../support/half-done/judge.ts";
+import { describeFixCases } from "../support/half-done/judge.ts";
 import { FIX_CASES } from "../support/half-done/kinds.ts";
 
-judge(
+describeFixCases(
   fileScope(),
   [
     ["ours", "ours"],

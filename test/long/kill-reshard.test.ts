@@ -28,7 +28,7 @@ describe.each([
           kills.reduce((total, killed) => total + read(killed), 0);
         console.log(
           `${name}, ${victim} killed ${KILLS} times (seed ${random.seed}): ${sum(({ fixes }) => fixes)} fixes, ` +
-            `${sum(({ forgone }) => forgone)} acknowledged writes nobody living held, ` +
+            `${sum(({ unreplicated }) => unreplicated)} acknowledged writes nobody living held, ` +
             `failover after ${Math.max(...kills.map(({ failoverMs }) => Math.round(failoverMs)))} ms at most`,
         );
         expect(kills.length).toBe(KILLS);

@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { seeded } from "../support/random.ts";
-import { BLOWS, type Struck, StruckMoves, VICTIMS } from "../support/strike-slot-moves.ts";
+import { FAULTS, type FaultResult, MigrationFaults, VICTIMS } from "../support/strike-slot-moves.ts";
 
 const KILLS = Number(process.env["SLOTMESH_KILLS"] ?? 20);
 const HOUR_MS = 3_600_000;
@@ -12,22 +12,22 @@ const HOUR_MS = 3_600_000;
 describe.each(VICTIMS)("the %s is", (victim) => {
   const scope = fileScope();
   /** Nobody goes on with a cluster that has failed. */
-  let sound: StruckMoves | undefined;
+  let sound: MigrationFaults | undefined;
 
-  for (const blow of BLOWS)
+  for (const blow of FAULTS)
     test.skipIf(!canBreakNetwork && blow.startsWith("cut off"))(
       `${blow}, and the move ends by itself`,
       () =>
         seeded(async (random) => {
-          const moves = sound ?? (await StruckMoves.begin(scope, random));
+          const moves = sound ?? (await MigrationFaults.begin(scope, random));
           sound = undefined;
-          const struck: Struck[] = [];
-          while (struck.length < KILLS) struck.push(await moves.strike(victim, blow, random));
-          await moves.expectNothingOnItsWay();
+          const struck: FaultResult[] = [];
+          while (struck.length < KILLS) struck.push(await moves.injectFault(victim, blow, random));
+          await moves.expectNoStagedKeys();
           sound = moves;
           const ends = struck.map(({ phase, hasMoved }) => `${phase}: ${hasMoved ? "moved" : "stayed"}`);
           const counts = [...Map.groupBy(ends, (end) => end)].map(([end, { length }]) => `${length} ${end}`);
-          const forgone = struck.reduce((sum, each) => sum + each.forgone, 0);
+          const forgone = struck.reduce((sum, each) => sum + each.unreplicated, 0);
           const longestMs = Math.round(Math.max(...struck.map(({ endedAfterMs }) => endedAfterMs)));
           console.log(
             `the ${victim} ${blow} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; over after ${longestMs} ms ` +

@@ -2,7 +2,7 @@
 // SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how many.
 import { expect, test } from "bun:test";
 import { runWithFaults } from "../sim/whole-slots/chaos.ts";
-import { PHASES, strike, FAULTS } from "../sim/whole-slots/strikes.ts";
+import { PHASES, runWithFault, FAULTS } from "../sim/whole-slots/strikes.ts";
 import { pickSeed } from "../support/random.ts";
 
 const FIRST = pickSeed();
@@ -23,7 +23,7 @@ test.each(Object.entries(FAULTS))(
   "%s, in the middle of a move",
   (_, misfortune) => {
     for (const phase of PHASES)
-      for (let seed = FIRST; seed < FIRST + RUNS / 100; seed++) strike(seed, phase, misfortune);
+      for (let seed = FIRST; seed < FIRST + RUNS / 100; seed++) runWithFault(seed, phase, misfortune);
   },
   HOUR_MS,
 );

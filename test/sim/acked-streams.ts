@@ -81,7 +81,7 @@ export class AckedStreams extends Replication {
   /** The slot of each write, indexed by write number. */
   readonly #slots: number[] = [];
   /** Number of acknowledged writes that were unavoidably lost, because every node that had them crashed. */
-  forgone = 0;
+  unrecoverable = 0;
   #lastId = 0;
 
   constructor(
@@ -233,7 +233,7 @@ export class AckedStreams extends Replication {
     const living = this.sim.nodes.filter((node) => this.#isInSync(node)).map((node) => this.#of(node).stream);
     const left = new Set(living.flat());
     for (const writes of this.acknowledged.values())
-      for (const write of writes) if (!left.has(write) && writes.delete(write)) this.forgone++;
+      for (const write of writes) if (!left.has(write) && writes.delete(write)) this.unrecoverable++;
   }
 
   // --- Overrides of Replication ----------------------------------------------------------------------------

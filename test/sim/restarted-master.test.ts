@@ -63,6 +63,6 @@ test.each(["restarts immediately", "stays down"])(
     world.crash("m0"); // before it has announced the in-sync replicas again
     if (outcome === "restarts immediately") world.restart("m0");
     world.runUntil(() => isMaster(replica.machine.state.myself), 5000);
-    expect(streams.forgone).toBe(0);
+    expect(streams.unrecoverable).toBe(0);
   },
 );

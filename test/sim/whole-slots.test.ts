@@ -6,7 +6,7 @@ import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
 import { migrateRandomly, runWithFaults } from "./whole-slots/chaos.ts";
 import { verifyConvergence } from "./whole-slots/rest.ts";
-import { startMigration, PHASES, SLOTS, strike, FAULTS, worldOf } from "./whole-slots/strikes.ts";
+import { startMigration, PHASES, SLOTS, runWithFault, FAULTS, worldOf } from "./whole-slots/strikes.ts";
 import type { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -163,7 +163,7 @@ test("a replica that is elected while its master takes slots gets a higher epoch
 describe("a migration from m0 to m1 ends consistently when", () => {
   const faults = Object.entries(FAULTS).map(([name, injectFault], n) => [name, n, injectFault] as const);
   test.each(faults)("%s", (_, n, injectFault) => {
-    for (const phase of [PHASES[n % 7]!, "taken"] as const) strike(n, phase, injectFault);
+    for (const phase of [PHASES[n % 7]!, "taken"] as const) runWithFault(n, phase, injectFault);
   });
 });
 

@@ -204,8 +204,8 @@ export class World implements WorldContext {
   }
 
   fail(what: string): never {
-    const story = this.#transcript.toText((id) => this.nodes.find((node) => node.id === id)?.name);
-    throw new Error(`seed ${this.config.seed}, at ${Math.round(this.nowMs)} ms: ${what}\n${story}`);
+    const transcript = this.#transcript.toText((id) => this.nodes.find((node) => node.id === id)?.name);
+    throw new Error(`seed ${this.config.seed}, at ${Math.round(this.nowMs)} ms: ${what}\n${transcript}`);
   }
 
   #runNext(): void {

@@ -9,9 +9,9 @@ import { isMaster, LIMIT_MS, LoadedCluster } from "./loaded-cluster.ts";
 import type { Random } from "./random.ts";
 import { startSlotmesh } from "./servers.ts";
 
-export type Blow = "killed" | "cut off";
+export type Fault = "killed" | "cut off";
 
-export interface Shard {
+export interface ShardOptions {
   /** The value of `cluster-write-acks`. */
   readonly requiredAcks: number;
   /**
@@ -33,7 +33,7 @@ class AckedFailovers {
   static async begin(
     scope: Scope,
     random: Random,
-    { requiredAcks, replicas }: Shard,
+    { requiredAcks, replicas }: ShardOptions,
   ): Promise<AckedFailovers> {
     const flags = {
       "cluster-enabled": "yes",
@@ -48,11 +48,11 @@ class AckedFailovers {
   }
 
   /** Fails one random master. Returns when the cluster is healthy again. */
-  async strike(blow: Blow): Promise<void> {
-    await this.cluster.judged(`a master is ${blow}`, () => this.#strike(blow));
+  async injectFault(fault: Fault): Promise<void> {
+    await this.cluster.withDiagnostics(`a master is ${fault}`, () => this.#injectFault(fault));
   }
 
-  async #strike(blow: Blow): Promise<void> {
+  async #injectFault(fault: Fault): Promise<void> {
     const { cluster, random } = this;
     const nodes = await cluster.untilHealthy();
     const master = random.pick(nodes.filter(isMaster));
@@ -61,14 +61,14 @@ class AckedFailovers {
       `the master is ${master.port}, its replicas are ${candidates.map(({ port }) => port).join(" and ")}`,
     );
     await this.#untilWritten(random.between(50, 500));
-    if (blow === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
+    if (fault === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
     else await cluster.network!.cutOff(master.port);
     const hasTakenOver = async (): Promise<boolean> =>
       (await nodesOf(candidates[0]!.port)).some(
         (node) => isMaster(node) && candidates.some(({ id }) => id === node.id),
       );
     await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
-    if (blow === "killed") await cluster.bringBack(master.port);
+    if (fault === "killed") await cluster.restart(master.port);
     else await cluster.network!.heal();
     await cluster.untilHealthy();
     await this.#untilWritten(50);
@@ -87,16 +87,16 @@ class AckedFailovers {
 }
 
 /** Starts a cluster, fails a master `rounds` times and returns the workload's report. */
-export async function strikeMasters(
+export async function failMasters(
   random: Random,
-  shard: Shard,
-  blow: Blow,
+  shard: ShardOptions,
+  fault: Fault,
   rounds: number,
 ): Promise<Report> {
   const scope = new Scope();
   try {
     const failovers = await AckedFailovers.begin(scope, random, shard);
-    for (let round = 0; round < rounds; round++) await failovers.strike(blow);
+    for (let round = 0; round < rounds; round++) await failovers.injectFault(fault);
     return await failovers.end();
   } finally {
     await scope.close();

@@ -72,15 +72,15 @@ function functionAt(node: SyntaxNode, prefix: string): SourceFunction[] {
 /** Visits a node and all its descendants in source order. */
 export function visit(
   node: SyntaxNode,
-  see: (node: SyntaxNode, parent: SyntaxNode | undefined) => void,
+  visitor: (node: SyntaxNode, parent: SyntaxNode | undefined) => void,
   parent?: SyntaxNode,
 ): void {
-  see(node, parent);
+  visitor(node, parent);
   const children = Object.entries(node)
     .filter(([field]) => field !== "range")
     .flatMap(([, value]) => (Array.isArray(value) ? (value as unknown[]) : [value]))
     .filter(isNode);
-  for (const child of children.toSorted((a, b) => a.range.start - b.range.start)) visit(child, see, node);
+  for (const child of children.toSorted((a, b) => a.range.start - b.range.start)) visit(child, visitor, node);
 }
 
 function isNode(value: unknown): value is SyntaxNode {

@@ -41,49 +41,49 @@ async function runAll(undo: readonly Undo[]): Promise<unknown[]> {
  * has its own shorter timeout, because Bun kills the processes of the whole file when a test reaches this
  * one.
  */
-const TEST_LIMIT_MS = 120_000;
+const TEST_TIMEOUT_MS = 120_000;
 
 /** Returns a scope that closes after the last test of the calling file or describe block. */
 export function fileScope(): Scope {
-  setDefaultTimeout(TEST_LIMIT_MS);
+  setDefaultTimeout(TEST_TIMEOUT_MS);
   const scope = new Scope();
   afterAll(() => scope.close(), 60_000);
   return scope;
 }
 
-const lastResorts = new Set<() => void>();
+const exitHandlers = new Set<() => void>();
 let listening = false;
 
 /**
  * Registers a synchronous handler that runs when this process exits or is interrupted. Returns a function
  * that unregisters it.
  */
-export function atExit(lastResort: () => void): () => void {
+export function atExit(handler: () => void): () => void {
   if (!listening) {
     listening = true;
-    process.on("exit", runLastResorts);
+    process.on("exit", runExitHandlers);
     for (const [signal, code] of [
       ["SIGINT", 130],
       ["SIGTERM", 143],
       ["SIGHUP", 129],
     ] as const) {
       process.once(signal, () => {
-        runLastResorts();
+        runExitHandlers();
         process.exit(code);
       });
     }
   }
-  lastResorts.add(lastResort);
-  return () => lastResorts.delete(lastResort);
+  exitHandlers.add(handler);
+  return () => exitHandlers.delete(handler);
 }
 
-function runLastResorts(): void {
-  for (const lastResort of lastResorts) {
+function runExitHandlers(): void {
+  for (const handler of exitHandlers) {
     try {
-      lastResort();
+      handler();
     } catch {
       // The process is exiting: ignore the error and run the other handlers.
     }
   }
-  lastResorts.clear();
+  exitHandlers.clear();
 }

@@ -21,7 +21,7 @@ export interface ConnectOptions {
 }
 
 /** Default timeout for a reply. */
-const PATIENCE_MS = 30_000;
+const REPLY_TIMEOUT_MS = 30_000;
 
 /** Approximate maximum number of bytes that `received` keeps. */
 const RECORD_LIMIT = 16 * 1024 * 1024;
@@ -116,7 +116,7 @@ export class Client {
   }
 
   /** Waits for the next reply. */
-  async read(timeoutMs = PATIENCE_MS): Promise<Reply> {
+  async read(timeoutMs = REPLY_TIMEOUT_MS): Promise<Reply> {
     const ready = this.#replies.shift();
     if (ready !== undefined) return ready;
     if (this.#failure !== undefined) throw this.#failure;
@@ -185,7 +185,7 @@ export class Client {
   }
 
   /** Waits until the server closes the connection. Returns all bytes received. */
-  async untilClosed(timeoutMs = PATIENCE_MS): Promise<Buffer> {
+  async untilClosed(timeoutMs = REPLY_TIMEOUT_MS): Promise<Buffer> {
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(
       () => late.reject(new Error(`the connection is still open after ${timeoutMs} ms`)),

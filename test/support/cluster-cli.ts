@@ -43,10 +43,10 @@ export async function manage(
   const whole = args.includes("--cluster") ? args : ["--cluster", ...args];
   const command = ["redis-cli", ...whole.map(String)];
   const child = spawn(scope, command, { ...rest, stdin: "open" });
-  let [length, spokeAtMs] = [0, performance.now()];
+  let [length, lastOutputAtMs] = [0, performance.now()];
   const watch = setInterval(() => {
-    if (child.output.length > length) [length, spokeAtMs] = [child.output.length, performance.now()];
-    else if (performance.now() - spokeAtMs > SILENCE_MS) child.kill("SIGKILL");
+    if (child.output.length > length) [length, lastOutputAtMs] = [child.output.length, performance.now()];
+    else if (performance.now() - lastOutputAtMs > SILENCE_MS) child.kill("SIGKILL");
   }, 1000);
   try {
     // Length of the output at the previous answer. The search for the next prompt starts there.

@@ -11,10 +11,10 @@
 // each surviving node, then `verify(snapshots)` once the cluster has recovered, then `resume()`. An
 // acknowledged write may be lost only if no surviving node had it.
 import { Client } from "./client.ts";
-import { ABSENT, type LoadKey, makeKeys, NONSENSE, type Piece, piecesOf, shapeOf } from "./load/keys.ts";
+import { ABSENT, type LoadKey, makeKeys, INVALID, type Piece, piecesOf, shapeOf } from "./load/keys.ts";
 import { Router } from "./load/router.ts";
 import { tagsFor } from "./load/slots.ts";
-import { type Report, Tally } from "./load/tally.ts";
+import { type Report, LoadStats } from "./load/tally.ts";
 import { pickSeed, Random } from "./random.ts";
 
 export type { Report } from "./load/tally.ts";
@@ -47,7 +47,7 @@ const REPLY_LIMIT_MS = 30_000;
 const WATCH_MS = 1000;
 
 export class ClusterLoad {
-  readonly #tally = new Tally();
+  readonly #stats = new LoadStats();
   readonly #clients: readonly LoadClient[];
   readonly #keys: readonly LoadKey[];
   #running: Promise<unknown> = Promise.resolve();
@@ -60,7 +60,7 @@ export class ClusterLoad {
     const keysPerClient = options.keysPerClient ?? KEYS_PER_CLIENT;
     this.#clients = Array.from({ length: options.clients ?? CLIENTS }, (_, i) => {
       const keys = makeKeys(i, keysPerClient, tags);
-      return new LoadClient(keys, new Router(settings, this.#tally), this.#tally, settings.rate, seed + i);
+      return new LoadClient(keys, new Router(settings, this.#stats), this.#stats, settings.rate, seed + i);
     });
     this.#keys = this.#clients.flatMap(({ keys }) => keys);
   }
@@ -74,27 +74,27 @@ export class ClusterLoad {
   async start(): Promise<void> {
     this.#watch = setInterval(() => this.#abortOverdue(REPLY_LIMIT_MS), WATCH_MS);
     await Promise.all(this.#clients.map((client) => client.writeAll()));
-    this.#tally.resetCounters();
+    this.#stats.resetCounters();
     this.resume();
   }
 
   /** Resets the request counters and latencies. Errors and findings stay in the report. */
   resetCounters(): void {
-    this.#tally.resetCounters();
+    this.#stats.resetCounters();
   }
 
   /** The statistics so far. */
   get report(): Report {
-    return this.#tally.report();
+    return this.#stats.report();
   }
 
   /** Stops the workload, verifies every key and returns the final report. */
   async stop(): Promise<Report> {
     await this.pause();
-    const report = this.#tally.report();
+    const report = this.#stats.report();
     await this.verify();
     this.close();
-    const { errors, errorTexts, lost, stale, wrong, findings } = this.#tally.report();
+    const { errors, errorTexts, lost, stale, wrong, findings } = this.#stats.report();
     return { ...report, errors, errorTexts, lost, stale, wrong, findings };
   }
 
@@ -131,7 +131,7 @@ export class ClusterLoad {
       return Int32Array.from(pieces, (piece, i) => {
         const reply = replies[i]?.value;
         const version = reply === undefined ? ABSENT : piece.version(reply);
-        if (version === NONSENSE) this.#tally.addFinding("wrong", `${piece.name} at port ${port}`);
+        if (version === INVALID) this.#stats.addFinding("wrong", `${piece.name} at port ${port}`);
         return version;
       });
     } finally {
@@ -148,7 +148,7 @@ export class ClusterLoad {
    */
   async verify(snapshots?: readonly KeyVersions[]): Promise<number> {
     let first = 0;
-    const forgone = await Promise.all(
+    const unreplicated = await Promise.all(
       this.#clients.map((client) => {
         const from = first;
         first += client.pieceCount;
@@ -156,7 +156,7 @@ export class ClusterLoad {
         return client.verify(own);
       }),
     );
-    return forgone.reduce((sum, count) => sum + count, 0);
+    return unreplicated.reduce((sum, count) => sum + count, 0);
   }
 }
 
@@ -169,7 +169,7 @@ class LoadClient {
   constructor(
     readonly keys: readonly LoadKey[],
     readonly router: Router,
-    private readonly tally: Tally,
+    private readonly stats: LoadStats,
     private readonly rate: number,
     seed: number,
   ) {
@@ -213,20 +213,23 @@ class LoadClient {
 
   async verify(snapshots: readonly KeyVersions[] | undefined): Promise<number> {
     this.router.isGivingUp = false;
-    let forgone = 0;
+    let unreplicated = 0;
     let at = 0;
     for (const key of this.keys) {
       let [oldest, newest] = [Infinity, 0];
       for (const piece of piecesOf(key)) {
         const nodeVersions = snapshots?.map((versions) => versions[at] ?? ABSENT);
         at++;
-        const due = nodeVersions === undefined ? key.acked : Math.max(...nodeVersions);
+        const required = nodeVersions === undefined ? key.acked : Math.max(...nodeVersions);
         const version = await this.#versionOf(key.slot, piece);
         if (version === undefined) continue;
-        if (version === NONSENSE || version > key.attempted) this.#judge(key, version);
-        else if (version < due)
-          this.tally.addFinding("lost", `${piece.name} is at version ${version}, expected at least ${due}`);
-        else if (version < key.acked) forgone++;
+        if (version === INVALID || version > key.attempted) this.#checkVersion(key, version);
+        else if (version < required)
+          this.stats.addFinding(
+            "lost",
+            `${piece.name} is at version ${version}, expected at least ${required}`,
+          );
+        else if (version < key.acked) unreplicated++;
         [oldest, newest] = [Math.min(oldest, version), Math.max(newest, version)];
       }
       key.acked = newest;
@@ -234,7 +237,7 @@ class LoadClient {
       // If some keys of a group lost a write, rewrite the group so that all its keys have the same version.
       if (oldest < newest) await this.#write(key);
     }
-    return forgone;
+    return unreplicated;
   }
 
   /** Sleeps until this client's next request is due. A client that has fallen behind does not catch up. */
@@ -249,17 +252,17 @@ class LoadClient {
     // If the outcome of the previous write is unknown, read the key to find out.
     if (key.attempted > key.acked) await this.#read(key);
     if (this.#shouldSkipWrite(key)) return;
-    const { write, isRepeatable, trim } = shapeOf(key);
+    const { write, isIdempotent, trim } = shapeOf(key);
     const version = key.acked + 1;
     key.attempted = version;
-    const outcome = await this.router.request(key.slot, write(key.name, version), isRepeatable);
-    this.tally.writes++;
+    const outcome = await this.router.request(key.slot, write(key.name, version), isIdempotent);
+    this.stats.writes++;
     if (outcome.type !== "reply") return;
     key.acked = version;
     const words = trim?.(key.name, version);
     if (words === undefined) return;
     await this.router.request(key.slot, words, true);
-    this.tally.writes++;
+    this.stats.writes++;
   }
 
   /** True if the workload is paused and the outcome of the key's previous write is still unknown. */
@@ -269,7 +272,7 @@ class LoadClient {
 
   async #read(key: LoadKey): Promise<void> {
     const version = await this.#version(key);
-    if (version !== undefined) this.#judge(key, version);
+    if (version !== undefined) this.#checkVersion(key, version);
   }
 
   /** Reads a key's version. Returns undefined if the request failed. */
@@ -283,19 +286,19 @@ class LoadClient {
 
   async #versionOf(slot: number, { read, version }: Omit<Piece, "name">): Promise<number | undefined> {
     const outcome = await this.router.request(slot, read, true);
-    this.tally.reads++;
+    this.stats.reads++;
     return outcome.type === "reply" ? version(outcome.reply) : undefined;
   }
 
-  #judge(key: LoadKey, version: number): void {
+  #checkVersion(key: LoadKey, version: number): void {
     const { name, acked, attempted } = key;
-    if (version === NONSENSE) this.tally.addFinding("wrong", `${name} has a value that was never written`);
+    if (version === INVALID) this.stats.addFinding("wrong", `${name} has a value that was never written`);
     else if (version === ABSENT && acked > 0)
-      this.tally.addFinding("lost", `${name} is missing, expected version ${acked}`);
+      this.stats.addFinding("lost", `${name} is missing, expected version ${acked}`);
     else if (version < acked)
-      this.tally.addFinding("stale", `${name} is at version ${version}, expected ${acked}`);
+      this.stats.addFinding("stale", `${name} is at version ${version}, expected ${acked}`);
     else if (version > attempted)
-      this.tally.addFinding(
+      this.stats.addFinding(
         "wrong",
         `${name} is at version ${version}, but the last version sent is ${attempted}`,
       );

@@ -82,7 +82,7 @@ class States {
     const synced = left.map(({ name, mtime, bytes, syncedBytes }) => ({
       name,
       mtime,
-      bytes: inNextRun(bytes.subarray(0, syncedBytes)),
+      bytes: afterReboot(bytes.subarray(0, syncedBytes)),
     }));
     this.#report({ cause: "power", after }, synced);
   }
@@ -97,9 +97,11 @@ class States {
     crash: Omit<Crash, "directory">,
     files: readonly { readonly name: string; readonly mtime: Date; readonly bytes: Uint8Array }[],
   ): void {
-    const print = String(Bun.hash(files.map(({ name, bytes }) => `${name} ${Bun.hash(bytes)}`).join("\n")));
-    if (this.#seen.has(print)) return;
-    this.#seen.add(print);
+    const fingerprint = String(
+      Bun.hash(files.map(({ name, bytes }) => `${name} ${Bun.hash(bytes)}`).join("\n")),
+    );
+    if (this.#seen.has(fingerprint)) return;
+    this.#seen.add(fingerprint);
     const directory = tempDir(this.scope);
     for (const { name, mtime, bytes } of files) {
       fs.mkdirSync(join(directory, name, ".."), { recursive: true });
@@ -111,14 +113,14 @@ class States {
 }
 
 /** The Linux boot ID, which changes on every boot. Journal files start with it. */
-const RUN = "/proc/sys/kernel/random/boot_id";
+const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 
 /**
  * Simulates a reboot for one file. If the file starts with the current boot ID, returns a copy with a
  * different ID.
  */
-export function inNextRun(bytes: Buffer): Buffer {
-  const run = fs.existsSync(RUN) ? fs.readFileSync(RUN, "latin1").trim() : "";
+export function afterReboot(bytes: Buffer): Buffer {
+  const run = fs.existsSync(BOOT_ID_PATH) ? fs.readFileSync(BOOT_ID_PATH, "latin1").trim() : "";
   if (run === "" || !bytes.toString("latin1", 0, run.length).startsWith(run)) return bytes;
   return Buffer.concat([Buffer.alloc(run.length, "x"), bytes.subarray(run.length)]);
 }

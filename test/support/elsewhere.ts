@@ -9,11 +9,11 @@ import { ROOT } from "./servers.ts";
  * Declares one test for Deno and one for Node.
  * @param script name of a file in test/support
  */
-export function alsoElsewhere(name: string, story: string): void {
+export function testUnderOtherRuntimes(name: string, script: string): void {
   test.each(["deno", "node"] as const)(
     `under %s: ${name}`,
     async (runtime) => {
-      const { code, output } = await run(commandOf(runtime, `${ROOT}test/support/${story}`), {}, 60_000);
+      const { code, output } = await run(commandOf(runtime, `${ROOT}test/support/${script}`), {}, 60_000);
       expect([code, output]).toEqual([0, ""]);
     },
     70_000,

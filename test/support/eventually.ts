@@ -3,7 +3,7 @@
 const FIRST_PAUSE_MS = 2;
 const LONGEST_PAUSE_MS = 50;
 /** Minimum timeout of `eventually`. A busy machine can stall servers for seconds. */
-const LEAST_LIMIT_MS = 30_000;
+const MIN_TIMEOUT_MS = 30_000;
 
 /**
  * Like `within`, but the timeout is at least MIN_TIMEOUT_MS. Use it when the test does not depend on how
@@ -14,7 +14,7 @@ export function eventually<T>(
   timeoutMs: number,
   what = condition.toString(),
 ): Promise<Exclude<T, false | undefined>> {
-  return within(condition, Math.max(timeoutMs, LEAST_LIMIT_MS), what);
+  return within(condition, Math.max(timeoutMs, MIN_TIMEOUT_MS), what);
 }
 
 /**

@@ -11,7 +11,7 @@ interface FakeNode {
   readonly id: string;
   readonly target: FakeTarget;
   /** True if the node has not joined the cluster or was removed from it. */
-  isApart: boolean;
+  isOutsideCluster: boolean;
 }
 
 interface FakeJob {
@@ -25,7 +25,7 @@ interface FakeJob {
 }
 
 /** Advances a running job. Called each time a client polls with CLUSTER GETSLOTMIGRATIONS. */
-export type Course = (job: FakeJob) => void;
+export type JobStep = (job: FakeJob) => void;
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const array = (parts: readonly string[]): string => `*${parts.length}\r\n${parts.join("")}`;
@@ -34,7 +34,7 @@ export class FakeCluster {
   readonly jobs: FakeJob[] = [];
   readonly owners = new Map<number, string>();
   keysOfSlot: (slot: number) => number = () => 10;
-  course: Course = (job) => {
+  onPoll: JobStep = (job) => {
     job.state = "success";
   };
   readonly #nodes: FakeNode[] = [];
@@ -46,7 +46,11 @@ export class FakeCluster {
       const target: FakeTarget = await FakeTarget.start(scope, () =>
         cluster.#answer(node, target.words.at(-1)!),
       );
-      const node: FakeNode = { id: String(i).repeat(40).slice(0, 40), target, isApart: i === masters };
+      const node: FakeNode = {
+        id: String(i).repeat(40).slice(0, 40),
+        target,
+        isOutsideCluster: i === masters,
+      };
       cluster.#nodes.push(node);
     }
     for (let slot = 0; slot < SLOT_COUNT; slot++)
@@ -90,10 +94,10 @@ export class FakeCluster {
       case "GETSLOTMIGRATIONS":
         return this.#pollJobs(node);
       case "MEET":
-        node.isApart = false;
+        node.isOutsideCluster = false;
         return "+OK\r\n";
       case "FORGET":
-        this.#nodes.find(({ id }) => id === rest[0])!.isApart = true;
+        this.#nodes.find(({ id }) => id === rest[0])!.isOutsideCluster = true;
         return "+OK\r\n";
       default:
         return `-ERR unknown subcommand '${name}'\r\n`;
@@ -101,7 +105,9 @@ export class FakeCluster {
   }
 
   #table(myself: FakeNode): string {
-    const seen = myself.isApart ? [myself] : this.#nodes.filter(({ isApart }) => !isApart);
+    const seen = myself.isOutsideCluster
+      ? [myself]
+      : this.#nodes.filter(({ isOutsideCluster }) => !isOutsideCluster);
     const lines = seen.map(({ id, target: { port } }) => {
       const flags = id === myself.id ? "myself,master" : "master";
       const slots = rangesOf(this.#slotsOf(id)).map(rangeText).join(" ");
@@ -136,7 +142,7 @@ export class FakeCluster {
     return array(
       own.map((job) => {
         const wasActive = job.state === "snapshotting";
-        if (wasActive) this.course(job);
+        if (wasActive) this.onPoll(job);
         if (wasActive && job.state === "success")
           for (const slot of job.slots) this.owners.set(slot, job.targetId);
         const { name, targetId, state, message, slots, keysSent } = job;

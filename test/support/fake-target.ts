@@ -55,7 +55,7 @@ export class FakeTarget {
   }
 
   /** Waits until at least `count` requests have arrived in total. */
-  async got(count: number): Promise<void> {
+  async untilReceived(count: number): Promise<void> {
     await eventually(() => this.words.length >= count, WAIT_MS, `${count} requests`);
   }
 

@@ -18,7 +18,7 @@ export interface FakeMaster {
 export async function startFakeMaster(
   scope: Scope,
   afterPsync: (socket: Socket, attempt: number) => void,
-  instead: (socket: Socket, words: readonly string[]) => boolean = () => false,
+  intercept: (socket: Socket, words: readonly string[]) => boolean = () => false,
 ): Promise<FakeMaster> {
   const psyncRequests: string[] = [];
   const sockets = new Set<Socket>();
@@ -34,7 +34,7 @@ export async function startFakeMaster(
         input = input.slice(request[0].length);
         const words = [...request[0].matchAll(/\$\d+\r\n([^\r]*)\r\n/g)].map(([, word]) => word ?? "");
         const name = words[0]?.toUpperCase();
-        if (name !== "PSYNC" && instead(socket, words)) continue;
+        if (name !== "PSYNC" && intercept(socket, words)) continue;
         if (name === "PING") socket.write("+PONG\r\n");
         else if (name === "REPLCONF" && words[1]?.toUpperCase() !== "ACK") socket.write("+OK\r\n");
         else if (name === "PSYNC") afterPsync(socket, psyncRequests.push(words.join(" ")) - 1);

@@ -6,7 +6,7 @@
 import { expect } from "bun:test";
 import type { Scope } from "./cleanup.ts";
 import { ClusterLoad, type Report } from "./cluster-load.ts";
-import { type Alone, GrowingCluster, type Kind, type Step } from "./growing.ts";
+import { type RemovedNode, GrowingCluster, type Kind, type Step } from "./growing.ts";
 import { subjectIsRedis } from "./servers.ts";
 
 const SIX = ["8001", "8002", "8003", "8004", "8005", "8006"];
@@ -17,7 +17,7 @@ const EIGHT = [...SEVEN, "8008"];
  * Number of hot slots in each moved range. They hold half of the workload's keys, so they migrate slowly
  * enough to cause ASK redirections.
  */
-const FULL_SLOTS_OF_A_RANGE = 2;
+const HOT_SLOTS_PER_RANGE = 2;
 const KEYS_PER_CLIENT = 320;
 /** Requests per second for each of the workload's eight clients. */
 const RATE = 60;
@@ -56,11 +56,11 @@ export const STEPS = [
 type StepName = (typeof STEPS)[number];
 
 /** Picks the hot slots, evenly spaced within the moved ranges. */
-function fullSlots(moved: readonly Range[]): number[] {
+function hotSlots(moved: readonly Range[]): number[] {
   return moved.flatMap((range) => {
     const [first = 0, last = first] = range.split("-").map(Number);
-    const step = Math.floor((last - first + 1) / FULL_SLOTS_OF_A_RANGE);
-    return Array.from({ length: FULL_SLOTS_OF_A_RANGE }, (_, i) => first + i * step);
+    const step = Math.floor((last - first + 1) / HOT_SLOTS_PER_RANGE);
+    return Array.from({ length: HOT_SLOTS_PER_RANGE }, (_, i) => first + i * step);
   });
 }
 
@@ -95,7 +95,7 @@ export function tables(movingSlots: number): Record<StepName, string[]> {
   };
 }
 
-export interface Story {
+export interface ScenarioResult {
   /** True if the six original nodes are redis-server processes. */
   readonly isRedis: boolean;
   readonly steps: Readonly<Record<StepName, Step>>;
@@ -107,11 +107,15 @@ export interface Story {
   readonly replicaChanges: readonly string[];
   readonly load: Report;
   /** The state of the two removed nodes. */
-  readonly deleted: readonly Alone[];
+  readonly deleted: readonly RemovedNode[];
 }
 
 /** Runs the scenario on a new cluster. `movingSlots` must be a multiple of three, plus one. */
-export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSlots: number): Promise<Story> {
+export async function runScenario(
+  scope: Scope,
+  kinds: readonly Kind[],
+  movingSlots: number,
+): Promise<ScenarioResult> {
   const cluster = new GrowingCluster(scope, kinds);
   const at = (name: string): string => cluster.address(name);
   const id = (name: string): string => cluster.id(name);
@@ -125,7 +129,7 @@ export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSl
   await cluster.write();
   const load = new ClusterLoad({
     ports: cluster.ports,
-    slots: fullSlots(shares(movingSlots).moved),
+    slots: hotSlots(shares(movingSlots).moved),
     keysPerClient: KEYS_PER_CLIENT,
     rate: RATE,
   });
@@ -178,14 +182,23 @@ export const kinds = (six: Kind, seventh: Kind, eighth: Kind): Kind[] => [
  * An error that is tolerated from redis-server. If it learns that 8007 is a replica before it learns the new
  * owner of 8007's last slot, it briefly treats that slot as unassigned.
  */
-const REDIS_IS_DOWN = /^\w+: CLUSTERDOWN The cluster is down$/;
+const REDIS_CLUSTERDOWN = /^\w+: CLUSTERDOWN The cluster is down$/;
 
-export function expectNothingLost({ isRedis, steps, keyCount, replicaChanges, load, deleted }: Story): void {
+export function expectNothingLost({
+  isRedis,
+  steps,
+  keyCount,
+  replicaChanges,
+  load,
+  deleted,
+}: ScenarioResult): void {
   expect(keyCount).toBeGreaterThan(500);
   for (const step of STEPS) expect(steps[step].changes).toEqual([]);
   expect(replicaChanges).toEqual([]);
   expect(load).toMatchObject({ lost: 0, stale: 0, wrong: 0 });
-  expect(Object.keys(load.errorTexts).filter((text) => !isRedis || !REDIS_IS_DOWN.test(text))).toEqual([]);
+  expect(Object.keys(load.errorTexts).filter((text) => !isRedis || !REDIS_CLUSTERDOWN.test(text))).toEqual(
+    [],
+  );
   expect(load.requests).toBeGreaterThan(500);
   expect(load.moved).toBeGreaterThan(0);
   expect(load.asked).toBeGreaterThan(0);

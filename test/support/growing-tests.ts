@@ -3,7 +3,14 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "./cleanup.ts";
 import type { Kind } from "./growing.ts";
-import { expectNothingLost, kinds, STEPS, type Story, tables, runScenario } from "./growing-story.ts";
+import {
+  expectNothingLost,
+  kinds,
+  STEPS,
+  type ScenarioResult,
+  tables,
+  runScenario,
+} from "./growing-story.ts";
 
 /** Two clusters to compare, with the server implementation of each of their eight nodes. */
 interface Pair {
@@ -21,28 +28,28 @@ export const MIXED: Pair = {
 };
 
 /** Declares the tests for a pair of clusters. `movingSlots` must be a multiple of three, plus one. */
-export function growing(movingSlots: number, { name, clusters }: Pair): void {
+export function describeGrowingCluster(movingSlots: number, { name, clusters }: Pair): void {
   describe(`${movingSlots} slots to a seventh node and back: ${name}`, () => {
     const scope = fileScope();
-    let stories: readonly Story[];
+    let results: readonly ScenarioResult[];
 
     beforeAll(async () => {
-      stories = await Promise.all(clusters.map((each) => runScenario(scope, each, movingSlots)));
+      results = await Promise.all(clusters.map((each) => runScenario(scope, each, movingSlots)));
     }, 600_000);
 
     test.each(STEPS)("%s: both clusters have the expected slots, roles and epochs", (step) => {
       const table = tables(movingSlots)[step];
-      expect(stories.map(({ steps }) => steps[step].table)).toEqual([table, table]);
+      expect(results.map(({ steps }) => steps[step].table)).toEqual([table, table]);
     });
 
     test.each(STEPS)("%s: redis-cli prints the same output for both clusters", (step) => {
-      const [cliOutput, otherCliOutput] = stories.map(({ steps }) => steps[step].cliOutput);
+      const [cliOutput, otherCliOutput] = results.map(({ steps }) => steps[step].cliOutput);
       expect(otherCliOutput).toEqual(cliOutput!);
       expect(otherCliOutput!.join("\n")).not.toMatch(/ERR|WARNING\] (?!Some slaves)/);
     });
 
     test("no key is lost or changed on masters or replicas, including keys written during the reshard", () => {
-      for (const story of stories) expectNothingLost(story);
+      for (const result of results) expectNothingLost(result);
     });
   });
 }

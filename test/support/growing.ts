@@ -32,7 +32,7 @@ export interface Step {
 }
 
 /** The state of a node after its removal from the cluster. */
-export interface Alone {
+export interface RemovedNode {
   /** The flags, configEpoch and slots of each node in its CLUSTER NODES reply. */
   readonly nodes: readonly string[];
   readonly keys: number;
@@ -41,7 +41,7 @@ export interface Alone {
 /** Nodes are named 8001, 8002 and so on, regardless of their actual ports. */
 const FIRST_NAME = 8001;
 const SIX = 6;
-const KEYS_OF_A_FORM = 60;
+const KEYS_PER_FORM = 60;
 const CATCH_UP_MS = 10_000;
 
 const CONFIG = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
@@ -100,7 +100,7 @@ export class GrowingCluster {
   }
 
   async write(): Promise<void> {
-    await fill(this.server("8006").port, KEYS_OF_A_FORM);
+    await fill(this.server("8006").port, KEYS_PER_FORM);
     this.#data = await readContents(await this.#masters());
   }
 
@@ -134,7 +134,7 @@ export class GrowingCluster {
   }
 
   /** Returns the state of a node that was removed from the cluster. */
-  async inspectRemoved(name: string): Promise<Alone> {
+  async inspectRemoved(name: string): Promise<RemovedNode> {
     const { port } = this.server(name);
     const nodes = (await nodesOf(port)).map(({ flags, configEpoch, slots }) =>
       [flags.join(), configEpoch, ...slots].join(" "),

@@ -23,7 +23,7 @@ import { type Argument, type Reply as Read, ReplyReader } from "./resp.ts";
 /** A propagated command. Its arguments are decoded as Latin-1. */
 export type Record = readonly string[];
 
-export interface Ran {
+export interface RunResult {
   readonly reply: Read;
   readonly records: readonly Record[];
   /** The amount that the command adds to the count of changes since the last save. */
@@ -74,8 +74,8 @@ export class InProcess {
     this.memory.setU32(abi.STATE_PROTOCOL, this.#reply.protocol);
   }
 
-  run(...args: readonly Argument[]): Ran {
-    this.#bringIn(args.map((arg) => (arg instanceof Uint8Array ? arg : Buffer.from(String(arg)))));
+  run(...args: readonly Argument[]): RunResult {
+    this.#writeRequest(args.map((arg) => (arg instanceof Uint8Array ? arg : Buffer.from(String(arg)))));
     this.#records = [];
     this.#changes = 0;
     this.#isRewritten = false;
@@ -102,7 +102,7 @@ export class InProcess {
    * Writes a request to engine memory as the decoder does: the bytes to the request arena, and the pointers
    * and lengths to the argv table.
    */
-  #bringIn(args: readonly Uint8Array[]): void {
+  #writeRequest(args: readonly Uint8Array[]): void {
     const { memory } = this;
     const size = args.reduce((sum, arg) => sum + arg.length, 0);
     if (size > this.#requests.sizeBytes || !this.#requests.reserveArgv(args.length))

@@ -17,8 +17,8 @@ import { type NodeLine, nodesOf, untilOk } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import {
   AGREE_MS,
-  FULL_SLOTS,
-  fullSlots,
+  HOT_SLOTS,
+  countHotSlots,
   isMaster,
   LIMIT_MS,
   LoadedCluster,
@@ -36,7 +36,7 @@ export interface Killed {
   /** Number of migrated keys on the target when the node was killed. */
   readonly arrived: number;
   /** Number of keys whose last acknowledged write had not reached any surviving node. */
-  readonly forgone: number;
+  readonly unreplicated: number;
   readonly failoverMs: number;
 }
 
@@ -46,16 +46,16 @@ const PIPELINE = 3;
  * If the nodes disagree about open slots for this long, run `fix` anyway. A redis-server that imports a slot
  * keeps the dead node as its owner.
  */
-const FOR_FIX_MS = 10_000;
+const OPEN_SLOT_GRACE_MS = 10_000;
 const FIXES_LIMIT = 12;
 /**
  * Node timeouts. The short one applies after the kill. The long one applies otherwise, to prevent unwanted
  * failovers on a busy machine.
  */
-const [MISSED_MS, CALM_MS] = [1500, 15_000];
+const [SHORT_NODE_TIMEOUT_MS, LONG_NODE_TIMEOUT_MS] = [1500, 15_000];
 const FLAGS: Flags = {
   "cluster-enabled": "yes",
-  "cluster-node-timeout": MISSED_MS,
+  "cluster-node-timeout": SHORT_NODE_TIMEOUT_MS,
   "repl-diskless-sync-delay": 0,
 };
 
@@ -77,7 +77,7 @@ export class Reshards {
   async kill(victim: Victim): Promise<Killed> {
     const scope = new Scope();
     try {
-      return await this.cluster.judged(`the ${victim} is killed`, () => this.#kill(scope, victim));
+      return await this.cluster.withDiagnostics(`the ${victim} is killed`, () => this.#kill(scope, victim));
     } finally {
       await scope.close();
     }
@@ -98,9 +98,9 @@ export class Reshards {
     const dying = victim === "source" ? source : target;
     const candidate = nodes.find((node) => node.master === dying.id)!;
 
-    await cluster.missAfter(CALM_MS);
-    const moving = await keysInFullSlots(source.port);
-    const flags = { from: source.id, to: target.id, slots: fullSlots(source), pipeline: PIPELINE };
+    await cluster.setNodeTimeout(LONG_NODE_TIMEOUT_MS);
+    const moving = await countKeysInHotSlots(source.port);
+    const flags = { from: source.id, to: target.id, slots: countHotSlots(source), pipeline: PIPELINE };
     const reshard = spawn(scope, [
       "redis-cli",
       "--cluster",
@@ -109,10 +109,10 @@ export class Reshards {
       "--cluster-yes",
       ...Object.entries(flags).flatMap(([flag, value]) => [`--cluster-${flag}`, String(value)]),
     ]);
-    const arrived = await this.#untilMoment(target.port, moving, reshard);
+    const arrived = await this.#untilRandomProgress(target.port, moving, reshard);
     await cluster.serverAt(dying.port).stop("SIGKILL");
     const diedAtMs = performance.now();
-    await cluster.missAfter(MISSED_MS);
+    await cluster.setNodeTimeout(SHORT_NODE_TIMEOUT_MS);
     await load.pause();
     await reshard.exited;
     cluster.notes.push(
@@ -136,11 +136,11 @@ export class Reshards {
     await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readSnapshots()]);
     const fixes = await this.#fix(candidate.port);
     await untilOk(living);
-    const forgone = await load.verify(snapshots);
+    const unreplicated = await load.verify(snapshots);
     cluster.expectClean();
     const places = await cluster.locateKeys([candidate.port, ...others]);
 
-    await cluster.bringBack(dying.port);
+    await cluster.restart(dying.port);
     // If the restarted node is still a master, it must not have stale copies of keys that other masters now
     // serve.
     const masterPorts = (await cluster.untilHealthy()).filter(isMaster).map(({ port }) => port);
@@ -151,13 +151,13 @@ export class Reshards {
     cluster.expectClean();
     this.asked += load.report.asked;
     await cluster.resumeLoad();
-    return { fixes, arrived, forgone, failoverMs };
+    return { fixes, arrived, unreplicated, failoverMs };
   }
 
   /**
    * Waits until a random number of the `moving` keys has reached the target. Returns the number that arrived.
    */
-  async #untilMoment(port: number, moving: number, reshard: Child): Promise<number> {
+  async #untilRandomProgress(port: number, moving: number, reshard: Child): Promise<number> {
     const client = await Client.open(port);
     try {
       const before = Number(await client.ask("DBSIZE"));
@@ -200,8 +200,9 @@ export class Reshards {
       async () => {
         const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${port}`], {}, LIMIT_MS);
         this.cluster.notes.push(check.output);
-        const isForFix = check.output.includes("slots are open") && performance.now() - sinceMs > FOR_FIX_MS;
-        return check.output.includes("Nodes don't agree") && !isForFix ? undefined : check;
+        const needsFix =
+          check.output.includes("slots are open") && performance.now() - sinceMs > OPEN_SLOT_GRACE_MS;
+        return check.output.includes("Nodes don't agree") && !needsFix ? undefined : check;
       },
       AGREE_MS,
       "the nodes agree",
@@ -209,10 +210,10 @@ export class Reshards {
   }
 }
 
-async function keysInFullSlots(port: number): Promise<number> {
+async function countKeysInHotSlots(port: number): Promise<number> {
   const client = await Client.open(port);
   let sum = 0;
-  for (let slot = 0; slot < FULL_SLOTS; slot++)
+  for (let slot = 0; slot < HOT_SLOTS; slot++)
     sum += Number(await client.ask("CLUSTER", "COUNTKEYSINSLOT", slot));
   client.close();
   return sum;

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import type { Scope } from "./cleanup.ts";
 import { type Client, Closed } from "./client.ts";
 import { eventually } from "./eventually.ts";
-import type { FragileDisk } from "./power.ts";
+import type { PowerLossDisk } from "./power.ts";
 import { Random } from "./random.ts";
 import { type Server, startSlotmesh } from "./servers.ts";
 import { tempDir } from "./temp.ts";
@@ -17,7 +17,7 @@ export interface KillOptions {
   readonly rounds: number;
   readonly random: Random;
   /** If set, the server runs on this disk, and each kill also simulates a power failure. */
-  readonly disk?: FragileDisk;
+  readonly disk?: PowerLossDisk;
 }
 
 const WRITERS = 8;
@@ -25,7 +25,7 @@ const WRITERS = 8;
  * Window of writes that a kill may lose with `everysec`. AOF writes are postponed for up to two seconds while
  * the disk is busy, and the disk may then block the server.
  */
-const PUT_OFF_MS = 4000;
+const EVERYSEC_LOSS_MS = 4000;
 /** Duration of a long round. It exceeds the loss window, so that the test checks the window's size. */
 const LONG_MS = 6000;
 
@@ -100,7 +100,7 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
     const minDurationMs = policy === "everysec" && random.chance(0.3) ? LONG_MS : 0;
     const killedAtMs = await killWhileWriting(server, writers, random, minDurationMs, disk);
     await disk?.restart();
-    durableUntilMs = policy === "everysec" ? killedAtMs - PUT_OFF_MS : Infinity;
+    durableUntilMs = policy === "everysec" ? killedAtMs - EVERYSEC_LOSS_MS : Infinity;
   }
 }
 
@@ -113,7 +113,7 @@ async function killWhileWriting(
   writers: readonly Writer[],
   random: Random,
   minDurationMs: number,
-  disk: FragileDisk | undefined,
+  disk: PowerLossDisk | undefined,
 ): Promise<number> {
   const beganAtMs = performance.now();
   const before = writers.reduce((sum, { sent }) => sum + sent, 0);

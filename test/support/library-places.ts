@@ -15,12 +15,12 @@ export interface Deployment {
 }
 
 export const DEPLOYMENTS = [
-  ["a node", startAlone],
+  ["a node", startStandalone],
   ["a cluster", startThreeMasters],
 ] as const;
 
 /** Starts a standalone node in its own process. With SLOTMESH_SUBJECT=redis, the node is a redis-server. */
-async function startAlone(scope: Scope): Promise<Deployment> {
+async function startStandalone(scope: Scope): Promise<Deployment> {
   const { port } = await startSubject(scope);
   return { ports: [port], isCluster: false };
 }

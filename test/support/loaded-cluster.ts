@@ -16,7 +16,7 @@ import { type Flags, type Server, type startSlotmesh, type StartOptions, startRe
 import { tempDir } from "./temp.ts";
 
 /** Number of hot slots. These are the lowest slots, and they hold half of the workload's keys. */
-export const FULL_SLOTS = 40;
+export const HOT_SLOTS = 40;
 /** Timeout for a topology change to reach all nodes. */
 export const AGREE_MS = 20_000;
 export const LIMIT_MS = 40_000;
@@ -58,7 +58,7 @@ export class LoadedCluster {
     this.servers.push(...(await Promise.all(ports.map((port) => this.#startNode({ port })))));
     await createWithCli(this.servers, replicas);
     await this.untilHealthy();
-    const slots = Array.from({ length: FULL_SLOTS }, (_, slot) => slot);
+    const slots = Array.from({ length: HOT_SLOTS }, (_, slot) => slot);
     const settings = { slots, keysPerClient: KEYS_PER_CLIENT, nodesMayDie: true };
     this.load = new ClusterLoad({ ports, ...settings, seed: random.below(2 ** 31) });
     this.scope.defer(() => this.load.close());
@@ -74,14 +74,14 @@ export class LoadedCluster {
   }
 
   /** Restarts a killed node from its directory. */
-  async bringBack(port: number): Promise<void> {
+  async restart(port: number): Promise<void> {
     const { dir } = this.serverAt(port);
     const back = await this.#startNode({ port, dir });
     this.servers[this.servers.findIndex((server) => server.port === port)] = back;
   }
 
   /** Sets `cluster-node-timeout` on all running nodes. */
-  async missAfter(ms: number): Promise<void> {
+  async setNodeTimeout(ms: number): Promise<void> {
     for (const { port, child } of this.servers) {
       if (!child.isRunning) continue;
       const client = await Client.open(port);
@@ -91,7 +91,7 @@ export class LoadedCluster {
   }
 
   /** Runs `work`. If it fails, adds the notes and each node's log to the error. */
-  async judged<T>(what: string, work: () => Promise<T>): Promise<T> {
+  async withDiagnostics<T>(what: string, work: () => Promise<T>): Promise<T> {
     this.notes = [what];
     try {
       return await work();
@@ -220,7 +220,7 @@ export class LoadedCluster {
    * Throws if a replica's DEBUG DIGEST differs from its master's, which includes a replica that is still
    * catching up.
    */
-  async expectReplicasAlike(): Promise<void> {
+  async expectReplicasInSync(): Promise<void> {
     const digests = new Map<string, unknown>();
     const nodes = await nodesOf(this.servers[0]!.port);
     for (const { id, port } of nodes) {
@@ -239,10 +239,10 @@ export class LoadedCluster {
 export const isMaster = (node: NodeLine): boolean => node.flags.includes("master");
 
 /** Returns the number of hot slots that a node owns. */
-export function fullSlots({ slots }: NodeLine): number {
+export function countHotSlots({ slots }: NodeLine): number {
   return slots.reduce((sum, text) => {
     const [from = 0, to = from] = text.split("-").map(Number);
-    return sum + Math.max(0, Math.min(to + 1, FULL_SLOTS) - from);
+    return sum + Math.max(0, Math.min(to + 1, HOT_SLOTS) - from);
   }, 0);
 }
 
@@ -252,6 +252,6 @@ export function pickSourceAndTarget(
   random: Random,
 ): { source: NodeLine; target: NodeLine } {
   const masters = nodes.filter(isMaster);
-  const source = masters.toSorted((a, b) => fullSlots(b) - fullSlots(a))[0]!;
+  const source = masters.toSorted((a, b) => countHotSlots(b) - countHotSlots(a))[0]!;
   return { source, target: random.pick(masters.filter((node) => node !== source)) };
 }

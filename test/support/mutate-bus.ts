@@ -51,8 +51,8 @@ export function mutate(random: Random, packets: readonly Buffer[]): Buffer {
     [1, () => packet.subarray(0, random.below(packet.length))],
     [1, () => Buffer.concat([packet, random.bytes(random.below(200))])],
     [1, () => Buffer.concat([packet, random.pick(packets)])],
-    [1, () => truthful(Buffer.concat([packet, random.bytes(random.below(300))]))],
-    [1, () => truthful(Buffer.from(packet.subarray(0, random.between(16, packet.length))))],
+    [1, () => withCorrectLength(Buffer.concat([packet, random.bytes(random.below(300))]))],
+    [1, () => withCorrectLength(Buffer.from(packet.subarray(0, random.between(16, packet.length))))],
     [1, () => spliced(random, packet, random.pick(packets))],
     [1, () => addExtension(random, packet)],
     [1, () => random.bytes(random.below(3000))],
@@ -140,7 +140,7 @@ function changeBytes(random: Random, frame: Buffer): Buffer {
 }
 
 /** Sets the packet's length field to its actual length. */
-function truthful(packet: Buffer): Buffer {
+function withCorrectLength(packet: Buffer): Buffer {
   if (packet.length >= 8) packet.writeUInt32BE(packet.length, 4);
   return packet;
 }
@@ -214,5 +214,5 @@ function addExtension(random: Random, packet: Buffer): Buffer {
   content.copy(extension, 8);
   packet.writeUInt16BE((packet.readUInt16BE(2214) + 1) & 0xffff, 2214);
   packet[2253]! |= 4;
-  return truthful(Buffer.concat([packet, extension]));
+  return withCorrectLength(Buffer.concat([packet, extension]));
 }

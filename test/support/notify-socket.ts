@@ -6,7 +6,7 @@ import { eventually } from "./eventually.ts";
 
 const UNIX = 1;
 const DATAGRAM = 2;
-const AT_ONCE = 0x40;
+const MSG_DONTWAIT = 0x40;
 
 const { i32, ptr, u64 } = FFIType;
 
@@ -33,7 +33,7 @@ export class NotifySocket {
   async next(): Promise<string> {
     const bytes = Buffer.alloc(4096);
     const received = (): string | false => {
-      const length = this.#libc.recv(this.#socket, bytes, bytes.length, AT_ONCE);
+      const length = this.#libc.recv(this.#socket, bytes, bytes.length, MSG_DONTWAIT);
       return length >= 0 && bytes.toString("utf8", 0, length);
     };
     return eventually(received, 10_000, `a message to ${this.name}`);

@@ -3,14 +3,14 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
-import { inNextRun } from "./crashes.ts";
+import { afterReboot } from "./crashes.ts";
 import { command, makeDisk, mountDisk } from "./disks.ts";
 import { run } from "./process.ts";
 import { tempDir } from "./temp.ts";
 
 const MEGABYTES = 96;
 
-export class FragileDisk {
+export class PowerLossDisk {
   #image: string;
   /** The image that stays mounted between `losePower` and `restart`. */
   #mountedImage: string | undefined;
@@ -25,8 +25,8 @@ export class FragileDisk {
   }
 
   /** Creates and mounts a disk. Logs a message and returns undefined if mounting fails. */
-  static async mount(scope: Scope): Promise<FragileDisk | undefined> {
-    const disk = new FragileDisk(tempDir(scope), tempDir(scope));
+  static async mount(scope: Scope): Promise<PowerLossDisk | undefined> {
+    const disk = new PowerLossDisk(tempDir(scope), tempDir(scope));
     try {
       await makeDisk(disk.#image, MEGABYTES);
       await disk.#mount();
@@ -60,7 +60,7 @@ export class FragileDisk {
     for (const name of readdirSync(this.directory, { recursive: true, encoding: "utf8" })) {
       const path = join(this.directory, name);
       const bytes = statSync(path).isFile() ? readFileSync(path) : Buffer.alloc(0);
-      const later = inNextRun(bytes);
+      const later = afterReboot(bytes);
       if (later !== bytes) writeFileSync(path, later);
     }
   }

@@ -22,7 +22,7 @@ export interface SpawnOptions {
  * Command prefix that makes the kernel kill the child when its parent dies, if `setpriv` is available. `bun
  * test` can exit without running exit handlers, and a failed test may not have closed its scope.
  */
-const LEASH = Bun.which("setpriv") === null ? [] : ["setpriv", "--pdeathsig", "KILL", "--"];
+const KILL_WITH_PARENT = Bun.which("setpriv") === null ? [] : ["setpriv", "--pdeathsig", "KILL", "--"];
 
 /**
  * Delay before `stop` sends SIGKILL. On shutdown, a master may wait ten seconds for its replicas, and saving
@@ -46,7 +46,7 @@ export class Child {
     readonly command: readonly string[],
     options: SpawnOptions = {},
   ) {
-    this.#child = Bun.spawn([...LEASH, ...command], {
+    this.#child = Bun.spawn([...KILL_WITH_PARENT, ...command], {
       stdin: standardInput(options.stdin),
       stdout: "pipe",
       stderr: "pipe",

@@ -36,14 +36,14 @@ export class ReplyReader {
   #at = 0;
   /** Chunks not yet appended to `#bytes`. They are concatenated only when they may complete a reply. */
   #pendingChunks: Uint8Array[] = [];
-  #laterLength = 0;
+  #pendingLength = 0;
   #start = 0;
   /** Known lower bound on the size of the current reply, in bytes from `#at`. */
   #neededBytes = 0;
 
   feed(chunk: Uint8Array): void {
     this.#pendingChunks.push(chunk);
-    this.#laterLength += chunk.length;
+    this.#pendingLength += chunk.length;
   }
 
   /** Received bytes that have not been returned as a reply. */
@@ -57,12 +57,12 @@ export class ReplyReader {
     this.#bytes = Buffer.concat([this.#bytes.subarray(this.#at), ...this.#pendingChunks]);
     this.#at = 0;
     this.#pendingChunks = [];
-    this.#laterLength = 0;
+    this.#pendingLength = 0;
   }
 
   /** Returns the next reply, or undefined if it is incomplete. */
   next(): Reply | undefined {
-    if (this.#bytes.length - this.#at + this.#laterLength < this.#neededBytes) return undefined;
+    if (this.#bytes.length - this.#at + this.#pendingLength < this.#neededBytes) return undefined;
     this.#join();
     this.#neededBytes = 0;
     const start = this.#at;

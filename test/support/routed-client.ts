@@ -3,7 +3,7 @@ import { Client } from "./client.ts";
 import { type Argument, plain, type Plain, type Reply } from "./resp.ts";
 
 /** Redirection limit. High enough for a cluster in which slots are moved one after another. */
-const MOST_HOPS = 16;
+const MAX_REDIRECTS = 16;
 
 export class RoutedClient {
   readonly #connections = new Map<number, Promise<Client>>();
@@ -17,7 +17,7 @@ export class RoutedClient {
   async reply(args: readonly Argument[], key = String(args[1])): Promise<Reply> {
     let port = this.#portByKey.get(key) ?? this.port;
     let isAsked = false;
-    for (let hop = 0; hop < MOST_HOPS; hop++) {
+    for (let hop = 0; hop < MAX_REDIRECTS; hop++) {
       const client = await this.#at(port);
       const replies = await client.pipeline(isAsked ? [["ASKING"], args] : [args]);
       const reply = replies.at(-1) as Reply;
@@ -27,7 +27,7 @@ export class RoutedClient {
       isAsked = sent[1] === "ASK";
       if (!isAsked) this.#portByKey.set(key, port);
     }
-    throw new Error(`${String(args[0])} ${key} was redirected ${MOST_HOPS} times`);
+    throw new Error(`${String(args[0])} ${key} was redirected ${MAX_REDIRECTS} times`);
   }
 
   /** Like `reply`, but returns plain JavaScript values. */

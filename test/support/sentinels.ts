@@ -61,13 +61,13 @@ export async function startReplicated(
  * `down-after-milliseconds` while all servers are up. With a short value, a busy machine would cause unwanted
  * failovers.
  */
-export const CALM_MS = 15_000;
-export const DEAD_MS = 1000;
+export const LONG_DOWN_AFTER_MS = 15_000;
+export const SHORT_DOWN_AFTER_MS = 1000;
 /**
  * Timeout for waiting on sentinels. A sentinel that stalls for two seconds enters TILT mode and does nothing
  * for 30 seconds.
  */
-export const PATIENCE_MS = 70_000;
+export const SENTINEL_TIMEOUT_MS = 70_000;
 
 export interface WatchOptions {
   readonly downAfterMs?: number;
@@ -88,7 +88,7 @@ export async function watch(
   const quorum = Math.floor(implementations.length / 2) + 1;
   const lines = [
     `sentinel monitor ${MASTER} 127.0.0.1 ${master?.port} ${quorum}`,
-    `sentinel down-after-milliseconds ${MASTER} ${options.downAfterMs ?? CALM_MS}`,
+    `sentinel down-after-milliseconds ${MASTER} ${options.downAfterMs ?? LONG_DOWN_AFTER_MS}`,
     `sentinel failover-timeout ${MASTER} 10000`,
     ...(options.lines ?? []),
   ];
@@ -120,7 +120,7 @@ export async function untilWatching(sentinel: Server, others: number, replicas: 
         fields.get("num-slaves") === String(replicas)
       );
     },
-    PATIENCE_MS,
+    SENTINEL_TIMEOUT_MS,
     `${sentinel.name} has discovered ${others} other sentinels and ${replicas} replicas`,
   );
   client.close();
@@ -137,7 +137,7 @@ export async function masterPort(client: Client): Promise<number> {
  */
 export async function killMaster(sentinels: readonly Server[], master: Server): Promise<void> {
   await master.stop("SIGKILL");
-  await setDownAfter(sentinels, DEAD_MS);
+  await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS);
 }
 
 export async function setDownAfter(
@@ -159,7 +159,7 @@ export async function setDownAfter(
 export async function replaceMaster(sentinels: readonly Server[], master: Server): Promise<number> {
   await killMaster(sentinels, master);
   const port = await untilSwitched(sentinels, master.port);
-  await setDownAfter(sentinels, CALM_MS);
+  await setDownAfter(sentinels, LONG_DOWN_AFTER_MS);
   return port;
 }
 
@@ -167,7 +167,7 @@ export async function replaceMaster(sentinels: readonly Server[], master: Server
 export async function untilSwitched(
   sentinels: readonly Server[],
   before: number,
-  withinMs = PATIENCE_MS,
+  withinMs = SENTINEL_TIMEOUT_MS,
 ): Promise<number> {
   const clients = await Promise.all(sentinels.map((sentinel) => sentinel.connect()));
   const port = await eventually(

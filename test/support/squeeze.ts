@@ -15,7 +15,7 @@ function* sizes(): Generator<number> {
 
 const SIZES = [...sizes()];
 
-export class Squeeze {
+export class MemoryPressure {
   #pages: number[] = [];
   #fillers: number[] = [];
 
@@ -53,7 +53,7 @@ export class Squeeze {
   }
 
   /** Frees all filler blocks. */
-  loosen(): void {
+  release(): void {
     for (const ptr of [...this.#pages, ...this.#fillers]) this.memory.wasm.free(ptr);
     this.#pages = [];
     this.#fillers = [];

@@ -15,7 +15,7 @@ import { type NodeLine, nodesOf } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import {
   AGREE_MS,
-  FULL_SLOTS,
+  HOT_SLOTS,
   isMaster,
   LIMIT_MS,
   LoadedCluster,
@@ -34,7 +34,7 @@ export type Victim = (typeof VICTIMS)[number];
  * "Stopped" means SIGSTOP, and "cut off" means partitioned from all other nodes. With "and replaced", the
  * fault lasts longer than the node timeout, so a master fails over.
  */
-export const BLOWS = [
+export const FAULTS = [
   "killed",
   "killed and replaced",
   "stopped",
@@ -42,16 +42,16 @@ export const BLOWS = [
   "cut off",
   "cut off and replaced",
 ] as const;
-export type Blow = (typeof BLOWS)[number];
+export type Fault = (typeof FAULTS)[number];
 
-export interface Struck {
+export interface FaultResult {
   /** The migration state that the source reported just before the fault. */
   readonly phase: string;
   readonly hasMoved: boolean;
   /** Time from the end of the fault to the end of the migration. */
   readonly endedAfterMs: number;
   /** Number of keys whose last acknowledged write had not reached any surviving node. */
-  readonly forgone: number;
+  readonly unreplicated: number;
 }
 
 /** Migration states in order, as the source reports them. */
@@ -60,8 +60,8 @@ const ENDS_WITHIN_MS = 10_000;
 /**
  * Node timeouts. The long one prevents a failover during a fault, and the short one causes a quick failover.
  */
-const PATIENT_MS = 15_000;
-const PROMPT_MS = 1500;
+const LONG_NODE_TIMEOUT_MS = 15_000;
+const SHORT_NODE_TIMEOUT_MS = 1500;
 const LONGEST_STOP_MS = 4000;
 /** Time after which clients abandon their requests to a suspended node. */
 const HUNG_MS = 1000;
@@ -69,16 +69,16 @@ const HUNG_MS = 1000;
 const BALLAST = { keys: 100, bytes: 50_000 };
 const FLAGS: Flags = {
   "cluster-enabled": "yes",
-  "cluster-node-timeout": PATIENT_MS,
+  "cluster-node-timeout": LONG_NODE_TIMEOUT_MS,
   "repl-diskless-sync-delay": 0,
   appendonly: "yes",
 };
 
-export class StruckMoves {
+export class MigrationFaults {
   private constructor(private readonly cluster: LoadedCluster) {}
 
   /** Starts six nodes and the workload. */
-  static async begin(scope: Scope, random: Random): Promise<StruckMoves> {
+  static async begin(scope: Scope, random: Random): Promise<MigrationFaults> {
     const cluster = await LoadedCluster.create(scope, startSlotmesh, random, FLAGS);
     const { source } = pickSourceAndTarget(await cluster.untilHealthy(), random);
     const client = await Client.open(source.port);
@@ -86,15 +86,15 @@ export class StruckMoves {
     for (let i = 0; i < BALLAST.keys; i++)
       await client.ok("SET", `{${tag}}:ballast:${i}`, crypto.getRandomValues(new Uint8Array(BALLAST.bytes)));
     client.close();
-    return new StruckMoves(cluster);
+    return new MigrationFaults(cluster);
   }
 
   /** Starts one migration and injects one fault. Returns when the cluster is healthy again. */
-  async strike(victim: Victim, blow: Blow, random: Random): Promise<Struck> {
+  async injectFault(victim: Victim, fault: Fault, random: Random): Promise<FaultResult> {
     const scope = new Scope();
     try {
-      return await this.cluster.judged(`the ${victim} is ${blow}`, () =>
-        this.#strike(scope, victim, blow, random),
+      return await this.cluster.withDiagnostics(`the ${victim} is ${fault}`, () =>
+        this.#injectFault(scope, victim, fault, random),
       );
     } finally {
       await scope.close();
@@ -105,7 +105,7 @@ export class StruckMoves {
    * Checks that no node still has staged keys from an aborted import. DBSIZE does not count staged keys, but
    * a redis-server that loads the node's RDB file does.
    */
-  async expectNothingOnItsWay(): Promise<void> {
+  async expectNoStagedKeys(): Promise<void> {
     const { cluster } = this;
     const scope = new Scope();
     await cluster.load.pause();
@@ -119,35 +119,35 @@ export class StruckMoves {
     await cluster.resumeLoad();
   }
 
-  async #strike(scope: Scope, victim: Victim, blow: Blow, random: Random): Promise<Struck> {
+  async #injectFault(scope: Scope, victim: Victim, fault: Fault, random: Random): Promise<FaultResult> {
     const { cluster } = this;
     const { load } = cluster;
     const nodes = await cluster.spreadReplicas();
     const { source, target } = pickSourceAndTarget(nodes, random);
-    const struck = {
+    const victimNode = {
       source,
       target,
       "replica of the source": nodes.find(({ master }) => master === source.id)!,
       "replica of the target": nodes.find(({ master }) => master === target.id)!,
     }[victim];
-    const isReplaced = blow.endsWith("replaced");
-    const isKilled = blow.startsWith("killed");
-    const isCutOff = blow.startsWith("cut off");
-    const candidate = isReplaced ? nodes.find(({ master }) => master === struck.id) : undefined;
-    await this.#setTimeout(isReplaced ? PROMPT_MS : PATIENT_MS);
+    const isReplaced = fault.endsWith("replaced");
+    const isKilled = fault.startsWith("killed");
+    const isCutOff = fault.startsWith("cut off");
+    const candidate = isReplaced ? nodes.find(({ master }) => master === victimNode.id) : undefined;
+    await this.#setTimeout(isReplaced ? SHORT_NODE_TIMEOUT_MS : LONG_NODE_TIMEOUT_MS);
 
-    const phase = await this.#moveUntilMoment(scope, source, target, random.below(PHASES.length));
-    const server = cluster.serverAt(struck.port);
+    const phase = await this.#migrateUntilPhase(scope, source, target, random.below(PHASES.length));
+    const server = cluster.serverAt(victimNode.port);
     const from = [source, target].map(({ port }) => port);
-    cluster.notes.push(`migration from ${from.join(" to ")}: fault on ${struck.port} in state ${phase}`);
+    cluster.notes.push(`migration from ${from.join(" to ")}: fault on ${victimNode.port} in state ${phase}`);
     const snapshots: KeyVersions[] = [];
     if (isKilled) await server.stop("SIGKILL");
-    else if (isCutOff) await cluster.network!.cutOff(struck.port);
+    else if (isCutOff) await cluster.network!.cutOff(victimNode.port);
     else server.child.kill("SIGSTOP");
     try {
       if (candidate !== undefined) {
         await load.pause(HUNG_MS);
-        const living = nodes.filter((node) => node === candidate || (isMaster(node) && node !== struck));
+        const living = nodes.filter((node) => node === candidate || (isMaster(node) && node !== victimNode));
         // Load the RDB files with slotmesh, which discards the staged keys of an unfinished import.
         for (const { port } of living) snapshots.push(await cluster.readVersions(scope, port, startSlotmesh));
         const isAlive = async (): Promise<boolean> =>
@@ -158,23 +158,23 @@ export class StruckMoves {
       if (isCutOff) await cluster.network!.heal();
       else server.child.kill("SIGCONT");
     }
-    if (isKilled) await cluster.bringBack(struck.port);
+    if (isKilled) await cluster.restart(victimNode.port);
 
     const backAtMs = performance.now();
-    const hasEnded = async (): Promise<boolean> => !(await this.#isUnderWay());
+    const hasEnded = async (): Promise<boolean> => !(await this.#isMigrating());
     await eventually(hasEnded, ENDS_WITHIN_MS, "the migration has ended and no slot is open");
     const endedAfterMs = performance.now() - backAtMs;
     const masters = (await cluster.untilHealthy()).filter(isMaster);
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
     expect(check).toMatchObject({ code: 0 });
     await load.pause();
-    const forgone = await load.verify(snapshots.length === 0 ? undefined : snapshots);
+    const unreplicated = await load.verify(snapshots.length === 0 ? undefined : snapshots);
     cluster.expectClean();
     await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");
     await cluster.resumeLoad();
     const owner = masters.find((node) => ownsSlot(node, 0))!;
     const hasMoved = owner.id === target.id || (victim === "target" && owner.id === candidate?.id);
-    return { phase, hasMoved, endedAfterMs, forgone };
+    return { phase, hasMoved, endedAfterMs, unreplicated };
   }
 
   async #setTimeout(ms: number): Promise<void> {
@@ -189,10 +189,15 @@ export class StruckMoves {
    * Starts a migration of the source's hot slots, and waits until it reaches `PHASES[wanted]` or a later
    * state. Returns that state.
    */
-  async #moveUntilMoment(scope: Scope, source: NodeLine, target: NodeLine, wanted: number): Promise<string> {
+  async #migrateUntilPhase(
+    scope: Scope,
+    source: NodeLine,
+    target: NodeLine,
+    wanted: number,
+  ): Promise<string> {
     const [mover, watcher] = [await Client.open(source.port), await Client.open(source.port)];
     scope.defer(() => mover.close());
-    const slots = Array.from({ length: FULL_SLOTS }, (_, slot) => slot).filter((slot) =>
+    const slots = Array.from({ length: HOT_SLOTS }, (_, slot) => slot).filter((slot) =>
       ownsSlot(source, slot),
     );
     const known = (await slotMigrations(watcher)).length;
@@ -213,7 +218,7 @@ export class StruckMoves {
     }
   }
 
-  async #isUnderWay(): Promise<boolean> {
+  async #isMigrating(): Promise<boolean> {
     for (const { port } of this.cluster.servers) {
       const client = await Client.open(port);
       const jobs = await slotMigrations(client);
@@ -235,7 +240,7 @@ export class StruckMoves {
         ),
     );
     expect(strays).toEqual([]);
-    await this.cluster.expectReplicasAlike();
+    await this.cluster.expectReplicasInSync();
     return true;
   }
 }

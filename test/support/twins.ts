@@ -106,16 +106,16 @@ export class Twin {
 }
 
 export class Twins {
-  readonly judge: Twin;
+  readonly reference: Twin;
   readonly subject: Twin;
 
   constructor(scope: Scope) {
-    this.judge = new Twin(scope, startRedis);
+    this.reference = new Twin(scope, startRedis);
     this.subject = new Twin(scope, startSubject);
   }
 
-  async both<T>(run: (twin: Twin) => Promise<T>): Promise<[judge: T, subject: T]> {
-    return Promise.all([run(this.judge), run(this.subject)]);
+  async both<T>(run: (twin: Twin) => Promise<T>): Promise<[reference: T, subject: T]> {
+    return Promise.all([run(this.reference), run(this.subject)]);
   }
 
   /**
@@ -124,16 +124,16 @@ export class Twins {
    * @returns the normalized output, followed by the exit code in parentheses
    */
   async same(line: string, options: ManageOptions = {}): Promise<string> {
-    const [judge, subject] = await this.both((twin) => twin.run(line, options));
-    expect(subject).toEqual(judge);
-    return `${judge.cliOutput.join("\n")}\n(${judge.code})`;
+    const [reference, subject] = await this.both((twin) => twin.run(line, options));
+    expect(subject).toEqual(reference);
+    return `${reference.cliOutput.join("\n")}\n(${reference.code})`;
   }
 
   /** Expects both clusters to have the same topology, and returns it. */
   async table(names: readonly string[]): Promise<string[]> {
-    const [judge, subject] = await this.both((twin) => twin.table(names));
-    expect(subject).toEqual(judge);
-    return judge;
+    const [reference, subject] = await this.both((twin) => twin.table(names));
+    expect(subject).toEqual(reference);
+    return reference;
   }
 
   /**
@@ -150,7 +150,7 @@ export class Twins {
     names: readonly string[],
     password?: string,
   ): Promise<string[]> {
-    const [judge, subject] = await this.both((twin) => twin.readContents(names, password));
-    return [...changes(before[0], judge), ...changes(before[1], subject)];
+    const [reference, subject] = await this.both((twin) => twin.readContents(names, password));
+    return [...changes(before[0], reference), ...changes(before[1], subject)];
   }
 }

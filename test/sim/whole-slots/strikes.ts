@@ -159,7 +159,7 @@ export function worldOf(seed: number, options: Omit<WorldOptions, "seed" | "comp
 }
 
 /** Runs one scenario: migrates under load, injects the fault in `phase` and checks the final state. */
-export function strike(
+export function runWithFault(
   seed: number,
   phase: Phase,
   injectFault: Fault,

@@ -12,7 +12,7 @@ import { Scope } from "../cleanup.ts";
 import { bareNode, Peer } from "../node.ts";
 import { Random } from "../random.ts";
 import { type Argument, encodeRequest } from "../resp.ts";
-import { type Attack, usedWhenEmpty } from "./attack.ts";
+import { type Fuzzer, usedWhenEmpty } from "./attack.ts";
 import { mutated } from "./mutations.ts";
 
 const STRIDE = 6007;
@@ -46,15 +46,15 @@ const encoded = (requests: readonly (readonly Argument[])[]): Buffer =>
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
-export class AofAttack implements Attack {
+export class AofFuzzer implements Fuzzer {
   readonly #scope = new Scope();
   readonly #node: Node;
   readonly #directory: string;
   /** Two intact sets of files: one with an RDB base, and one with a base of commands. */
-  readonly #wholes: readonly Files[];
+  readonly #intactSets: readonly Files[];
 
   constructor(readonly seed: number) {
-    this.#wholes = ["yes", "no"].map((preamble) => this.#write(preamble));
+    this.#intactSets = ["yes", "no"].map((preamble) => this.#write(preamble));
     this.#node = bareNode(this.#scope, { save: "" });
     this.#directory = join(this.#node.directory, "appendonlydir");
     mkdirSync(this.#directory);
@@ -81,7 +81,7 @@ export class AofAttack implements Attack {
 
   run(index: number): boolean {
     const random = new Random(this.seed + index * STRIDE);
-    const whole = random.pick(this.#wholes);
+    const whole = random.pick(this.#intactSets);
     const name = random.pick([...whole.keys()]);
     const bytes = whole.get(name)!;
     const isCut = random.chance(0.1);

@@ -5,7 +5,7 @@ import type { InProcess } from "../inprocess.ts";
 import { run } from "../process.ts";
 import { pickSeed } from "../random.ts";
 
-export interface Attack {
+export interface Fuzzer {
   /** Runs one case. Returns true if the mutated input was accepted. Throws if a check fails. */
   run(index: number): boolean;
   /** Deletes all keys and returns the number of bytes still in use. */
@@ -17,10 +17,10 @@ export function drainLazyFree({ memory }: Pick<InProcess, "memory">): void {
   while (memory.wasm.releaseWaiting(1e6) !== 0);
 }
 
-export function usedWhenEmpty(at: Pick<InProcess, "memory" | "keys">): number {
-  at.keys.flushAll();
-  drainLazyFree(at);
-  return at.memory.usedBytes;
+export function usedWhenEmpty(executor: Pick<InProcess, "memory" | "keys">): number {
+  executor.keys.flushAll();
+  drainLazyFree(executor);
+  return executor.memory.usedBytes;
 }
 
 const PROGRAM = fileURLToPath(new URL("main.ts", import.meta.url));
@@ -32,7 +32,7 @@ const CASE_MS = 40;
  * Runs `count` cases of a fuzzer and returns how many inputs were accepted. A failure reports the seed and
  * the case.
  */
-export async function attacked(name: "restore" | "file" | "damage" | "aof", count: number): Promise<number> {
+export async function runFuzzer(name: "restore" | "file" | "damage" | "aof", count: number): Promise<number> {
   const seed = pickSeed();
   const command = [process.execPath, PROGRAM, name, String(seed), "0", String(count)];
   const { code, output } = await run(command, {}, LONGEST_MS + count * CASE_MS);

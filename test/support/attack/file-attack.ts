@@ -10,7 +10,7 @@ import { isDataError } from "../../../src/server/persistence/rdb-refusal.ts";
 import { InProcess } from "../inprocess.ts";
 import { Random } from "../random.ts";
 import { text } from "../rdbforms.ts";
-import { type Attack, drainLazyFree, usedWhenEmpty } from "./attack.ts";
+import { type Fuzzer, drainLazyFree, usedWhenEmpty } from "./attack.ts";
 import { mutated } from "./mutations.ts";
 import { checkValue } from "./probes.ts";
 import { Seeds } from "./seeds.ts";
@@ -42,14 +42,14 @@ const OPCODES: readonly (readonly number[])[] = [
   [255],
 ];
 
-export class FileAttack implements Attack {
-  readonly at = new InProcess({ protocol: 2 });
+export class RdbFileFuzzer implements Fuzzer {
+  readonly executor = new InProcess({ protocol: 2 });
 
   readonly #seeds: Seeds;
 
   constructor(readonly seed: number) {
-    this.#seeds = new Seeds(this.at, new Random(seed), () => {});
-    drainLazyFree(this.at);
+    this.#seeds = new Seeds(this.executor, new Random(seed), () => {});
+    drainLazyFree(this.executor);
   }
 
   /** Returns the file for case `index`. */
@@ -58,13 +58,15 @@ export class FileAttack implements Attack {
     const other = this.body(random);
     const body = this.body(random);
     const wrong = mutated(random, body, other);
-    return this.signed(Buffer.concat([wrong, random.chance(0.9) ? Buffer.from([255]) : Buffer.alloc(0)]));
+    return this.withChecksum(
+      Buffer.concat([wrong, random.chance(0.9) ? Buffer.from([255]) : Buffer.alloc(0)]),
+    );
   }
 
   /** Returns the bytes with their CRC-64 appended. */
-  protected signed(whole: Uint8Array): Buffer {
+  protected withChecksum(whole: Uint8Array): Buffer {
     const all = Buffer.concat([whole, Buffer.alloc(CHECKSUM)]);
-    all.writeBigUInt64LE(this.at.rdb.crc64(0n, whole), whole.length);
+    all.writeBigUInt64LE(this.executor.rdb.crc64(0n, whole), whole.length);
     return all;
   }
 
@@ -74,27 +76,27 @@ export class FileAttack implements Attack {
     const isLoaded = this.#load(file, random);
     if (isLoaded) this.#check();
     for (let database = 0; database < DATABASES; database++)
-      if (this.at.keys.size(database) > 0) this.at.keys.flush(database);
-    drainLazyFree(this.at);
+      if (this.executor.keys.size(database) > 0) this.executor.keys.flush(database);
+    drainLazyFree(this.executor);
     return isLoaded;
   }
 
   #check(): void {
     const names: Uint8Array[] = [];
-    this.at.keys.keys((key) => names.push(this.at.memory.copy(key)));
-    for (const name of names) checkValue(this.at, name);
+    this.executor.keys.keys((key) => names.push(this.executor.memory.copy(key)));
+    for (const name of names) checkValue(this.executor, name);
   }
 
   end(): number {
-    return usedWhenEmpty(this.at);
+    return usedWhenEmpty(this.executor);
   }
 
   /** Feeds the file to the reader in chunks of random size. Returns false if it is rejected. */
   #load(file: Uint8Array, random: Random): boolean {
-    const { memory, keys, rdb } = this.at;
+    const { memory, keys, rdb } = this.executor;
     const parts = { memory, keys, rdb, loadedDatabases: DATABASES };
     const shouldKeep = (): boolean => random.chance(0.9);
-    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.at.memory.nowMs]); // if set, the engine can load keys in bulk
+    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.executor.memory.nowMs]); // if set, the engine can load keys in bulk
     const sink = new KeyspaceSink(parts, { aux: () => {}, shouldKeep, keepsFromMs });
     const reader = new RdbReader(sink, codecOf(rdb));
     const longest = random.pick([1, 7, 100, 1e6]);
@@ -127,12 +129,12 @@ export class FileAttack implements Attack {
   }
 }
 
-export class DamageAttack extends FileAttack {
+export class RdbChecksumFuzzer extends RdbFileFuzzer {
   override file(index: number): Uint8Array {
     const random = new Random(this.seed + index * STRIDE);
     const body = Buffer.concat([this.body(random), Buffer.from([255])]);
     body.write("REDIS0010"); // old RDB versions have no checksum
-    const whole = this.signed(body);
+    const whole = this.withChecksum(body);
     const damaged = Buffer.from(mutated(random, whole, whole));
     // A mutation may change nothing, or zero the checksum and so disable it. Truncate the file instead in
     // those cases, or if the header changed.

@@ -5,9 +5,9 @@
 // Prints every hundredth case number, to help locate a case that hangs. The last line has the number of
 // accepted inputs.
 import { chooseEngine } from "../../../src/engine/binary.ts";
-import { AofAttack } from "./aof-attack.ts";
-import { DamageAttack, FileAttack } from "./file-attack.ts";
-import { RestoreAttack } from "./restore-attack.ts";
+import { AofFuzzer } from "./aof-attack.ts";
+import { RdbChecksumFuzzer, RdbFileFuzzer } from "./file-attack.ts";
+import { RestoreFuzzer } from "./restore-attack.ts";
 
 const PROGRESS_INTERVAL = 100;
 /**
@@ -21,15 +21,15 @@ const ROUNDS = 4;
 if (process.env["SLOTMESH_TEST_ENGINE"] === "debug") chooseEngine("debug");
 const [name, ...numbers] = process.argv.slice(2);
 const [seed = 1, first = 0, count = 1] = numbers.map(Number);
-const ATTACKS = { restore: RestoreAttack, file: FileAttack, damage: DamageAttack, aof: AofAttack };
-const attack = new ATTACKS[name as keyof typeof ATTACKS](seed);
+const FUZZERS = { restore: RestoreFuzzer, file: RdbFileFuzzer, damage: RdbChecksumFuzzer, aof: AofFuzzer };
+const fuzzer = new FUZZERS[name as keyof typeof FUZZERS](seed);
 
 function runAll(from: number, to: number): number {
   let accepted = 0;
   for (let index = from; index < to; index++) {
     if (index % PROGRESS_INTERVAL === 0) console.log(`case ${index} of seed ${seed}`);
     try {
-      if (attack.run(index)) accepted++;
+      if (fuzzer.run(index)) accepted++;
     } catch (error) {
       console.log(`case ${index} of seed ${seed} failed`);
       throw error;
@@ -40,10 +40,10 @@ function runAll(from: number, to: number): number {
 
 const accepted = runAll(first, first + count);
 const repeated = Math.min(REPEATED, Math.ceil(count / REPEATED_SHARE));
-const used: number[] = [attack.end()];
+const used: number[] = [fuzzer.end()];
 for (let round = 0; round < ROUNDS; round++) {
   runAll(first, first + repeated);
-  used.push(attack.end());
+  used.push(fuzzer.end());
 }
 if (used.slice(2).every((bytes, i) => bytes > used[i + 1]!))
   throw new Error(

@@ -9,12 +9,12 @@ const MAX_LOOKUPS = 12;
 
 class Probe {
   constructor(
-    private readonly at: InProcess,
+    private readonly executor: InProcess,
     readonly key: Argument,
   ) {}
 
   ask(name: string, ...rest: readonly Argument[]): Value {
-    return this.at.run(name, this.key, ...rest).reply.value;
+    return this.executor.run(name, this.key, ...rest).reply.value;
   }
 
   text(name: string, ...rest: readonly Argument[]): string | undefined {
@@ -103,8 +103,8 @@ function checkStream(probe: Probe): void {
  * Reads a value with several commands, which must agree. Also checks that DUMP and RESTORE produce an equal
  * copy.
  */
-export function checkValue(at: InProcess, key: Argument): void {
-  const probe = new Probe(at, key);
+export function checkValue(executor: InProcess, key: Argument): void {
+  const probe = new Probe(executor, key);
   const type = probe.text("TYPE");
   if (type === "list") checkList(probe);
   else if (type === "set") checkSet(probe);
@@ -115,13 +115,13 @@ export function checkValue(at: InProcess, key: Argument): void {
   if (type === "none") return;
   const dumped = probe.ask("DUMP");
   if (dumped.kind !== "bulk") throw new Error("DUMP returned no payload");
-  const restored = at.run("RESTORE", "k3", 0, dumped.bytes, "REPLACE").reply.value;
+  const restored = executor.run("RESTORE", "k3", 0, dumped.bytes, "REPLACE").reply.value;
   if (restored.kind !== "simple") throw new Error("RESTORE rejected the output of DUMP");
-  probe.same("a copy", contents(at, "k3", type), contents(at, key, type));
+  probe.same("a copy", contents(executor, "k3", type), contents(executor, key, type));
 }
 
-function contents(at: InProcess, key: Argument, type: string | undefined): string {
-  const probe = new Probe(at, key);
+function contents(executor: InProcess, key: Argument, type: string | undefined): string {
+  const probe = new Probe(executor, key);
   if (type === "string") return probe.text("GET") ?? "";
   if (type === "list") return probe.list("LRANGE", 0, -1).map(latin).join(",");
   if (type === "stream") return entriesOf(probe.ask("XRANGE", "-", "+")).join(",");
@@ -244,8 +244,8 @@ const GENERAL: readonly Use[] = [
 ];
 
 /** Returns an element of the value at key `k`, or "none". */
-function somethingIn(at: InProcess, type: string): Buffer {
-  const probe = new Probe(at, "k");
+function somethingIn(executor: InProcess, type: string): Buffer {
+  const probe = new Probe(executor, "k");
   const all =
     type === "list"
       ? probe.list("LRANGE", 0, 20)
@@ -260,10 +260,10 @@ function somethingIn(at: InProcess, type: string): Buffer {
 }
 
 /** Runs random commands for the value's type. Checks the value after some of them and at the end. */
-export function useValue(at: InProcess, key: string, random: Random): void {
+export function useValue(executor: InProcess, key: string, random: Random): void {
   const count = random.between(3, 10);
   for (let i = 0; i < count; i++) {
-    const type = new Probe(at, key).text("TYPE") ?? "none";
+    const type = new Probe(executor, key).text("TYPE") ?? "none";
     const uses = USES[type];
     if (uses === undefined) return;
     const text = random.weighted<Argument>([
@@ -272,8 +272,8 @@ export function useValue(at: InProcess, key: string, random: Random): void {
       [1, () => "q".repeat(random.pick([63, 64, 65, 200, 1100, 5000]))],
     ]);
     const use = random.pick(random.chance(0.85) ? uses : GENERAL);
-    at.run(...use(random, somethingIn(at, type), text));
-    if (random.chance(0.15)) checkValue(at, key);
+    executor.run(...use(random, somethingIn(executor, type), text));
+    if (random.chance(0.15)) checkValue(executor, key);
   }
-  checkValue(at, key);
+  checkValue(executor, key);
 }

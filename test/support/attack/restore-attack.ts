@@ -6,7 +6,7 @@
 // - No memory has leaked after all keys are deleted.
 import * as abi from "../../../assembly/abi.ts";
 import { InProcess } from "../inprocess.ts";
-import { type Attack, drainLazyFree, usedWhenEmpty } from "./attack.ts";
+import { type Fuzzer, drainLazyFree, usedWhenEmpty } from "./attack.ts";
 import { Random } from "../random.ts";
 import { payload, string } from "../rdbforms.ts";
 import { mutated } from "./mutations.ts";
@@ -37,15 +37,15 @@ const LIMITS: readonly (readonly [number, readonly number[]])[] = [
 /** Distance between the seeds of consecutive cases. Each case has its own seed, so it can be run alone. */
 const STRIDE = 7919;
 
-export class RestoreAttack implements Attack {
-  readonly at = new InProcess({ protocol: 2 });
+export class RestoreFuzzer implements Fuzzer {
+  readonly executor = new InProcess({ protocol: 2 });
   readonly #digests = new Map<string, string>();
   readonly #seeds: Seeds;
 
   constructor(readonly seed: number) {
     const random = new Random(seed);
-    this.#seeds = new Seeds(this.at, random, () => this.#setLimits(random));
-    drainLazyFree(this.at);
+    this.#seeds = new Seeds(this.executor, random, () => this.#setLimits(random));
+    drainLazyFree(this.executor);
   }
 
   #value(random: Random): Uint8Array {
@@ -80,11 +80,11 @@ export class RestoreAttack implements Attack {
     if (isAccepted) {
       if (this.#digest("key 2") !== this.#digest("k"))
         throw new Error("the same payload produced two different values");
-      checkValue(this.at, "k");
+      checkValue(this.executor, "k");
       if (random.chance(0.3)) this.#setLimits(random);
-      useValue(this.at, "k", random);
+      useValue(this.executor, "k", random);
     }
-    this.at.run("DEL", "k", "k2", "k3", "key 2");
+    this.executor.run("DEL", "k", "k2", "k3", "key 2");
     this.#checkNeighbours(random);
     return isAccepted;
   }
@@ -94,12 +94,12 @@ export class RestoreAttack implements Attack {
     for (const [name, had] of this.#digests)
       if (had !== this.#digest(name)) throw new Error(`the value of ${name} has changed`);
     this.#digests.clear();
-    return usedWhenEmpty(this.at);
+    return usedWhenEmpty(this.executor);
   }
 
   #setLimits(random: Random): void {
     for (const [place, values] of LIMITS)
-      this.at.memory.setU32(place, random.chance(0.5) ? values[0]! : random.pick(values));
+      this.executor.memory.setU32(place, random.chance(0.5) ? values[0]! : random.pick(values));
   }
 
   #wrongBlob(random: Random, value: Uint8Array, blob: Uint8Array, other: Uint8Array): Uint8Array {
@@ -126,8 +126,8 @@ export class RestoreAttack implements Attack {
 
   /** Fills the request buffer with `byte`, then runs RESTORE. Returns true if the payload is accepted. */
   #restore(key: string, wrong: Uint8Array, byte: number): boolean {
-    this.at.run("EXISTS", Buffer.alloc(wrong.length + MARGIN, byte));
-    return this.at.run("RESTORE", key, 0, wrong, "REPLACE").reply.value.kind === "simple";
+    this.executor.run("EXISTS", Buffer.alloc(wrong.length + MARGIN, byte));
+    return this.executor.run("RESTORE", key, 0, wrong, "REPLACE").reply.value.kind === "simple";
   }
 
   #checkNeighbours(random: Random): void {
@@ -137,7 +137,7 @@ export class RestoreAttack implements Attack {
       if (had !== undefined && had !== this.#digest(name))
         throw new Error(`the value of ${name} has changed`);
       if (had !== undefined && !random.chance(REPLACED)) continue;
-      const restored = this.at.run("RESTORE", name, 0, this.#good(random), "REPLACE").reply.value;
+      const restored = this.executor.run("RESTORE", name, 0, this.#good(random), "REPLACE").reply.value;
       if (restored.kind !== "simple") throw new Error("a valid payload was rejected");
       this.#digests.set(name, this.#digest(name));
     }
@@ -148,11 +148,11 @@ export class RestoreAttack implements Attack {
   }
 
   #framed(value: Uint8Array): Uint8Array {
-    return payload(value, 10, (crc, bytes) => this.at.rdb.crc64(crc, bytes));
+    return payload(value, 10, (crc, bytes) => this.executor.rdb.crc64(crc, bytes));
   }
 
   #digest(name: string): string {
-    const { memory, rdb } = this.at;
+    const { memory, rdb } = this.executor;
     const key = Buffer.from(name);
     const ptr = memory.alloc(key.length);
     memory.bytes.set(key, ptr);
@@ -166,7 +166,7 @@ const TYPES = [0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19
 
 /** Replaces the value's leading count or length with a wrong one. */
 function wrongCount(random: Random, value: Uint8Array): Uint8Array {
-  const lies = [
+  const badLengths = [
     [0],
     [63],
     [0x40, 0x00],
@@ -183,7 +183,7 @@ function wrongCount(random: Random, value: Uint8Array): Uint8Array {
   ];
   const head = (value[1] ?? 0) >> 6;
   const size = head === 0 ? 1 : head === 1 ? 2 : 5;
-  return Uint8Array.from([value[0]!, ...random.pick(lies), ...value.subarray(1 + size)]);
+  return Uint8Array.from([value[0]!, ...random.pick(badLengths), ...value.subarray(1 + size)]);
 }
 
 const length32 = (value: number): number[] => [
@@ -198,7 +198,7 @@ function wrongLzf(random: Random, type: number, blob: Uint8Array): Uint8Array {
     stream.push(run.length - 1, ...run);
   }
   const wrong = random.chance(0.8) ? mutated(random, Uint8Array.from(stream), blob) : stream;
-  const lie = (value: number): number =>
+  const perturb = (value: number): number =>
     random.weighted([
       [6, () => value],
       [2, () => Math.max(0, value + random.between(-2, 2))],
@@ -207,8 +207,8 @@ function wrongLzf(random: Random, type: number, blob: Uint8Array): Uint8Array {
   return Uint8Array.from([
     type,
     0xc3,
-    ...length32(lie(wrong.length)),
-    ...length32(lie(blob.length)),
+    ...length32(perturb(wrong.length)),
+    ...length32(perturb(blob.length)),
     ...wrong,
   ]);
 }

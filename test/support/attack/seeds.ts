@@ -25,10 +25,10 @@ export class Seeds {
   /**
    * @param vary called before each slotmesh value is created, to change the limits that select its encoding
    */
-  constructor(at: InProcess, random: Random, vary: () => void) {
+  constructor(executor: InProcess, random: Random, vary: () => void) {
     for (let i = 0; i < POOL; i++) {
       vary();
-      this.#own.push(ownValue(random, at));
+      this.#own.push(ownValue(random, executor));
       this.#foreign.push(foreignValue(random));
     }
   }
@@ -119,8 +119,8 @@ const ELEMENTS = [
 ]; // prettier-ignore
 
 /** Creates a random value in slotmesh and returns its DUMP payload without the footer. */
-function ownValue(random: Random, at: InProcess): Uint8Array {
-  const run = (...args: readonly (string | number)[]): void => void at.run(...args);
+function ownValue(random: Random, executor: InProcess): Uint8Array {
+  const run = (...args: readonly (string | number)[]): void => void executor.run(...args);
   const count = random.pick([1, 2, 4, 9, 30, 80]);
   const elements = Array.from({ length: count }, (_, i) =>
     random.chance(0.5) ? random.pick(ELEMENTS) : word(random, i),
@@ -135,26 +135,36 @@ function ownValue(random: Random, at: InProcess): Uint8Array {
     [2, () => run("SADD", "seed", ...distinct.map((_, i) => i * random.pick([1, 70_000, 2 ** 33])))],
     [4, () => run("HSET", "seed", ...elements.flatMap((each, i) => [`${i}${each}`, word(random, i)]))],
     [4, () => run("ZADD", "seed", ...distinct.flatMap((each) => [random.pick(SCORES), each]))],
-    [6, () => makeStream(random, at, elements)],
+    [6, () => makeStream(random, executor, elements)],
   ]);
-  const { value } = at.run("DUMP", "seed").reply;
+  const { value } = executor.run("DUMP", "seed").reply;
   run("DEL", "seed");
   if (value.kind !== "bulk") throw new Error("DUMP returned no payload");
   return value.bytes.subarray(0, value.bytes.length - FOOTER);
 }
 
 /** Creates a stream, usually with consumer groups and sometimes with deleted entries. */
-function makeStream(random: Random, at: InProcess, elements: readonly string[]): void {
+function makeStream(random: Random, executor: InProcess, elements: readonly string[]): void {
   for (const [i, element] of elements.entries())
-    at.run("XADD", "seed", `${i + 1}-${i % 2}`, random.pick(["f", "f", "12"]), element);
+    executor.run("XADD", "seed", `${i + 1}-${i % 2}`, random.pick(["f", "f", "12"]), element);
   for (const group of ["g", "h"]) {
     if (random.chance(0.3)) continue;
-    at.run("XGROUP", "CREATE", "seed", group, 0);
+    executor.run("XGROUP", "CREATE", "seed", group, 0);
     for (const consumer of ["ann", "bob"])
-      at.run("XREADGROUP", "GROUP", group, consumer, "COUNT", random.between(1, 9), "STREAMS", "seed", ">");
+      executor.run(
+        "XREADGROUP",
+        "GROUP",
+        group,
+        consumer,
+        "COUNT",
+        random.between(1, 9),
+        "STREAMS",
+        "seed",
+        ">",
+      );
   }
-  if (random.chance(0.5)) at.run("XDEL", "seed", `${random.between(1, elements.length)}`, "2-1");
-  if (random.chance(0.2)) at.run("XTRIM", "seed", "MAXLEN", random.below(5));
+  if (random.chance(0.5)) executor.run("XDEL", "seed", `${random.between(1, elements.length)}`, "2-1");
+  if (random.chance(0.2)) executor.run("XTRIM", "seed", "MAXLEN", random.below(5));
 }
 
 /**

@@ -5,13 +5,13 @@ import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ENTRY } from "./judge.ts";
 import { isSettled, summarize, slotViewsOf, type CliSummary, type SlotViews } from "./outcome.ts";
-import { Scene } from "./scene.ts";
-import type { Stage } from "./stage.ts";
+import { SlotFixture } from "./scene.ts";
+import type { FixtureCluster } from "./stage.ts";
 import { slotsOfTags } from "./tags.ts";
 
 const WAIT_MS = 20_000;
 const DEAD = "D";
-const MOVED = Scene.SAMPLES.slice(0, 5);
+const MOVED = SlotFixture.SAMPLES.slice(0, 5);
 
 export interface DeadNodeResult {
   readonly refused: CliSummary;
@@ -35,14 +35,14 @@ interface SlotSnapshot {
   readonly keys: Readonly<Record<string, string>>;
 }
 
-export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
-  const tags = await slotsOfTags(stage.node("A").client, 20_000);
-  const scene = (matches: (slot: number) => boolean): Scene => {
+export async function runDeadNodeCase(cluster: FixtureCluster): Promise<DeadNodeResult> {
+  const tags = await slotsOfTags(cluster.node("A").client, 20_000);
+  const fixture = (matches: (slot: number) => boolean): SlotFixture => {
     const { tag, slot } = tags.findLast((each) => matches(each.slot))!;
-    return new Scene(stage, slot, tag);
+    return new SlotFixture(cluster, slot, tag);
   };
-  const incoming = scene((slot) => slot <= 5460);
-  const outgoing = scene((slot) => slot >= 16_380);
+  const incoming = fixture((slot) => slot <= 5460);
+  const outgoing = fixture((slot) => slot >= 16_380);
   await incoming.fill("A");
   await incoming.open("A", DEAD);
   await incoming.moveKeys("A", DEAD, MOVED);
@@ -50,13 +50,13 @@ export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
   await outgoing.open(DEAD, "B");
   await outgoing.moveKeys(DEAD, "B", MOVED);
 
-  const dead = stage.node(DEAD);
+  const dead = cluster.node(DEAD);
   await dead.kill();
-  await eventually(() => hasFailedEverywhere(stage, dead.id), WAIT_MS, `${DEAD} is marked as failed`);
-  const refused = summarize(await stage.cli("fix", ENTRY));
-  const fix = summarize(await stage.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
+  await eventually(() => hasFailedEverywhere(cluster, dead.id), WAIT_MS, `${DEAD} is marked as failed`);
+  const refused = summarize(await cluster.cli("fix", ENTRY));
+  const fix = summarize(await cluster.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
   const agreed = async (): Promise<CliSummary | false> => {
-    const check = summarize(await stage.cli("check", ENTRY));
+    const check = summarize(await cluster.cli("check", ENTRY));
     return check.code === 0 && (await areSettled([incoming, outgoing])) && check;
   };
   const after = await eventually(agreed, WAIT_MS, "all nodes agree and no slot is open");
@@ -68,27 +68,27 @@ export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
     return line.flags.join() === "slave" && line.slots.length === 0;
   };
   await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
-  await stage.untilHeartbeats();
-  const returned = summarize(await stage.cli("check", ENTRY));
+  await cluster.untilHeartbeats();
+  const returned = summarize(await cluster.cli("check", ENTRY));
   const then = {
     incomingAfterRestart: await snapshotOf(incoming),
     outgoingAfterRestart: await snapshotOf(outgoing),
   };
-  const { flags } = (await nodesOf(stage.node(ENTRY).port)).find(({ id }) => id === dead.id)!;
+  const { flags } = (await nodesOf(cluster.node(ENTRY).port)).find(({ id }) => id === dead.id)!;
   // redis-cli assigns empty slots to random nodes, so the output of `fix` varies. Return only its exit code.
   return { refused, fix: { code: fix.code }, after, ...snapshots, returned, ...then, flags };
 }
 
-async function snapshotOf(scene: Scene): Promise<SlotSnapshot> {
-  return { slot: await slotViewsOf(scene), keys: await scene.locateKeys() };
+async function snapshotOf(fixture: SlotFixture): Promise<SlotSnapshot> {
+  return { slot: await slotViewsOf(fixture), keys: await fixture.locateKeys() };
 }
 
-async function areSettled(scenes: readonly Scene[]): Promise<boolean> {
+async function areSettled(scenes: readonly SlotFixture[]): Promise<boolean> {
   const views = await Promise.all(scenes.map(slotViewsOf));
   return views.every(isSettled);
 }
 
-async function hasFailedEverywhere(stage: Stage, id: string): Promise<boolean> {
-  const views = await Promise.all(stage.running.map(({ port }) => nodesOf(port)));
+async function hasFailedEverywhere(cluster: FixtureCluster, id: string): Promise<boolean> {
+  const views = await Promise.all(cluster.running.map(({ port }) => nodesOf(port)));
   return views.every((lines) => lines.find((line) => line.id === id)!.flags.includes("fail"));
 }

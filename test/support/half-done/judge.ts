@@ -3,11 +3,11 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Scope } from "../cleanup.ts";
 import { subjectIsRedis } from "../servers.ts";
-import type { HalfDone } from "./kinds.ts";
+import type { FixCase } from "./kinds.ts";
 import { clear, forAnyOwner, isSettled, checkAndFix, type FixResult, type Outcome } from "./outcome.ts";
-import { ATTEMPTS, unlessOvertaken } from "./overtaken.ts";
-import { Scene } from "./scene.ts";
-import { Stage, type Kind, type Role } from "./stage.ts";
+import { ATTEMPTS, retryOnGossipRace } from "./overtaken.ts";
+import { SlotFixture } from "./scene.ts";
+import { FixtureCluster, type Kind, type Role } from "./stage.ts";
 import { slotsOfTags, type Tag } from "./tags.ts";
 
 const NODE_TIMEOUT_MS = 2000;
@@ -26,60 +26,64 @@ function rolesOf([source, others]: ClusterMix): Role[] {
   }));
 }
 
-export interface Stages {
-  readonly reference: Stage;
-  readonly subjects: readonly Stage[];
+export interface Clusters {
+  readonly reference: FixtureCluster;
+  readonly subjects: readonly FixtureCluster[];
 }
 
 /** Starts the reference Redis cluster and the clusters under test. */
-async function startStages(scope: Scope, mixes: readonly ClusterMix[]): Promise<Stages> {
+async function startClusters(scope: Scope, mixes: readonly ClusterMix[]): Promise<Clusters> {
   const all = [["redis", "redis"], ...mixes] as const;
-  const stages: Stage[] = [];
-  for (const make of all) stages.push(await Stage.start(scope, rolesOf(make), NODE_TIMEOUT_MS));
-  const [reference, ...subjects] = stages;
+  const clusters: FixtureCluster[] = [];
+  for (const make of all) clusters.push(await FixtureCluster.start(scope, rolesOf(make), NODE_TIMEOUT_MS));
+  const [reference, ...subjects] = clusters;
   return { reference: reference!, subjects };
 }
 
 /** Declares one test for each case. Returns a getter for the clusters, for use by other tests in the file. */
-export function judge(scope: Scope, mixes: readonly ClusterMix[], kinds: readonly HalfDone[]): () => Stages {
-  let stages: Stages;
+export function describeFixCases(
+  scope: Scope,
+  mixes: readonly ClusterMix[],
+  kinds: readonly FixCase[],
+): () => Clusters {
+  let clusters: Clusters;
   let tags: Tag[];
 
   beforeAll(async () => {
-    stages = await startStages(scope, mixes);
+    clusters = await startClusters(scope, mixes);
     const wanted = kinds.length * ATTEMPTS;
-    const all = await slotsOfTags(stages.reference.node("A").client, wanted * 4 + 50);
+    const all = await slotsOfTags(clusters.reference.node("A").client, wanted * 4 + 50);
     tags = all.filter(({ slot }) => slot <= 5460);
   }, 120_000);
 
   describe("redis-cli --cluster fix repairs an interrupted migration as it does with Redis", () => {
     test.each(kinds.map((kind) => [kind.name, kind] as const))("%s", async (_name, kind) => {
       const own = tags.slice(kinds.indexOf(kind) * ATTEMPTS);
-      const all = [stages.reference, ...stages.subjects];
-      const [reference, ...ours] = await unlessOvertaken(own, (tag) =>
-        Promise.all(all.map((stage) => runCase(stage, kind, tag))),
+      const all = [clusters.reference, ...clusters.subjects];
+      const [reference, ...ours] = await retryOnGossipRace(own, (tag) =>
+        Promise.all(all.map((cluster) => runCase(cluster, kind, tag))),
       );
       for (const [i, result] of ours.entries()) expectSame(result, reference!.outcome, kind, mixes[i]![0]);
     });
   });
-  return () => stages;
+  return () => clusters;
 }
 
-async function runCase(stage: Stage, kind: HalfDone, { tag, slot }: Tag): Promise<FixResult> {
-  const scene = new Scene(stage, slot, tag);
+async function runCase(cluster: FixtureCluster, kind: FixCase, { tag, slot }: Tag): Promise<FixResult> {
+  const fixture = new SlotFixture(cluster, slot, tag);
   let undo = kind.undo;
   try {
-    await kind.make(scene);
-    const result = await checkAndFix(scene, ENTRY, kind);
+    await kind.make(fixture);
+    const result = await checkAndFix(fixture, ENTRY, kind);
     undo = undefined; // checkAndFix has already called it
     return kind.anyOwner === true ? { ...result, outcome: forAnyOwner(result.outcome) } : result;
   } finally {
-    await undo?.(scene);
-    await clear(scene, "A");
+    await undo?.(fixture);
+    await clear(fixture, "A");
   }
 }
 
-function expectSame(result: FixResult, reference: Outcome, kind: HalfDone, source: Kind): void {
+function expectSame(result: FixResult, reference: Outcome, kind: FixCase, source: Kind): void {
   const ours = result.outcome;
   const isOurs = source !== "redis" && !subjectIsRedis();
   if (kind.keepsKeys === true && isOurs)
@@ -102,7 +106,7 @@ function expectSame(result: FixResult, reference: Outcome, kind: HalfDone, sourc
 function expectKept(ours: Outcome, reference: Outcome): void {
   expect([ours.before, ours.fix]).toEqual([reference.before, reference.fix]);
   const places = Object.entries(ours.keys).map(([suffix, place]) => `${suffix} at ${place[0]}`);
-  expect(places.toSorted()).toEqual(Scene.SAMPLES.map((suffix) => `${suffix} at A`).toSorted());
+  expect(places.toSorted()).toEqual(SlotFixture.SAMPLES.map((suffix) => `${suffix} at A`).toSorted());
   expect({ ...ours.slot, A: "" }).toEqual({ ...reference.slot, A: "" });
   expect(ours.slot["A"]).toMatch(/^owner D \[\d+-<-D\]$/);
 }
@@ -111,7 +115,7 @@ function expectKept(ours: Outcome, reference: Outcome): void {
  * Checks the invariant for any server: a repaired slot has one owner, which has all its keys, and no other
  * node has any.
  */
-function expectFixed({ outcome, output }: FixResult, { lost = [] }: HalfDone): void {
+function expectFixed({ outcome, output }: FixResult, { lost = [] }: FixCase): void {
   const { before, fix, after, slot, keys } = outcome;
   const outputs = [before.lines.join("\n"), output, after.lines.join("\n"), JSON.stringify({ slot, keys })];
   const details = outputs.join("\n--\n");
@@ -125,7 +129,7 @@ function expectFixed({ outcome, output }: FixResult, { lost = [] }: HalfDone): v
   ).toEqual([]);
   if (before.lines.some((line) => line.startsWith("[OK] 0 keys "))) return;
   expect(
-    Scene.SAMPLES.filter((suffix) => !(suffix in keys)),
+    SlotFixture.SAMPLES.filter((suffix) => !(suffix in keys)),
     details,
   ).toEqual([...lost]);
 }

@@ -3,10 +3,10 @@
 import { nodesOf } from "../cluster.ts";
 import { eventually, within } from "../eventually.ts";
 import { subjectIsRedis } from "../servers.ts";
-import type { HalfDone } from "./kinds.ts";
+import type { FixCase } from "./kinds.ts";
 import { deletersOf, gaveUp, type KeyLocations } from "./overtaken.ts";
-import { ownerIn, type Scene } from "./scene.ts";
-import type { Ran, Stage, StageNode } from "./stage.ts";
+import { ownerIn, type SlotFixture } from "./scene.ts";
+import type { CliResult, FixtureCluster, FixtureNode } from "./stage.ts";
 
 /** Timeouts for the nodes to agree after a fix, and for `clear` to close a slot that stayed open. */
 const SETTLE_MS = 5000;
@@ -36,7 +36,7 @@ const PROGRESS =
 const COLOURS = new RegExp(`${String.fromCodePoint(27)}\\[[\\d;]*m`, "g");
 
 /** Normalizes a redis-cli run to its exit code and its sorted, distinct status lines. */
-export function summarize({ code, output }: Ran): CliSummary {
+export function summarize({ code, output }: CliResult): CliSummary {
   const lines = output
     .replace(COLOURS, "")
     .split("\n")
@@ -57,12 +57,12 @@ function sortNames(line: string): string {
 }
 
 /** Returns each node's view of the slot: its owner, and any importing or migrating state. */
-export async function slotViewsOf({ stage, slot }: Scene): Promise<SlotViews> {
-  const views = stage.running.map(async (node) => {
+export async function slotViewsOf({ cluster, slot }: SlotFixture): Promise<SlotViews> {
+  const views = cluster.running.map(async (node) => {
     const lines = await nodesOf(node.port);
     const owner = ownerIn(lines, slot);
     const open = lines.flatMap(({ slots }) => slots.filter((each) => each.startsWith(`[${slot}-`)));
-    return [node.name, stage.named([`owner ${owner?.id ?? "none"}`, ...open].join(" "))] as const;
+    return [node.name, cluster.named([`owner ${owner?.id ?? "none"}`, ...open].join(" "))] as const;
   });
   return Object.fromEntries(await Promise.all(views));
 }
@@ -78,24 +78,24 @@ export function isSettled(views: SlotViews): boolean {
  * not, until they have exchanged heartbeats.
  */
 export async function checkAndFix(
-  scene: Scene,
+  fixture: SlotFixture,
   at: string,
-  { options, outcome, undo }: Pick<HalfDone, "options" | "outcome" | "undo">,
+  { options, outcome, undo }: Pick<FixCase, "options" | "outcome" | "undo">,
 ): Promise<FixResult> {
-  const { stage } = scene;
-  const before = summarize(await stage.cli("check", at));
-  const keysBefore = await scene.locateKeys();
-  const ran = await stage.cli("fix", at, ...(options ?? []));
+  const { cluster } = fixture;
+  const before = summarize(await cluster.cli("check", at));
+  const keysBefore = await fixture.locateKeys();
+  const ran = await cluster.cli("fix", at, ...(options ?? []));
   const fix = summarize(ran);
-  await undo?.(scene);
-  if (outcome !== "fixed" || !(await settles(scene))) await stage.untilHeartbeats();
-  const after = summarize(await stage.cli("check", at));
-  const keys = await scene.locateKeys();
+  await undo?.(fixture);
+  if (outcome !== "fixed" || !(await settles(fixture))) await cluster.untilHeartbeats();
+  const after = summarize(await cluster.cli("check", at));
+  const keys = await fixture.locateKeys();
   const deleters = ran.code === 0 ? deletersOf(keysBefore, keys, ran.output) : [];
   return {
-    outcome: { before, fix, after, slot: await slotViewsOf(scene), keys },
+    outcome: { before, fix, after, slot: await slotViewsOf(fixture), keys },
     output: ran.output,
-    hadGossipRace: gaveUp(ran.output) || deleters.some((name) => isRedis(stage.node(name))),
+    hadGossipRace: gaveUp(ran.output) || deleters.some((name) => isRedis(cluster.node(name))),
   };
 }
 
@@ -110,13 +110,13 @@ export interface FixResult {
   readonly hadGossipRace: boolean;
 }
 
-function isRedis({ role }: StageNode): boolean {
+function isRedis({ role }: FixtureNode): boolean {
   return role.kind === "redis" || subjectIsRedis();
 }
 
-async function settles(scene: Scene): Promise<boolean> {
+async function settles(fixture: SlotFixture): Promise<boolean> {
   try {
-    return await within(async () => isSettled(await slotViewsOf(scene)), SETTLE_MS);
+    return await within(async () => isSettled(await slotViewsOf(fixture)), SETTLE_MS);
   } catch {
     return false;
   }
@@ -140,24 +140,24 @@ export function forAnyOwner(outcome: Outcome): Outcome {
  * Resets the cluster after a case: deletes all keys and, if the slot is open or disputed, assigns it to
  * `owner`.
  */
-export async function clear(scene: Scene, owner: string): Promise<void> {
-  const { stage, slot } = scene;
-  const masters = await mastersOf(stage);
+export async function clear(fixture: SlotFixture, owner: string): Promise<void> {
+  const { cluster, slot } = fixture;
+  const masters = await mastersOf(cluster);
   await Promise.all(masters.map(({ client }) => client.ok("FLUSHALL")));
-  if (isSettled(await slotViewsOf(scene))) return;
+  if (isSettled(await slotViewsOf(fixture))) return;
   const isClear = async (): Promise<boolean> => {
     for (const { client, name } of masters) {
       await client.ok("CLUSTER", "SETSLOT", slot, "STABLE");
-      await client.ok("CLUSTER", "SETSLOT", slot, "NODE", stage.node(owner).id);
+      await client.ok("CLUSTER", "SETSLOT", slot, "NODE", cluster.node(owner).id);
       if (name === owner) await client.ask("CLUSTER", "BUMPEPOCH");
     }
-    await stage.untilHeartbeats();
-    return isSettled(await slotViewsOf(scene));
+    await cluster.untilHeartbeats();
+    return isSettled(await slotViewsOf(fixture));
   };
   await eventually(isClear, CLEAR_MS, `${owner} owns slot ${slot} again`);
 }
 
-export async function mastersOf(stage: Stage): Promise<StageNode[]> {
-  const roles = await Promise.all(stage.running.map(({ client }) => client.ask("ROLE")));
-  return stage.running.filter((_, i) => (roles[i] as string[])[0] === "master");
+export async function mastersOf(cluster: FixtureCluster): Promise<FixtureNode[]> {
+  const roles = await Promise.all(cluster.running.map(({ client }) => client.ask("ROLE")));
+  return cluster.running.filter((_, i) => (roles[i] as string[])[0] === "master");
 }

@@ -54,7 +54,7 @@ export const ATTEMPTS = 5;
  * Runs a case, and reruns it with a fresh slot while the race occurs in any of the clusters.
  * @param tags one hash tag for each attempt
  */
-export async function unlessOvertaken<T extends { readonly hadGossipRace: boolean }>(
+export async function retryOnGossipRace<T extends { readonly hadGossipRace: boolean }>(
   tags: readonly Tag[],
   attempt: (tag: Tag) => Promise<readonly T[]>,
 ): Promise<readonly T[]> {

@@ -4,7 +4,7 @@ import type { Client } from "../client.ts";
 import { nodesOf, type NodeLine, untilOk, viewOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import type { Argument } from "../resp.ts";
-import type { Stage, StageNode } from "./stage.ts";
+import type { FixtureCluster, FixtureNode } from "./stage.ts";
 
 const MEET_MS = 20_000;
 const GOSSIP_TIMEOUT_MS = 20_000;
@@ -13,9 +13,9 @@ const EMPTY_MS = 10_000;
 /** A subcommand of CLUSTER SETSLOT that takes a node ID. */
 type Setting = "MIGRATING" | "IMPORTING" | "NODE";
 
-export class Scene {
+export class SlotFixture {
   constructor(
-    readonly stage: Stage,
+    readonly cluster: FixtureCluster,
     readonly slot: number,
     /** A hash tag that maps to the slot. All keys of the fixture use it. */
     readonly tag: string,
@@ -23,8 +23,8 @@ export class Scene {
 
   /** Runs CLUSTER SETSLOT on node `at`, with the ID of node `to`. */
   async set(at: string, setting: Setting, to: string): Promise<void> {
-    const { client } = this.stage.node(at);
-    await client.ok("CLUSTER", "SETSLOT", this.slot, setting, this.stage.node(to).id);
+    const { client } = this.cluster.node(at);
+    await client.ok("CLUSTER", "SETSLOT", this.slot, setting, this.cluster.node(to).id);
   }
 
   /** Sets the slot to IMPORTING on the target and then to MIGRATING on the source, as redis-cli does. */
@@ -59,13 +59,13 @@ export class Scene {
   }
 
   async run(at: string, ...commands: readonly (readonly Argument[])[]): Promise<void> {
-    await runOrThrow(this.stage.node(at).client, commands);
+    await runOrThrow(this.cluster.node(at).client, commands);
   }
 
   /** Like `run`, but sends ASKING before each command, so that an importing node accepts it. */
   async runAsking(at: string, ...commands: readonly (readonly Argument[])[]): Promise<void> {
     await runOrThrow(
-      this.stage.node(at).client,
+      this.cluster.node(at).client,
       commands.flatMap((command) => [["ASKING"], command]),
     );
   }
@@ -74,14 +74,14 @@ export class Scene {
    * Moves keys like MIGRATE: restores them on the target, then deletes them on the source. The target must be
    * importing the slot.
    */
-  async moveKeys(from: string, to: string, suffixes: readonly string[] = Scene.SAMPLES): Promise<void> {
+  async moveKeys(from: string, to: string, suffixes: readonly string[] = SlotFixture.SAMPLES): Promise<void> {
     await this.copy(from, to, suffixes);
     for (const suffix of suffixes) await this.runAsking(from, ["DEL", this.key(suffix)]);
   }
 
   /** Restores keys on the target and leaves them on the source, like a MIGRATE whose reply was lost. */
-  async copy(from: string, to: string, suffixes: readonly string[] = Scene.SAMPLES): Promise<void> {
-    const [source, target] = [this.stage.node(from).client, this.stage.node(to).client];
+  async copy(from: string, to: string, suffixes: readonly string[] = SlotFixture.SAMPLES): Promise<void> {
+    const [source, target] = [this.cluster.node(from).client, this.cluster.node(to).client];
     for (const suffix of suffixes) {
       const key = this.key(suffix);
       const asked = [["ASKING"], ["PTTL", key], ["ASKING"], ["DUMP", key]];
@@ -94,30 +94,30 @@ export class Scene {
   }
 
   /** Like `copy`, but the target ends up neither importing nor owning the slot. */
-  async plant(from: string, to: string, suffixes?: readonly string[]): Promise<void> {
+  async copyToNonOwner(from: string, to: string, suffixes?: readonly string[]): Promise<void> {
     await this.set(to, "IMPORTING", from);
     await this.copy(from, to, suffixes);
     await this.stable(to);
   }
 
   async stable(at: string): Promise<void> {
-    await this.stage.node(at).client.ok("CLUSTER", "SETSLOT", this.slot, "STABLE");
+    await this.cluster.node(at).client.ok("CLUSTER", "SETSLOT", this.slot, "STABLE");
   }
 
   /** Waits until every node reports `name` as the owner of the slot. */
   async untilOwner(name: string): Promise<void> {
-    const { stage, slot } = this;
+    const { cluster, slot } = this;
     const isOwner = async (): Promise<boolean> => {
-      const views = await Promise.all(stage.running.map(({ port }) => nodesOf(port)));
-      if (views.every((lines) => ownerIn(lines, slot)?.id === stage.node(name).id)) return true;
-      throw new Error(stage.named(views.map(viewOf).join("\n--\n"))); // shown if the wait times out
+      const views = await Promise.all(cluster.running.map(({ port }) => nodesOf(port)));
+      if (views.every((lines) => ownerIn(lines, slot)?.id === cluster.node(name).id)) return true;
+      throw new Error(cluster.named(views.map(viewOf).join("\n--\n"))); // shown if the wait times out
     };
     await eventually(isOwner, GOSSIP_TIMEOUT_MS, `every node reports ${name} as the owner of slot ${slot}`);
   }
 
   /** Waits until a node has no keys in the slot. */
   async untilEmpty(at: string): Promise<void> {
-    const { client } = this.stage.node(at);
+    const { client } = this.cluster.node(at);
     const isEmpty = async (): Promise<boolean> =>
       (await client.ask("CLUSTER", "COUNTKEYSINSLOT", this.slot)) === 0;
     await eventually(isEmpty, EMPTY_MS, `${at} has no keys in slot ${this.slot}`);
@@ -127,33 +127,33 @@ export class Scene {
    * Runs CLUSTER FORGET on node `at`, which then ignores the other node and treats its slots as unassigned.
    * Disables `cluster-require-full-coverage` first, so that `at` keeps serving requests.
    */
-  async forget(at: string, whom: string): Promise<void> {
-    const { client } = this.stage.node(at);
+  async forget(at: string, other: string): Promise<void> {
+    const { client } = this.cluster.node(at);
     await client.ok("CONFIG", "SET", "cluster-require-full-coverage", "no");
-    await client.ok("CLUSTER", "FORGET", this.stage.node(whom).id);
+    await client.ok("CLUSTER", "FORGET", this.cluster.node(other).id);
   }
 
   /** Undoes `forget`. */
-  async meet(at: string, whom: string): Promise<void> {
-    const { client } = this.stage.node(at);
-    const { id, port } = this.stage.node(whom);
+  async meet(at: string, other: string): Promise<void> {
+    const { client } = this.cluster.node(at);
+    const { id, port } = this.cluster.node(other);
     await client.ok("CLUSTER", "MEET", "127.0.0.1", port);
     const known = async (): Promise<boolean> => {
       const lines = (await client.text("CLUSTER", "NODES")).split("\n");
       return lines.some((line) => line.startsWith(id) && line.includes(" connected"));
     };
-    await eventually(known, MEET_MS, `${at} knows ${whom} again`);
+    await eventually(known, MEET_MS, `${at} knows ${other} again`);
     await client.ok("CONFIG", "SET", "cluster-require-full-coverage", "yes");
-    await this.stage.untilHeartbeats();
+    await this.cluster.untilHeartbeats();
   }
 
   /** Saves, kills and restarts a node. It comes back with its keys and the state in its nodes.conf. */
   async restart(name: string): Promise<void> {
-    const node = this.stage.node(name);
+    const node = this.cluster.node(name);
     await node.client.ok("SAVE");
     await node.kill();
     await node.start();
-    await untilOk(this.stage.running.map(({ port }) => port));
+    await untilOk(this.cluster.running.map(({ port }) => port));
   }
 
   /**
@@ -162,7 +162,7 @@ export class Scene {
    */
   async locateKeys(): Promise<Record<string, string>> {
     const found: Record<string, string[]> = {};
-    for (const node of this.stage.running) {
+    for (const node of this.cluster.running) {
       if (await isReplica(node)) continue;
       const keys = (await node.client.ask("CLUSTER", "GETKEYSINSLOT", this.slot, 1000)) as string[];
       if (keys.length === 0) continue;
@@ -188,7 +188,7 @@ function covers(range: string, slot: number): boolean {
   return start !== undefined && Number(start) <= slot && slot <= Number(end ?? start);
 }
 
-async function isReplica({ client }: StageNode): Promise<boolean> {
+async function isReplica({ client }: FixtureNode): Promise<boolean> {
   return ((await client.ask("ROLE")) as string[])[0] === "slave";
 }
 

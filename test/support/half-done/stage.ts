@@ -30,11 +30,11 @@ const ID_LENGTH = 40;
  * Node timeout during startup. With a short one, a busy machine could cause a failover before the cluster is
  * ready.
  */
-const CALM_MS = 15_000;
+const STARTUP_NODE_TIMEOUT_MS = 15_000;
 /** Timeout for one round of heartbeats between all nodes. */
 const HEARTBEAT_TIMEOUT_MS = 20_000;
 
-export class StageNode {
+export class FixtureNode {
   server!: Server;
   client!: Client;
 
@@ -68,46 +68,46 @@ export class StageNode {
   }
 }
 
-export interface Ran {
+export interface CliResult {
   readonly code: number;
   readonly output: string;
 }
 
-export class Stage {
-  private constructor(readonly nodes: readonly StageNode[]) {}
+export class FixtureCluster {
+  private constructor(readonly nodes: readonly FixtureNode[]) {}
 
   /**
    * Starts the cluster and waits until it is ready. The masters get configEpochs 1, 2, 3 and so on, in the
    * order of `roles`.
    */
-  static async start(scope: Scope, roles: readonly Role[], timeoutMs: number): Promise<Stage> {
+  static async start(scope: Scope, roles: readonly Role[], timeoutMs: number): Promise<FixtureCluster> {
     const ports = await freePorts(roles.length);
     // Make the IDs unique to this cluster. Otherwise a node of another cluster that still contacts a reused
     // port could accept the new node as its peer.
     const own = randomBytes(20).toString("hex");
     const nodes = roles.map((role, i) => {
       const id = `${orderOf(role, roles)}${own}`.slice(0, ID_LENGTH);
-      return new StageNode(role, id, ports[i]!, join(tempDir(scope), role.name), scope, timeoutMs);
+      return new FixtureNode(role, id, ports[i]!, join(tempDir(scope), role.name), scope, timeoutMs);
     });
     for (const node of nodes) {
       mkdirSync(node.dir);
       writeFileSync(join(node.dir, "nodes.conf"), nodesConf(nodes, node));
     }
-    await Promise.all(nodes.map((node) => node.start(CALM_MS)));
-    const stage = new Stage(nodes);
+    await Promise.all(nodes.map((node) => node.start(STARTUP_NODE_TIMEOUT_MS)));
+    const cluster = new FixtureCluster(nodes);
     await untilOk(ports);
     await untilReplicating(nodes.filter(({ role }) => role.replicaOf !== undefined).map(({ port }) => port));
     for (const { client } of nodes) await client.ok("CONFIG", "SET", "cluster-node-timeout", timeoutMs);
-    return stage;
+    return cluster;
   }
 
-  node(name: string): StageNode {
+  node(name: string): FixtureNode {
     const node = this.nodes.find((each) => each.name === name);
     if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 
-  get running(): readonly StageNode[] {
+  get running(): readonly FixtureNode[] {
     return this.nodes.filter((node) => node.isRunning);
   }
 
@@ -124,7 +124,7 @@ export class Stage {
   }
 
   /** Runs `redis-cli --cluster <command>` against node `at`, and answers `yes` to every prompt. */
-  async cli(command: string, at: string, ...options: readonly string[]): Promise<Ran> {
+  async cli(command: string, at: string, ...options: readonly string[]): Promise<CliResult> {
     const address = `127.0.0.1:${this.node(at).port}`;
     const words = ["redis-cli", "--cluster", command, address, ...options, "--cluster-yes"];
     // --cluster-yes does not cover the prompts about unassigned slots.
@@ -148,7 +148,7 @@ export class Stage {
     }
   }
 
-  async #hasPongsSince(node: StageNode, sinceMs: number): Promise<boolean> {
+  async #hasPongsSince(node: FixtureNode, sinceMs: number): Promise<boolean> {
     const lines = (await node.client.text("CLUSTER", "NODES")).trimEnd().split("\n");
     const ports = new Set(this.running.map(({ port }) => port));
     return lines.every((line) => {
@@ -159,13 +159,13 @@ export class Stage {
   }
 
   /** Returns a node's CLUSTER NODES lines, sorted and without timestamps or epochs. */
-  async viewOf(node: StageNode): Promise<string[]> {
+  async viewOf(node: FixtureNode): Promise<string[]> {
     const lines = await nodesOf(node.port);
-    return lines.map((line) => this.named(spell(line))).toSorted();
+    return lines.map((line) => this.named(formatLine(line))).toSorted();
   }
 }
 
-function spell({ id, flags, master, slots }: NodeLine): string {
+function formatLine({ id, flags, master, slots }: NodeLine): string {
   return [id, flags.join(","), master, ...slots].join(" ");
 }
 
@@ -180,7 +180,7 @@ function orderOf(role: Role, roles: readonly Role[]): string {
   return role.replicaOf === undefined ? `${place + 1}0` : `${place + 1}${rank + 1}`;
 }
 
-function nodesConf(nodes: readonly StageNode[], self: StageNode): string {
+function nodesConf(nodes: readonly FixtureNode[], self: FixtureNode): string {
   const masters = nodes.filter(({ role }) => role.replicaOf === undefined);
   const lines = nodes.map((node) => {
     const { role, id, port } = node;

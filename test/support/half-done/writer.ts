@@ -2,7 +2,7 @@
 // the writes that WAIT confirmed on a replica. Those writes must survive a failover.
 import { Client } from "../client.ts";
 import { type Argument, encodeRequest } from "../resp.ts";
-import type { Stage } from "./stage.ts";
+import type { FixtureCluster } from "./stage.ts";
 
 /** Timeout of WAIT. A write that no replica acknowledges in time is not recorded. */
 const REPLICATED_MS = 500;
@@ -11,16 +11,16 @@ const REDIRECTIONS = 5;
 
 export class Writer {
   /** Keys and values that at least one replica has acknowledged. */
-  readonly safe = new Map<string, string>();
+  readonly replicated = new Map<string, string>();
   /** Unexpected replies: anything except OK, a redirection or an error that is normal during a failover. */
-  readonly strange: string[] = [];
+  readonly unexpectedReplies: string[] = [];
   #clients = new Map<number, Client>();
   #stopped = false;
   #done: Promise<void>;
 
   /** Starts writing. The keys are spread over the hash tags in `tags`. */
   constructor(
-    private readonly stage: Stage,
+    private readonly cluster: FixtureCluster,
     private readonly tags: readonly string[],
   ) {
     this.#done = this.#run();
@@ -37,12 +37,12 @@ export class Writer {
     while (!this.#stopped) {
       i++;
       const key = `{${this.tags[i % this.tags.length]}}:written:${i}`;
-      if (await this.#write(key, `value ${i}`)) this.safe.set(key, `value ${i}`);
+      if (await this.#write(key, `value ${i}`)) this.replicated.set(key, `value ${i}`);
     }
   }
 
   async #write(key: string, value: string): Promise<boolean> {
-    let port = this.stage.running[0]!.port;
+    let port = this.cluster.running[0]!.port;
     let asking = false;
     for (let hops = 0; hops < REDIRECTIONS; hops++) {
       const replies = await this.#ask(port, asking, key, value);
@@ -51,7 +51,7 @@ export class Writer {
       const [, word, to] = /^-(MOVED|ASK) \d+ [^ ]*:(\d+)$/.exec(set) ?? [];
       if (to === undefined) {
         if (set !== "OK" && !/^-(CLUSTERDOWN|READONLY|TRYAGAIN|LOADING|MASTERDOWN)/.test(set))
-          this.strange.push(set);
+          this.unexpectedReplies.push(set);
         return set === "OK" && Number(replicas) >= 1;
       }
       port = Number(to);

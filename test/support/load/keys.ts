@@ -19,7 +19,7 @@ interface Shape {
   /** Returns the request that advances the key from the previous version to `version`. */
   write(name: string, version: number): readonly string[];
   /** True if repeating the write has no further effect. */
-  readonly isRepeatable: boolean;
+  readonly isIdempotent: boolean;
   read(name: string): readonly string[];
   /** Parses the reply to `read`. Returns the version, ABSENT or INVALID. */
   version(name: string, reply: Value): number;
@@ -28,7 +28,7 @@ interface Shape {
 }
 
 export const ABSENT = 0;
-export const NONSENSE = -1;
+export const INVALID = -1;
 
 const VALUE_BYTES = 200;
 /** Number of hash fields in addition to the two that hold the version. */
@@ -45,15 +45,15 @@ const stringOf = (name: string, version: number): string => `${version}:${name}:
 
 function readString(name: string, reply: Value): number {
   if (reply.kind === "null") return ABSENT;
-  if (reply.kind !== "bulk") return NONSENSE;
+  if (reply.kind !== "bulk") return INVALID;
   const text = reply.bytes.toString("latin1");
   const version = Number(text.slice(0, text.indexOf(":")));
-  return text === stringOf(name, version) ? version : NONSENSE;
+  return text === stringOf(name, version) ? version : INVALID;
 }
 
 function readNumber(reply: Value): number {
   if (reply.kind === "null") return ABSENT;
-  return reply.kind === "bulk" ? Number(reply.bytes.toString("latin1")) : NONSENSE;
+  return reply.kind === "bulk" ? Number(reply.bytes.toString("latin1")) : INVALID;
 }
 
 /**
@@ -61,16 +61,16 @@ function readNumber(reply: Value): number {
  * must agree.
  */
 function common(reply: Value, read: (item: Value, index: number) => number): number {
-  if (reply.kind !== "array") return NONSENSE;
+  if (reply.kind !== "array") return INVALID;
   const versions = reply.items.map(read);
-  const [first = NONSENSE] = versions;
-  return Number.isInteger(first) && versions.every((version) => version === first) ? first : NONSENSE;
+  const [first = INVALID] = versions;
+  return Number.isInteger(first) && versions.every((version) => version === first) ? first : INVALID;
 }
 
 const SHAPES = {
   string: {
     write: (name, version) => ["SET", name, stringOf(name, version)],
-    isRepeatable: true,
+    isIdempotent: true,
     read: (name) => ["GET", name],
     version: readString,
   },
@@ -79,27 +79,27 @@ const SHAPES = {
       const text = String(version);
       return ["HSET", name, "version", text, `field:${version % FIELDS}`, text, "copy", text];
     },
-    isRepeatable: true,
+    isIdempotent: true,
     read: (name) => ["HMGET", name, "version", "copy"],
     version: (_, reply) => common(reply, readNumber),
   },
   zset: {
     write: (name, version) => ["ZADD", name, String(version), "version", String(version), "copy"],
-    isRepeatable: true,
+    isIdempotent: true,
     read: (name) => ["ZMSCORE", name, "version", "copy"],
     version: (_, reply) => common(reply, readNumber),
   },
   /** A duplicated or missing push breaks the sequence at the tail of the list. */
   list: {
     write: (name, version) => ["RPUSH", name, String(version)],
-    isRepeatable: false,
+    isIdempotent: false,
     read: (name) => ["LRANGE", name, String(-LIST_END), "-1"],
     version: (_, reply) => {
-      if (reply.kind !== "array") return NONSENSE;
+      if (reply.kind !== "array") return INVALID;
       const versions = reply.items.map(readNumber);
       const last = versions.at(-1) ?? ABSENT;
       const follows = versions.every((version, i) => version === last - (versions.length - 1 - i));
-      return follows ? last : NONSENSE;
+      return follows ? last : INVALID;
     },
     trim: (name, version) =>
       version % LIST_WRITES === 0 ? ["LTRIM", name, String(-LIST_END), "-1"] : undefined,
@@ -113,7 +113,7 @@ const SHAPES = {
       "MSET",
       ...PARTS.flatMap((part) => [`${name}:${part}`, stringOf(`${name}:${part}`, version)]),
     ],
-    isRepeatable: true,
+    isIdempotent: true,
     read: (name) => ["MGET", ...PARTS.map((part) => `${name}:${part}`)],
     version: (name, reply) => common(reply, (item, i) => readString(`${name}:${PARTS[i] ?? ""}`, item)),
   },

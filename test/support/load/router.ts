@@ -6,7 +6,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Value } from "../resp.ts";
 import { ConnectionLost, encodeWords, LoadConnection } from "./connection.ts";
-import type { Tally } from "./tally.ts";
+import type { LoadStats } from "./tally.ts";
 
 export interface RouterOptions {
   /** Ports of the seed nodes. */
@@ -29,7 +29,7 @@ const REDIRECTIONS_LIMIT = 16;
 const TRY_AGAIN_MS = 1;
 const OUTAGE_PAUSE_MS = 20;
 /** Total timeout for a request, including retries during a failover. */
-const PATIENCE_MS = 60_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** Error codes that are expected during a failover. */
 const OUTAGES: ReadonlySet<string> = new Set([
   "CLUSTERDOWN",
@@ -52,15 +52,15 @@ export class Router {
 
   constructor(
     private readonly options: RouterOptions,
-    private readonly tally: Tally,
+    private readonly stats: LoadStats,
   ) {
     this.#ports = [...options.ports];
   }
 
   /** Sends a request to the owner of `slot`, following redirections. */
-  async request(slot: number, words: readonly string[], isRepeatable: boolean): Promise<Outcome> {
+  async request(slot: number, words: readonly string[], isIdempotent: boolean): Promise<Outcome> {
     const text = encodeWords(words);
-    const { tally } = this;
+    const { stats } = this;
     const beginMs = performance.now();
     let port = this.#owners[slot] || this.#anyPort();
     let asking = false;
@@ -77,9 +77,10 @@ export class Router {
         if (!(reason instanceof ConnectionLost)) throw reason;
         this.#connections.delete(port);
         if (!this.options.nodesMayDie) return this.#fail(words, reason.message);
-        tally.outages++;
-        if (!isRepeatable && connection.wasOpened) return { type: "unknown" };
-        if (performance.now() - beginMs > PATIENCE_MS) return this.#fail(words, "no node is reachable");
+        stats.outages++;
+        if (!isIdempotent && connection.wasOpened) return { type: "unknown" };
+        if (performance.now() - beginMs > REQUEST_TIMEOUT_MS)
+          return this.#fail(words, "no node is reachable");
         await Bun.sleep(OUTAGE_PAUSE_MS);
         [port, asking, redirections] = [this.#anyPort(), false, 0];
         continue;
@@ -90,7 +91,7 @@ export class Router {
         // Remember the owner. Otherwise the next request would go to an arbitrary node, which may have left
         // the cluster.
         if (!asking) this.#owners[slot] = port;
-        tally.latencies.add(performance.now() - beginMs);
+        stats.latencies.add(performance.now() - beginMs);
         return { type: "reply", reply };
       }
       const [code = "", , address = ""] = reply.text.split(" ");
@@ -99,9 +100,9 @@ export class Router {
           return this.#fail(words, `redirected ${redirections} times, last by ${code}`);
         port = Number(address.slice(address.lastIndexOf(":") + 1));
         asking = code === "ASK";
-        if (asking) tally.asked++;
+        if (asking) stats.asked++;
         else {
-          tally.moved++;
+          stats.moved++;
           this.#owners[slot] = port;
         }
         if (!this.#ports.includes(port)) this.#ports.push(port);
@@ -109,12 +110,12 @@ export class Router {
         if (this.options.nodesMayDie && redirections > 2) await Bun.sleep(TRY_AGAIN_MS);
         continue;
       }
-      if (performance.now() - beginMs > PATIENCE_MS) return this.#fail(words, reply.text);
+      if (performance.now() - beginMs > REQUEST_TIMEOUT_MS) return this.#fail(words, reply.text);
       if (code === "TRYAGAIN") {
-        tally.tryAgain++;
+        stats.tryAgain++;
         await Bun.sleep(TRY_AGAIN_MS);
       } else if (this.options.nodesMayDie && OUTAGES.has(code)) {
-        tally.outages++;
+        stats.outages++;
         await Bun.sleep(OUTAGE_PAUSE_MS);
       } else return this.#fail(words, reply.text);
       [port, asking, redirections] = [this.#owners[slot] || this.#anyPort(), false, 0];
@@ -135,7 +136,7 @@ export class Router {
   }
 
   #fail(words: readonly string[], text: string): Outcome {
-    this.tally.error(`${words[0] ?? ""}: ${text}`);
+    this.stats.error(`${words[0] ?? ""}: ${text}`);
     return { type: "refused" };
   }
 

@@ -38,7 +38,7 @@ export interface Report {
 const FINDINGS_KEPT = 20;
 const TEXTS_KEPT = 50;
 
-export class Tally {
+export class LoadStats {
   readonly latencies = new LatencyHistogram();
   reads = 0;
   writes = 0;

@@ -14,7 +14,7 @@ import { streamStep } from "../../conformance/streams.stream.ts";
 import { InProcess } from "../../support/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
-import { Squeeze } from "../../support/squeeze.ts";
+import { MemoryPressure } from "../../support/squeeze.ts";
 
 const MIB = 2 ** 20;
 const STREAMS = [mixedStep, listStep, hashStep, setStep, sortedSetStep, streamStep, sortingStep];
@@ -94,7 +94,7 @@ function largeRequest(random: Random): Argument[] {
 class Twins {
   readonly tight: InProcess;
   readonly free: InProcess;
-  readonly #squeeze: Squeeze;
+  readonly #squeeze: MemoryPressure;
   refused = 0;
   done = 0;
 
@@ -102,7 +102,7 @@ class Twins {
     const protocol = random.pick([2, 3] as const);
     this.tight = new InProcess({ protocol, limitBytes: random.pick([4, 6, 8, 12]) * MIB });
     this.free = new InProcess({ protocol });
-    this.#squeeze = new Squeeze(this.tight.memory, random);
+    this.#squeeze = new MemoryPressure(this.tight.memory, random);
     for (const at of LIMITS.values()) this.#limit(at, 64);
     for (const eventClass of Object.values(EVENT_CLASSES))
       this.tight.memory.enableEvents(eventClass, random.chance(0.5));
@@ -129,7 +129,7 @@ class Twins {
     const { tight, free } = this;
     const before = digestOf(tight);
     if (this.random.chance(0.9)) this.#squeeze.tighten();
-    else this.#squeeze.loosen();
+    else this.#squeeze.release();
     const { reply, records } = tight.run(...args);
     if (reply.raw.toString().startsWith("-OOM")) {
       this.refused++;
@@ -148,7 +148,7 @@ class Twins {
 
   /** Bytes in use when all keys are gone. */
   emptied(): number {
-    this.#squeeze.loosen();
+    this.#squeeze.release();
     for (const { memory } of [this.tight, this.free]) {
       for (let db = 0; db < abi.DATABASE_COUNT; db++) memory.wasm.flushDatabase(db);
       while (memory.wasm.releaseWaiting(1e6) !== 0);
@@ -215,7 +215,7 @@ test("LREM sees every node, of whatever length, or refuses", async () => {
     // Each node, packed but for those at the ends, is expanded into a block of another size.
     const elements = Array.from({ length: 40 }, (_, i) => String.fromCharCode(65 + i).repeat(1000 + i * 750));
     for (const element of elements) engine.run("RPUSH", "k", element);
-    const squeeze = new Squeeze(memory, random);
+    const squeeze = new MemoryPressure(memory, random);
     memory.setF64(abi.STATE_MEMORY_LIMIT, memory.bytes.length);
     squeeze.fill();
     const remove = (count: number, index: number): unknown => {
@@ -230,7 +230,7 @@ test("LREM sees every node, of whatever length, or refuses", async () => {
     expect(remove(0, 30)).toEqual([true, 1]);
     squeeze.fill();
     expect(remove(-1, 12)).toEqual([true, 1]);
-    squeeze.loosen();
+    squeeze.release();
     const left = elements.filter((_, i) => i !== 30 && i !== 12);
     expect(plain(engine.run("LRANGE", "k", 0, -1).reply.value)).toEqual(left);
   });

@@ -1,16 +1,16 @@
 // Values and files that are wrong in some place, with right checksums: each is refused, or it is a value like any other.
 // test/long has many more of them.
 import { expect, test } from "bun:test";
-import { attacked } from "../../support/attack/attack.ts";
+import { runFuzzer } from "../../support/attack/attack.ts";
 
 test("RESTORE bears what is wrong", async () => {
-  expect(await attacked("restore", 5000)).toBeGreaterThan(500);
+  expect(await runFuzzer("restore", 5000)).toBeGreaterThan(500);
 }, 300_000);
 
 test("a file bears what is wrong", async () => {
-  expect(await attacked("file", 1500)).toBeGreaterThan(100);
+  expect(await runFuzzer("file", 1500)).toBeGreaterThan(100);
 }, 300_000);
 
 test("a file that was damaged after it was written is never loaded", async () => {
-  expect(await attacked("damage", 500)).toBe(0);
+  expect(await runFuzzer("damage", 500)).toBe(0);
 }, 300_000);

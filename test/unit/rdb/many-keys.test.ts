@@ -3,22 +3,22 @@ import { expect, test } from "bun:test";
 import { codecOf, KeyspaceSink, type KeyspaceSinkOptions } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { isDataError } from "../../../src/server/persistence/rdb-refusal.ts";
-import { FileAttack } from "../../support/attack/file-attack.ts";
+import { RdbFileFuzzer } from "../../support/attack/file-attack.ts";
 import { Random } from "../../support/random.ts";
 
 const FILES = 150;
 
 /** Whole files with keys of all types and whatever may stand between them. */
-class Files extends FileAttack {
+class Files extends RdbFileFuzzer {
   whole(index: number): Uint8Array {
     const body = Buffer.concat([this.body(new Random(index)), Buffer.from([255])]);
     body.write("REDIS0010");
-    return this.signed(body);
+    return this.withChecksum(body);
   }
 
   /** What there is when the file is read in pieces of `size`, or why it is refused. */
   load(file: Uint8Array, size: number, options: Partial<KeyspaceSinkOptions>): string {
-    const { memory, keys, rdb } = this.at;
+    const { memory, keys, rdb } = this.executor;
     const sink = new KeyspaceSink({ memory, keys, rdb, loadedDatabases: 16 }, { aux: () => {}, ...options });
     const reader = new RdbReader(sink, codecOf(rdb));
     let outcome = "";
@@ -71,7 +71,7 @@ test("a key that may have to be left out is asked about, and no other", () => {
 
 test("a long string takes its place as it comes, in pieces of any size", () => {
   const files = new Files(3);
-  const { keys, rdb } = files.at;
+  const { keys, rdb } = files.executor;
   const length = 300_000;
   const value = Buffer.from(new Random(1).bytes(length));
   const head = Buffer.from([0, 1, 97, 0x80, 0, 0, 0, 0]);

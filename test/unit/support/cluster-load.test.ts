@@ -9,7 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { plain } from "../../support/resp.ts";
 import { Router } from "../../support/load/router.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
-import { Tally } from "../../support/load/tally.ts";
+import { LoadStats } from "../../support/load/tally.ts";
 import { LatencyHistogram } from "../../support/load/waits.ts";
 import { ownAllSlots, redisCli, type Server, startRedis } from "../../support/servers.ts";
 
@@ -27,7 +27,7 @@ test("slots and tags agree with redis-server", async () => {
 test("who served a slot is asked first when it is asked again", async () => {
   const servers = [await startRedis(scope, { "cluster-enabled": "yes" }), await startRedis(scope)];
   await ownAllSlots(servers[0]!);
-  const tally = new Tally();
+  const tally = new LoadStats();
   const ports = servers.map(({ port }) => port);
   const router = new Router({ ports, nodesMayDie: false }, tally);
   scope.defer(() => router.close());

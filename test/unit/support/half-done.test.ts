@@ -5,7 +5,7 @@ import {
   deletersOf,
   gaveUp,
   type KeyLocations,
-  unlessOvertaken,
+  retryOnGossipRace,
 } from "../../support/half-done/overtaken.ts";
 import type { Tag } from "../../support/half-done/tags.ts";
 
@@ -50,7 +50,7 @@ describe("a case", () => {
   /** @returns slots it was run with, and what came of it */
   async function run(overtaken: number): Promise<[number[], readonly { hadGossipRace: boolean }[]]> {
     const slots: number[] = [];
-    const ended = await unlessOvertaken(tags, ({ slot }) => {
+    const ended = await retryOnGossipRace(tags, ({ slot }) => {
       slots.push(slot);
       return Promise.resolve([{ hadGossipRace: false }, { hadGossipRace: slots.length <= overtaken }]);
     });

@@ -18,7 +18,7 @@ import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { recoverFromJournal } from "../../../../src/io/append-file/sync-journal.ts";
 import { fileScope } from "../../../support/cleanup.ts";
-import { inNextRun, withCrashes } from "../../../support/crashes.ts";
+import { afterReboot, withCrashes } from "../../../support/crashes.ts";
 import { eventually } from "../../../support/eventually.ts";
 import {
   failingDirectorySync,
@@ -117,7 +117,7 @@ async function crashed(
   file.close();
   expect(existsSync(journalOf(file.path))).toBe(false);
   truncateSync(path, size);
-  if (!isSameRun) writeFileSync(journalOf(path), inNextRun(readFileSync(journalOf(path))));
+  if (!isSameRun) writeFileSync(journalOf(path), afterReboot(readFileSync(journalOf(path))));
   return { path, size, lengths };
 }
 
@@ -147,7 +147,7 @@ test("what somebody has taken out since stays out, unless the machine has crashe
   utimesSync(path, later, later);
   recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size));
-  writeFileSync(journalOf(path), inNextRun(journal));
+  writeFileSync(journalOf(path), afterReboot(journal));
   recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });

@@ -34,7 +34,7 @@ async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<S
   const { target, mover, other } = made;
   for (const key of keys) other.ask("SET", key, `old ${key}`);
   expect(mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, timeoutMs, "KEYS", ...keys)).toBe("");
-  await target.got(1 + keys.length);
+  await target.untilReceived(1 + keys.length);
   return made;
 }
 
@@ -132,7 +132,7 @@ test("a client that waits for a list, to move it to a key in flight, waits for b
   const { target, node, mover, other } = await stage();
   other.ask("RPUSH", "k", "old");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
-  await target.got(2);
+  await target.untilReceived(2);
   const blocked = new Peer(node);
   expect(blocked.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
   expect(other.ask("RPUSH", "source", "new")).toBe(":1\r\n");
@@ -149,10 +149,10 @@ test("a client that waited before the key it feeds set out is served when both k
   expect(feeder.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
   expect(popper.ask("BLPOP", "source", 0)).toBe("");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
-  await target.got(2);
+  await target.untilReceived(2);
   expect(other.ask("RPUSH", "source", "a", "b")).toBe(":2\r\n");
   second.ask("MIGRATE", "127.0.0.1", target.port, "source", 0, LONG_MS);
-  await target.got(4);
+  await target.untilReceived(4);
   target.sockets[0]!.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   // Both elements are on their way: nobody is given one.
@@ -177,7 +177,7 @@ test("several move at once over connections of their own, which are kept and nee
   other.ask("SET", "j", 1);
   const [first] = target.sockets;
   other.ask("MIGRATE", "127.0.0.1", target.port, "j", 0, LONG_MS);
-  await target.got(4);
+  await target.untilReceived(4);
   target.write("+OK\r\n+OK\r\n");
   expect(await told(other)).toBe(OK);
   first!.write("+OK\r\n+OK\r\n");
@@ -185,14 +185,14 @@ test("several move at once over connections of their own, which are kept and nee
   expect(node.migration.cachedLinkCount).toBe(2);
   other.ask("SET", "i", 1);
   other.ask("MIGRATE", "127.0.0.1", target.port, "i", 0, LONG_MS);
-  await target.got(5);
+  await target.untilReceived(5);
   expect(target.requests).toEqual(["SELECT 0", "RESTORE k", "SELECT 0", "RESTORE j", "RESTORE i"]);
 });
 
 test("a connection that broke before any key was answered is made anew, once", async () => {
   const { target, mover, other } = await inFlight(["k"]);
   target.hangUp();
-  await target.got(4);
+  await target.untilReceived(4);
   target.hangUp();
   expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
   expect(target.requests).toEqual(["SELECT 0", "RESTORE k", "SELECT 0", "RESTORE k"]);
@@ -254,12 +254,12 @@ test("a connection whose target answers before it has got all is not used again"
   other.ask("SET", "long", long.join(" "));
   other.ask("SET", "short", "value");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "long", 0, LONG_MS);
-  await target.got(1);
+  await target.untilReceived(1);
   target.write("-ERR no\r\n-ERR no\r\n");
   expect(await told(mover)).toBe("-ERR Target instance replied with error: ERR no\r\n");
   expect(node.migration.cachedLinkCount).toBe(0);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "short", 0, LONG_MS);
-  await target.got(3);
+  await target.untilReceived(3);
   expect(target.requests.slice(1)).toEqual(["SELECT 0", "RESTORE short"]);
 });
 
@@ -338,7 +338,7 @@ test("a timeout longer than a timer of the runtime is one", async () => {
   const note = (warning: Error): void => void warnings.push(warning);
   process.on("warning", note);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, "9223372036854775807");
-  await target.got(2);
+  await target.untilReceived(2);
   target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   process.off("warning", note);
@@ -422,7 +422,7 @@ for (const [what, fill, write, left] of big) {
     mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS, "REPLACE");
     expect(other.ask("SET", "another", 1)).toBe(OK);
     expect(other.ask(...write)).toBe("");
-    await target.got(2);
+    await target.untilReceived(2);
     expect(target.words[1]).toEqual(["RESTORE", "k", "0", payload, "REPLACE"]);
     target.write("+OK\r\n+OK\r\n");
     expect(await told(mover)).toBe(OK);
@@ -451,7 +451,7 @@ for (const replace of [[], ["REPLACE"]]) {
     const payloads = ["k", "j"].map((key) => dumped(other, key));
     for (const key of ["k", "j"]) other.ask("PEXPIRE", key, LONG_MS);
     mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, ...replace, "KEYS", "k", "j");
-    await target.got(3);
+    await target.untilReceived(3);
     for (const [i, key] of ["k", "j"].entries()) {
       const left = Number(target.words[i + 1]![2]);
       expect(target.words[i + 1]).toEqual(["RESTORE", key, String(left), payloads[i]!, ...replace]);
@@ -479,7 +479,7 @@ for (const count of COUNTS) {
       sent.push(["RESTORE", key, "0", dumped(other, key), "REPLACE"]);
     }
     mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "REPLACE", "KEYS", "none", ...keys);
-    await target.got(sent.length);
+    await target.untilReceived(sent.length);
     expect(target.words).toEqual(sent);
     const isRefused = keys.map(() => random.below(3) === 0);
     target.write(OK + isRefused.map((refused) => (refused ? "-ERR no\r\n" : OK)).join(""));

@@ -15,7 +15,7 @@ import { expect, test } from "bun:test";
 import { lockFile } from "../../../../../src/io/lock.ts";
 import type { Node } from "../../../../../src/server/node/node.ts";
 import { RetryLimit } from "../../../../../src/server/persistence/aof/retry-limit.ts";
-import { attacked } from "../../../../support/attack/attack.ts";
+import { runFuzzer } from "../../../../support/attack/attack.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../../support/node.ts";
@@ -351,7 +351,7 @@ test("without an append-only file the data of a dump begin one", () => {
 });
 
 test("whatever the files hold, they are loaded or refused", async () => {
-  expect(await attacked("aof", 500)).toBeGreaterThan(10);
+  expect(await runFuzzer("aof", 500)).toBeGreaterThan(10);
 }, 120_000);
 
 test("a refusal names the byte and the cause, and suggests no repair that deletes data", () => {
