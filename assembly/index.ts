@@ -40,7 +40,7 @@ export { collectionOf, freeElements, listElements, setList } from "./host/collec
 // Fault injection and introspection
 export { fault, inspect } from "./keyspace/fault";
 export { listNode, listpackElement } from "./host/listpacks";
-export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./host/shapes";
+export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./host/stats";
 // MIGRATE
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, isMoving, keepMoving, collectMoving, walkMoving } from "./rdb/movingkeys";

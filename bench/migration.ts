@@ -8,7 +8,7 @@ import { MAX_KEYS_PER_BATCH } from "../src/launch/reshard/slot-moves.ts";
 import { splitIntoBatches } from "../src/launch/reshard/slot-plan.ts";
 import { ClusterLoad, type Report } from "../test/support/cluster-load.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
-import { migrateSlots, ownsSlot } from "../test/support/whole-slots.ts";
+import { migrateSlots, ownsSlot } from "../test/support/atomic-migration.ts";
 import { startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 import { countKeys, processorMs, steadyBytes } from "./load.ts";

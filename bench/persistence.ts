@@ -1,7 +1,7 @@
 // Benchmark: the cost of RDB and AOF persistence, compared with redis-server.
 import type { Findings, Options } from "./report.ts";
-import { measureAof } from "./persistence/appending.ts";
-import { measureRdb } from "./persistence/dumps.ts";
+import { measureAof } from "./persistence/aof.ts";
+import { measureRdb } from "./persistence/rdb.ts";
 
 export async function run(options: Options): Promise<Findings> {
   const found = [await measureRdb(options), await measureAof(options)];

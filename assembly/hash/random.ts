@@ -17,7 +17,7 @@ import { countFields, isHash, isListpack, readField, readValue, textLength, text
 import { parse, parsed } from "../base/integers";
 import { Listpack, seekElement, skipElements } from "../formats/listpack";
 import { drawMember } from "../table/members";
-import { MemberIterator } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberiterator";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 

@@ -7,7 +7,7 @@ import { countFields, isHash, isListpack } from "./value";
 import { Item } from "../table/item";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
-import { MemberIterator } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberiterator";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger, replyMap } from "../wire/reply";
 
 /** Flags that select which parts of each field-value pair go into the reply. */

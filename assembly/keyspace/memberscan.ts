@@ -27,7 +27,7 @@ import { NOT_OPEN, closeReply, openReply } from "../wire/deferred";
 import { renderDouble } from "../base/doubletext";
 import { Entry } from "../table/entry";
 import { lookupRead } from "./expiry";
-import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/families";
+import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/scangroups";
 import { matchesGlob } from "../base/glob";
 import { parse, parsed } from "../base/integers";
 import { Item } from "../table/item";

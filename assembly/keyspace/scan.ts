@@ -15,7 +15,7 @@ import {
 import { Bucket, bucketAt } from "../table/bucket";
 import { Database } from "./database";
 import { hasExpired } from "./expiry";
-import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/families";
+import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/scangroups";
 import { List, addToList, beginList, endList } from "./keylist";
 import { TableRecord } from "../table/record";
 

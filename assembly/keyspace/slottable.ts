@@ -1,7 +1,7 @@
 // Finds, inserts and removes keys in the hash table of one hash slot. table/bucket.ts defines the layout, and
 // table/growth.ts resizes the table.
 import { Bucket, EXPIRING_TAG, TAGS, bucketOf } from "../table/bucket";
-import { createFirstBucket } from "../table/bucketroom";
+import { createFirstBucket } from "../table/bucketstorage";
 import { Cell, Chain, appendToChain, takeFromChain } from "../table/chain";
 import { Database, slotForInsert } from "./database";
 import { ENTRIES } from "../table/element";

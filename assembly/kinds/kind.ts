@@ -14,12 +14,12 @@
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
-import { StreamKind } from "./entries";
-import { IntsetKind } from "./integers";
-import { HashtableKind } from "./members";
-import { QuicklistKind } from "./nodes";
-import { ListpackKind } from "./packed";
-import { ZsetKind } from "./scored";
+import { StreamKind } from "./stream";
+import { IntsetKind } from "./intset";
+import { HashtableKind } from "./hashtable";
+import { QuicklistKind } from "./quicklist";
+import { ListpackKind } from "./listpack";
+import { ZsetKind } from "./zset";
 
 /** Type and encoding of the value being iterated. */
 let type: u32 = 0;

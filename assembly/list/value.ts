@@ -12,7 +12,7 @@ import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
 import { Entry } from "../table/entry";
 import { canAddElement } from "../quicklist/limit";
 import { Node, copyNode, freeNode, spliceNode } from "../quicklist/node";
-import { readNode, decompressNode } from "../quicklist/packing";
+import { readNode, decompressNode } from "../quicklist/compression";
 import {
   LISTPACK_EMPTY,
   LISTPACK_HEAD,

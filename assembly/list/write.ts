@@ -17,7 +17,7 @@ import { parse, parsed } from "../base/integers";
 import { openToWrite, removeIfEmpty } from "./access";
 import { insertBeside } from "../quicklist/insert";
 import { Node } from "../quicklist/node";
-import { compressNode } from "../quicklist/packing";
+import { compressNode } from "../quicklist/compression";
 import { Listpack, seekElement } from "../formats/listpack";
 import {
   elementBytes,

@@ -3,7 +3,7 @@
 import { NewAddress } from "../heap/heap";
 import { canMerge, canAddElement } from "./limit";
 import { Node, appendToNode, createNode, prependToNode, spliceNode } from "./node";
-import { readNode, decompressNode } from "./packing";
+import { readNode, decompressNode } from "./compression";
 import { LISTPACK_EMPTY, Listpack } from "../formats/listpack";
 import { ELEMENT_OVERHEAD, elementSize, writeElement } from "../formats/listpackelement";
 import { Quicklist, linkNode, removeNode } from "./quicklist";

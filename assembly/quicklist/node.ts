@@ -11,7 +11,7 @@
 import { relocate } from "../heap/sparse";
 import { NewAddress, alloc, free, roundUp, sizeOf } from "../heap/heap";
 import { Quarantine } from "../heap/quarantine";
-import { evictFromCache } from "./expansion";
+import { evictFromCache } from "./decompressioncache";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, emptyListpack } from "../formats/listpack";
 import { ELEMENT_OVERHEAD, elementSize, writeElement } from "../formats/listpackelement";
 import { nodeLimit } from "./limit";

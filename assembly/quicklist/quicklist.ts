@@ -9,7 +9,7 @@
 import { STATE_LIST_COMPRESS_DEPTH } from "../abi";
 import { initialCapacity, canAddElement } from "./limit";
 import { Node, appendToNode, createNode, freeNode, prependToNode, relocateNode, spliceNode } from "./node";
-import { compressNode, decompressNode } from "./packing";
+import { compressNode, decompressNode } from "./compression";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } from "../formats/listpack";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 

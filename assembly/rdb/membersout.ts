@@ -3,7 +3,7 @@
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Item } from "../table/item";
-import { MemberIterator } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberiterator";
 import { LongText, writeText } from "./text";
 import { Out } from "./write";
 

@@ -2,7 +2,7 @@
 // on, a node that is already LZF-compressed is copied without recompression.
 import { RDB_NODE_PACKED } from "./format";
 import { Node, nodeGeneration } from "../quicklist/node";
-import { readNode } from "../quicklist/packing";
+import { readNode } from "../quicklist/compression";
 import { Quicklist } from "../quicklist/quicklist";
 import { LongText, writeText } from "./text";
 import { Out, compresses, reserve, writeCompressed } from "./write";

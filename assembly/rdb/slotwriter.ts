@@ -6,7 +6,7 @@
 //   RDB entry:  | EXPIRE_MS u8, Unix ms i64 | IDLE u8, seconds | FREQ u8, counter u8 | type u8 | key | value |
 //               (EXPIRE_MS only if the key has a TTL; IDLE or FREQ only under an LRU or LFU eviction policy)
 //
-// The writer scans one group of buckets at a time (table/families.ts), in the same order as SCAN. A key's
+// The writer scans one group of buckets at a time (table/scangroups.ts), in the same order as SCAN. A key's
 // rank is the low 32 bits of its hash, reversed. All keys below the writer's rank are done, however the table
 // has grown or shrunk. Keys at or above that rank that must be skipped, because they were written early or
 // created later, are kept in the "early" set until the scan passes them.
@@ -26,7 +26,7 @@ import { Bucket } from "../table/bucket";
 import { Cell, Chain } from "../table/chain";
 import { ENTRIES } from "../table/element";
 import { Entry } from "../table/entry";
-import { firstBucketOfGroup, secondBucketOfGroup } from "../table/families";
+import { firstBucketOfGroup, secondBucketOfGroup } from "../table/scangroups";
 import { frequencyOf } from "../table/frequency";
 import { createItem } from "../table/item";
 import { countMembers, findMember, insertMember, releaseMembers, removeMember } from "../table/members";

@@ -6,7 +6,7 @@ import { Entry, createEntry } from "../table/entry";
 import { Intset, findInteger, insertInteger, integerIndex, intsetWidth } from "../formats/intset";
 import { Item, createItem } from "../table/item";
 import { findHashed, initMembers, insertMember, releaseMembers, removeMember } from "../table/members";
-import { MemberIterator } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberiterator";
 import { free } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { Member, replyMember } from "./member";

@@ -4,10 +4,10 @@
 //   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position))
 //     … Member.ptr() …
 //
-// For a hashtable, the position is that of table/memberwalk.ts. For an intset, it is the index plus 1.
+// For a hashtable, the position is that of table/memberiterator.ts. For an intset, it is the index plus 1.
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";
-import { MemberIterator } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberiterator";
 import { Member, replyMember } from "./member";
 import { SetValue } from "./value";
 

@@ -27,7 +27,7 @@ import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
 import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
-import { IdList } from "./noted";
+import { IdList } from "./idlist";
 import { requestedGroup, openGroup, refused } from "./pending";
 import { reservePropagation, propagateClaim, propagateSetId } from "./propagate";
 

@@ -29,7 +29,7 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyNullArray } from "../wire/reply
 import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
-import { IdList } from "./noted";
+import { IdList } from "./idlist";
 import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
 import {
   ReadOptions,

@@ -5,7 +5,7 @@
 // has the bit of value p set move to the new bucket. Shrinking reverses this. Every resize step is small, so
 // there is never a pause for a full rehash.
 import { BUCKET_ENTRIES, Bucket, LINE, NEXT, TAGS, bucketAt } from "./bucket";
-import { reserveBucket, releaseBuckets, trimBuckets } from "./bucketroom";
+import { reserveBucket, releaseBuckets, trimBuckets } from "./bucketstorage";
 import { appendToChain } from "./chain";
 import { Element } from "./element";
 import { alloc, free } from "../heap/heap";

@@ -5,7 +5,7 @@
 // member. Key lookups do not affect this state, because the keyspace saves its own. The header moves whenever
 // its entry moves, but must not move between a lookup and the operation that follows it.
 import { Bucket, bucketOf } from "./bucket";
-import { createFirstBucket } from "./bucketroom";
+import { createFirstBucket } from "./bucketstorage";
 import { Cell, Chain, appendToChain, takeFromChain } from "./chain";
 import { draw, drawnBucket } from "./draw";
 import { ITEMS } from "./element";

@@ -2,7 +2,7 @@
 // count is decremented, so no other state is needed between steps. The table must not be used for lookups
 // once this has started.
 import { Bucket, SEGMENTED, bucketAt } from "./bucket";
-import { releaseBuckets, trimBuckets } from "./bucketroom";
+import { releaseBuckets, trimBuckets } from "./bucketstorage";
 import { free } from "../heap/heap";
 import { TableRecord } from "./record";
 

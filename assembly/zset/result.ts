@@ -11,7 +11,7 @@ import { free } from "../heap/heap";
 import { Item, createItem } from "../table/item";
 import { LISTPACK_EMPTY, Listpack, emptyListpack } from "../formats/listpack";
 import { countMembers, findHashed, findMember, insertMember, removeMember } from "../table/members";
-import { MemberIterator } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberiterator";
 import { Leaf } from "../tree/node";
 import { foundLeaf, seekRank } from "../tree/search";
 import { insertCell } from "../tree/tree";

@@ -8,7 +8,7 @@ import {
   type Header,
   type SlotBitmap,
 } from "./bus/message.ts";
-import { hasNextEpoch } from "./door.ts";
+import { hasNextEpoch } from "./packet-validation.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
 import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
@@ -33,7 +33,7 @@ import {
   slotsIn,
 } from "./bus/slot-bitmap.ts";
 import type { ClusterState, Link } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /** Applies the currentEpoch and replication offset from any packet of a known node. */
 export function applyHeader(step: StepContext, sender: ClusterNode, header: Header): void {

@@ -17,7 +17,7 @@ import {
   isSuspectedOrFailed,
   type ClusterNode,
 } from "./node.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * In node timeouts: how long a failure report is valid, and how long a master with slots stays FAIL at least.

@@ -1,9 +1,9 @@
 // Computes cluster_state (ok or fail), which decides whether this node serves requests.
-import { isAwaitingCandidates } from "./failover/heirs/withholding.ts";
+import { isAwaitingCandidates } from "./failover/write-acks/fencing.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * Maximum time that a restarted master waits before serving, so that it can learn whether another node has

@@ -7,7 +7,7 @@ import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
 import { ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import type { Link } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /** How long a node waits for a new peer to connect before it connects itself. */
 const CONNECT_DELAY_MS = 200;

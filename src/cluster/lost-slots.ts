@@ -6,7 +6,7 @@
 // The deletion is canceled if the slot becomes importing, returns to this node or becomes unassigned during
 // the delay.
 import { isMaster } from "./node.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * The delay, comfortably longer than the time between two steps of a fix. It is counted in ticks because a

@@ -30,16 +30,16 @@
 //   master goes up or down, and before each tick to update the offset. Also send it as soon as writes are
 //   paused after `pauseWrites` (with the final offset and `writesPaused`), and whenever a replica's offset
 //   changes during a manual failover.
-import { answerRequest } from "./requests/answers.ts";
+import { answerRequest } from "./requests/handlers.ts";
 import { SteadyClock } from "./clock.ts";
-import { validatePacket } from "./door.ts";
+import { validatePacket } from "./packet-validation.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, sendNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
-import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
-import { clearSiblingStatuses } from "./failover/heirs/standing.ts";
-import { answerCandidates, unfence, restoreFence } from "./failover/heirs/withholding.ts";
+import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
+import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
+import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
 import { connectOrWait, onLinkUp, onLinkLost } from "./links.ts";
 import { ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
@@ -55,7 +55,7 @@ import type { NodesConf, SavedNode } from "./nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView, Random } from "./options.ts";
 import { handlePacket } from "./packets.ts";
 import { intern } from "./interning.ts";
-import { addSubscription } from "./bus/publications.ts";
+import { addSubscription } from "./bus/pubsub.ts";
 import type { Answer, ClusterRequest } from "./requests/request.ts";
 import { replicateFromMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
@@ -65,7 +65,7 @@ import { noteReplicatedImports, noteResync, suspectDepartedKeys, verifyDeparture
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
 import { ageShardChange, restoreSuccessor } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
-import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./turn.ts";
+import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
 
 export interface ClusterMachine {
   /** The current state, read by CLUSTER replies and by routing. */

@@ -19,7 +19,7 @@
 //   number.
 //
 // The fields that newer Redis versions write after the hostname are ignored.
-import { competingCandidatesOf } from "./failover/heirs/withholding.ts";
+import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,

@@ -6,20 +6,20 @@ import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.ts";
 import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
-import { applyExtensions, applyGossip } from "./gossip/hearsay.ts";
-import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
+import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
+import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/write-acks/messages.ts";
 import {
   handleStatusRequest,
   handleOutcomeRequest,
   handleTakeOver,
   handleStatusReply,
-} from "./failover/heirs/standing.ts";
-import { releaseFence } from "./failover/heirs/withholding.ts";
+} from "./failover/write-acks/eligibility.ts";
+import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";
 import { handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
 import { hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
-import { handleInterest } from "./bus/publications.ts";
+import { handleInterest } from "./bus/pubsub.ts";
 import {
   handleCancellation,
   handleGrant,
@@ -28,7 +28,7 @@ import {
   yieldToCandidate,
 } from "./requests/reservations.ts";
 import type { Link } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 

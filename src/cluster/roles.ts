@@ -1,13 +1,13 @@
 // Changes this node's own role: becoming a replica, switching to another master, and promotion to master.
 import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
-import { withdraw } from "./failover/heirs/standing.ts";
-import { releaseFenceForWinner } from "./failover/heirs/withholding.ts";
+import { withdraw } from "./failover/write-acks/eligibility.ts";
+import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { markDeparted, suspectDepartedKeys } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
 import { isBeingReplaced, successorOf } from "./failover/successor.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * Makes this node a replica of `master`, and drops its slots and open migrations. The announcement is delayed

@@ -10,7 +10,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isMaster } from "./node.ts";
 import { openImport } from "./stale-keys.ts";
 import type { ClusterState } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /** Time to wait for other nodes' slot claims, counted from when the most recent node was added. */
 const SETTLE_MS = 2000;

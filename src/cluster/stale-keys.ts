@@ -18,7 +18,7 @@ import { hasNeverSynced } from "./failover/manual-failover.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /** The offset of an unverified slot until a heartbeat of the master supplies one. */
 const UNKNOWN_OFFSET = Infinity;

@@ -25,11 +25,11 @@ import {
   type ClusterNode,
 } from "./node.ts";
 import { intern } from "./interning.ts";
-import type { ReplicaStatuses } from "./failover/heirs/recovery.ts";
+import type { ReplicaStatuses } from "./failover/write-acks/recovery.ts";
 import { NodeMap } from "./node-map.ts";
 import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";
-import type { AdvertisedInterest, PeerInterest } from "./bus/publications.ts";
+import type { AdvertisedInterest, PeerInterest } from "./bus/pubsub.ts";
 import { SlotTable } from "./slot-table.ts";
 import type { ShardChange } from "./failover/successor.ts";
 

@@ -5,17 +5,17 @@ import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { repeatMeet, checkHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
-import { recover } from "./failover/heirs/recovery.ts";
-import { pollCandidates } from "./failover/heirs/withholding.ts";
+import { recover } from "./failover/write-acks/recovery.ts";
+import { pollCandidates } from "./failover/write-acks/fencing.ts";
 import { connectOrWait } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
-import { expireLeases } from "./bus/publications.ts";
+import { expireLeases } from "./bus/pubsub.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
 import { replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
 import { type ClusterState, isRedisServer } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 const SILENCE_MIN_MS = 10_000;
 /** Work that scans all nodes and is not urgent runs once per second. */

@@ -5,7 +5,7 @@ import { makeDirectory, removeDirectory } from "../io/disk.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import { printError } from "../io/process.ts";
 import { socketsReleased } from "../io/sockets.ts";
-import { writeBatch } from "../io/turn.ts";
+import { writeBatch } from "../io/write-batch.ts";
 import { passwordOf, reachableHost } from "../launch/cluster-plan.ts";
 import type { LinkTarget } from "../launch/command-link.ts";
 import type { Cluster } from "../server/cluster/cluster.ts";

@@ -1,4 +1,4 @@
-// Reads diagnostic statistics about the engine's heap, hash tables and listpacks (see assembly/host/shapes.ts
+// Reads diagnostic statistics about the engine's heap, hash tables and listpacks (see assembly/host/stats.ts
 // and listpacks.ts).
 import { STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import type { Memory } from "./memory.ts";

@@ -21,7 +21,7 @@ import type {
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "./time/real-time.ts";
-import { type Outlet, type OutputBuffer, writeBatch } from "./turn.ts";
+import { type Outlet, type OutputBuffer, writeBatch } from "./write-batch.ts";
 
 const transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
 

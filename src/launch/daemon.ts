@@ -10,7 +10,7 @@ import type { Config } from "../server/config/config.ts";
 import { readFileLines } from "../server/config/lines.ts";
 import { StartError } from "../server/config/start-error.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
-import { describeExit } from "./endings.ts";
+import { describeExit } from "./describe-exit.ts";
 
 /**
  * Starts the daemon. Resolves with undefined when it is serving, or with an error message. Throws a

@@ -21,7 +21,7 @@ import {
   notifySystemd,
   notifyUpstart,
 } from "../io/service-manager.ts";
-import { writeBatch } from "../io/turn.ts";
+import { writeBatch } from "../io/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../server/config/config.ts";
 import { StartError } from "../server/config/start-error.ts";

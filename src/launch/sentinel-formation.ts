@@ -9,7 +9,7 @@ import { CommandLink, type LinkTarget } from "./command-link.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "./node-directories.ts";
 import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "./sentinel-files.ts";
-import { type ReplicationGroup, replicationGroupOf, untilSentinelsReady } from "./watching.ts";
+import { type ReplicationGroup, replicationGroupOf, untilSentinelsReady } from "./sentinel-queries.ts";
 
 /** The sentinels' `down-after-milliseconds`. */
 const DOWN_AFTER_MS = 1000;

@@ -4,7 +4,7 @@
 // A staging database (rdb/staging-databases.ts) is written as database 0 plus a control record: `SELECT 0`,
 // `ECHO slotmesh:arriving`. The control record applies until the next SELECT. It has no effect on
 // redis-server, which stores the keys in database 0.
-import { stagingName } from "../rdb/hidden-databases.ts";
+import { stagingName } from "../rdb/staging-databases.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import type { LogRecord, RecordReader } from "./mutation-log.ts";

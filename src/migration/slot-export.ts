@@ -15,7 +15,7 @@
 //
 // After TAKE, only the target knows whether it took ownership. The source therefore repeats an OUTCOME
 // request until the target replies or the cluster state shows the result.
-import type { TransferStatus } from "../cluster/requests/handover.ts";
+import type { TransferStatus } from "../cluster/requests/ownership-transfer.ts";
 
 export type ExportPhase =
   | "connecting"

@@ -3,7 +3,7 @@
 import { copyBytes } from "../resp/copies.ts";
 import { head, headerLength } from "../resp/encode.ts";
 import type { GrowingBytes } from "../resp/growing-bytes.ts";
-import { acquireBuffer } from "./rooms.ts";
+import { acquireBuffer } from "./buffer-pool.ts";
 
 const CR = 13;
 const LF = 10;

@@ -5,7 +5,7 @@ import type { IncomingValue } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
-import { stagingName } from "./hidden-databases.ts";
+import { stagingName } from "./staging-databases.ts";
 import {
   keyText,
   RdbError,

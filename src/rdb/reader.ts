@@ -46,7 +46,7 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
-import { stagingDatabase, stagingName } from "./hidden-databases.ts";
+import { stagingDatabase, stagingName } from "./staging-databases.ts";
 import { type Checksum, STAGING_FIELD } from "./writer.ts";
 
 /** The input is corrupt or truncated, or contains data that this server does not support. */

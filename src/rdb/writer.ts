@@ -15,7 +15,7 @@ import {
   RDB_VERSION,
 } from "../../assembly/rdb/format.ts";
 import { REDIS_VERSION } from "../resp/compatibility.ts";
-import { stagingName } from "./hidden-databases.ts";
+import { stagingName } from "./staging-databases.ts";
 
 /**
  * AUX field after SELECTDB 0: the following entries belong to the named staging database (see

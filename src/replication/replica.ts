@@ -6,7 +6,7 @@
 //             ^------------------------------ any error -------------------------------------'
 import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
-import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./holders.ts";
+import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaContext } from "./replica-events.ts";

@@ -7,7 +7,7 @@ import { failureOf } from "./sandbox/failures.ts";
 import type { ScriptFailure, ScriptStop } from "./sandbox/sandbox.ts";
 import { type Script, Scripts } from "./scripts.ts";
 import { readShebang } from "./shebang.ts";
-import { ScriptRuntime, type RuntimeParts } from "./world.ts";
+import { ScriptRuntime, type RuntimeParts } from "./runtime.ts";
 
 export class ScriptEngine {
   readonly scripts = new Scripts();

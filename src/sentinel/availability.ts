@@ -3,7 +3,7 @@
 // failover.
 import { closeCommandConnection, closeHelloConnection, requestInfo } from "./connections.ts";
 import { type Instance, type Master, masterOf } from "./instance.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * A master that reports the replica role becomes SDOWN after `down-after-milliseconds` plus this many INFO

@@ -7,7 +7,7 @@ import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
 import { type PendingReply, isConnected, type Link } from "./link.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";
 

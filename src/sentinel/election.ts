@@ -5,7 +5,7 @@ import { sendCommand } from "./connections.ts";
 import type { Master, Peer } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import { parseInteger } from "./number.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * Maximum random delay added to the failover backoff after voting for another sentinel, so that voters do not

@@ -8,7 +8,7 @@ import { isConnected } from "./link.ts";
 import { beginConfigEpoch, changeAddress } from "./masters.ts";
 import type { Failover } from "./phase.ts";
 import { bestReplica } from "./promotion.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /** Delay per rank (see `rankOf`) before starting a failover. Staggering the candidates avoids split votes. */
 const STAGGER_MS = 100;

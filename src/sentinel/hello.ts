@@ -7,7 +7,7 @@ import { switchMaster, queueReconfigScript } from "./failover.ts";
 import { addPeer, beginConfigEpoch, removePeer } from "./masters.ts";
 import { currentAddress } from "./phase.ts";
 import { parseAddress, type SentinelState } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 const FIELDS = 8;
 const ID = /^[0-9a-f]{40}$/i;

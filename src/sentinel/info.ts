@@ -6,7 +6,7 @@ import type { Master, Replica, Role, Server } from "./instance.ts";
 import { addReplica } from "./masters.ts";
 import { isPromoted } from "./phase.ts";
 import { parseAddress } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * Number of hello periods to wait before correcting a server's role, in case a hello brings a newer

@@ -21,7 +21,7 @@ import type { Instance, Master } from "./instance.ts";
 import type { ChannelId } from "./link.ts";
 import { handleMessage, handleReply } from "./replies.ts";
 import type { SentinelState } from "./state.ts";
-import { StepContext } from "./turn.ts";
+import { StepContext } from "./step-context.ts";
 
 /** Delay before retrying a failed save of the configuration file. */
 const SAVE_RETRY_MS = 1000;

@@ -15,7 +15,7 @@ import {
 import { createLink, type Link } from "./link.ts";
 import { currentAddress } from "./phase.ts";
 import type { SentinelState } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 function attachToLink<I extends Instance>(instance: I): I {
   instance.link.owners.add(instance);

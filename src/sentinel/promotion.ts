@@ -3,7 +3,7 @@
 // offset.
 import type { Master, Replica } from "./instance.ts";
 import { isConnected } from "./link.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /** Maximum age of an eligible replica's last PING and INFO replies, in PING and INFO periods. */
 const PING_PERIODS = 5;

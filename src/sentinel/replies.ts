@@ -7,7 +7,7 @@ import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
 import type { PendingReply, Link } from "./link.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 /**
  * PING replies that count as valid. LOADING and MASTERDOWN mean that the instance is alive but cannot serve

@@ -9,7 +9,7 @@ import { addMaster, removeMaster, resetMaster } from "./masters.ts";
 import { type MasterOption, SENTINEL_OPTIONS, setMasterOption, setSentinelOption } from "./options.ts";
 import { bestReplica } from "./promotion.ts";
 import { parseAddress, type SentinelState } from "./state.ts";
-import type { StepContext } from "./turn.ts";
+import type { StepContext } from "./step-context.ts";
 
 export interface MasterView {
   readonly isDown: boolean;

@@ -1,8 +1,8 @@
 // Payloads that are wrong in some place, of redis-server's making and of ours: whatever RESTORE here accepts, redis-server
 // accepts when it is dumped again, looked through to its last byte, and sees the same value in it.
 import { expect, test } from "bun:test";
-import { mutated } from "../support/attack/mutations.ts";
-import { RestoreFuzzer } from "../support/attack/restore-attack.ts";
+import { mutated } from "../support/fuzz/mutations.ts";
+import { RestoreFuzzer } from "../support/fuzz/restore-fuzzer.ts";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { type Random, seeded } from "../support/random.ts";

@@ -11,7 +11,7 @@ import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../s
 import { encodeRequest } from "../support/resp.ts";
 import { type Flags, type Server, startSlotmesh } from "../support/servers.ts";
 import { listenToStream } from "../support/stream-listener.ts";
-import { untilMigrationEnds } from "../support/whole-slots.ts";
+import { untilMigrationEnds } from "../support/atomic-migration.ts";
 
 fileScope();
 let scope = new Scope();

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";
 import type { ClusterMember, ClusterOptions, EmbeddedCluster } from "../../src/embed/index.ts";
-import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
 import { ask, Client } from "../support/client.ts";
 import { clusterInfo, info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";

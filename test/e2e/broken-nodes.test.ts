@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { Cluster, Redis } from "ioredis";
 import { startCluster, startSentinels, startServer } from "../../src/embed/index.ts";
 import type { BreakableNode, ClusterMember, EmbeddedCluster } from "../../src/embed/index.ts";
-import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
 import { ask, Client } from "../support/client.ts";
 import { clusterInfo, untilAgreed } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";

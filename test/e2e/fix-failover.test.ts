@@ -14,12 +14,17 @@ import {
   type Outcome,
   type CliSummary,
   type SlotViews,
-} from "../support/half-done/outcome.ts";
-import { ATTEMPTS, retryOnGossipRace } from "../support/half-done/overtaken.ts";
-import { SlotFixture } from "../support/half-done/scene.ts";
-import { FixtureCluster, type Kind, type Role, type FixtureNode } from "../support/half-done/stage.ts";
-import { slotsOfTags, type Tag } from "../support/half-done/tags.ts";
-import { Writer } from "../support/half-done/writer.ts";
+} from "../support/cluster-fix/outcome.ts";
+import { ATTEMPTS, retryOnGossipRace } from "../support/cluster-fix/gossip-race.ts";
+import { SlotFixture } from "../support/cluster-fix/slot-fixture.ts";
+import {
+  FixtureCluster,
+  type Kind,
+  type Role,
+  type FixtureNode,
+} from "../support/cluster-fix/fixture-cluster.ts";
+import { slotsOfTags, type Tag } from "../support/cluster-fix/tags.ts";
+import { Writer } from "../support/cluster-fix/writer.ts";
 import { subjectIsRedis } from "../support/servers.ts";
 import { untilCaughtUp } from "../support/replication.ts";
 import { spawn } from "../support/process.ts";

@@ -1,9 +1,9 @@
 // Half-done moves of slots, of every kind: `redis-cli --cluster fix` comes to the same end as with redis-server.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { describeFixCases } from "../support/half-done/judge.ts";
-import { FIX_CASES } from "../support/half-done/kinds.ts";
-import { runDeadNodeCase } from "../support/half-done/dead-node.ts";
+import { describeFixCases } from "../support/cluster-fix/compare.ts";
+import { FIX_CASES } from "../support/cluster-fix/cases.ts";
+import { runDeadNodeCase } from "../support/cluster-fix/dead-node.ts";
 
 const kinds = FIX_CASES.filter(({ long }) => long !== true);
 const stages = describeFixCases(fileScope(), [["ours", "ours"]], kinds);

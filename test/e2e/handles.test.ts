@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { relative } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";
 import { fileScope } from "../support/cleanup.ts";
-import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
 import { run } from "../support/process.ts";
 import { commandOf } from "../support/runtimes.ts";
 import { ROOT } from "../support/servers.ts";

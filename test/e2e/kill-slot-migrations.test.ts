@@ -2,7 +2,7 @@
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { seeded } from "../support/random.ts";
-import { MigrationFaults } from "../support/strike-slot-moves.ts";
+import { MigrationFaults } from "../support/migration-faults.ts";
 
 const scope = fileScope();
 const LIMIT_MS = 300_000;

@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import type { Argument } from "../support/resp.ts";
 import { tempDir } from "../support/temp.ts";
-import { migrateSlots, ownsSlot } from "../support/whole-slots.ts";
+import { migrateSlots, ownsSlot } from "../support/atomic-migration.ts";
 
 setDefaultTimeout(120_000);
 

@@ -24,7 +24,7 @@ import {
   ownsSlot,
   slotMigrations,
   untilMigrationEnds,
-} from "../support/whole-slots.ts";
+} from "../support/atomic-migration.ts";
 
 const scope = fileScope();
 const FLAGS = {

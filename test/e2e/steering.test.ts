@@ -9,7 +9,7 @@ import {
   type SlotRange,
   startCluster,
 } from "../../src/embed/index.ts";
-import { testUnderOtherRuntimes } from "../support/elsewhere.ts";
+import { testUnderOtherRuntimes } from "../support/other-runtimes.ts";
 import { redisCli } from "../support/servers.ts";
 
 describe("a cluster of three masters with a replica each", () => {

@@ -6,7 +6,7 @@ import { createWithCli, untilOk } from "../support/cluster.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
 import { startSlotmesh } from "../support/servers.ts";
-import { untilMigrationEnds } from "../support/whole-slots.ts";
+import { untilMigrationEnds } from "../support/atomic-migration.ts";
 
 const scope = fileScope();
 const nodes: { readonly client: Client; readonly id: string; readonly port: number }[] = [];

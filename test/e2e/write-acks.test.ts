@@ -6,7 +6,7 @@ import { info, untilAgreed, untilOk, untilReplicating } from "../support/cluster
 import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
-import { isInProgress, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
+import { isInProgress, slotMigrations, untilMigrationEnds } from "../support/atomic-migration.ts";
 
 const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";

@@ -2,7 +2,7 @@
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
-import { PowerLossDisk } from "../support/power.ts";
+import { PowerLossDisk } from "../support/power-loss.ts";
 import { seeded } from "../support/random.ts";
 
 const scope = fileScope();

@@ -1,6 +1,6 @@
 // As test/unit/engine/attacked-values.test.ts, for as many cases as take some minutes; SLOTMESH_CASES sets how many.
 import { expect, test } from "bun:test";
-import { runFuzzer } from "../support/attack/attack.ts";
+import { runFuzzer } from "../support/fuzz/fuzzer.ts";
 
 const CASES = Number(process.env["SLOTMESH_CASES"] ?? 200_000);
 const HOUR_MS = 3_600_000;

@@ -1,7 +1,7 @@
 // Files that were damaged after they were written, as a failing disk or a broken copy leaves them: bits flipped, pieces cut off,
 // doubled and exchanged. SLOTMESH_CASES sets how many of each kind.
 import { expect, test } from "bun:test";
-import { runFuzzer } from "../support/attack/attack.ts";
+import { runFuzzer } from "../support/fuzz/fuzzer.ts";
 
 const CASES = Number(process.env["SLOTMESH_CASES"] ?? 50_000);
 const HOUR_MS = 3_600_000;

@@ -1,7 +1,7 @@
 // All half-done moves, those that take seconds too, in a cluster of ours and in mixed ones.
 import { fileScope } from "../support/cleanup.ts";
-import { describeFixCases } from "../support/half-done/judge.ts";
-import { FIX_CASES } from "../support/half-done/kinds.ts";
+import { describeFixCases } from "../support/cluster-fix/compare.ts";
+import { FIX_CASES } from "../support/cluster-fix/cases.ts";
 
 describeFixCases(
   fileScope(),

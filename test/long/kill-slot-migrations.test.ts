@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { seeded } from "../support/random.ts";
-import { FAULTS, type FaultResult, MigrationFaults, VICTIMS } from "../support/strike-slot-moves.ts";
+import { FAULTS, type FaultResult, MigrationFaults, VICTIMS } from "../support/migration-faults.ts";
 
 const KILLS = Number(process.env["SLOTMESH_KILLS"] ?? 20);
 const HOUR_MS = 3_600_000;

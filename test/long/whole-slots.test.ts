@@ -1,8 +1,8 @@
-// As test/sim/whole-slots.test.ts, with 2000 seeds, and each misfortune in each phase with many. A failure names its seed:
+// As test/sim/atomic-migration.test.ts, with 2000 seeds, and each misfortune in each phase with many. A failure names its seed:
 // SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how many.
 import { expect, test } from "bun:test";
-import { runWithFaults } from "../sim/whole-slots/chaos.ts";
-import { PHASES, runWithFault, FAULTS } from "../sim/whole-slots/strikes.ts";
+import { runWithFaults } from "../sim/atomic-migration/chaos.ts";
+import { PHASES, runWithFault, FAULTS } from "../sim/atomic-migration/faults.ts";
 import { pickSeed } from "../support/random.ts";
 
 const FIRST = pickSeed();

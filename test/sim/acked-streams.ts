@@ -8,12 +8,16 @@ import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import { History } from "../../src/replication/history.ts";
-import { type ConnectedReplica, CommitTracker, type InSyncReplicas } from "../../src/replication/holders.ts";
+import {
+  type ConnectedReplica,
+  CommitTracker,
+  type InSyncReplicas,
+} from "../../src/replication/in-sync-replicas.ts";
 import { answerPsync } from "../../src/replication/psync.ts";
 import { Replication } from "./replication.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
-import type { Network } from "./wires.ts";
+import type { Network } from "./network.ts";
 
 /** A stream entry: the number of a client write, or a control record that lists the in-sync replicas. */
 type Entry = number | InSyncReplicas;

@@ -7,7 +7,7 @@ import { fix } from "./fix.ts";
 import { attempt } from "./operator.ts";
 import { reshard, killAndRestart } from "./reshard.ts";
 import { endFaults, finish, rejoinForgotten } from "./settle.ts";
-import { migrateRandomly } from "./whole-slots/chaos.ts";
+import { migrateRandomly } from "./atomic-migration/chaos.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 

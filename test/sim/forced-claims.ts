@@ -6,7 +6,7 @@
 // wins, even if its data is older.
 import { isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { WorldContext } from "./surroundings.ts";
+import type { WorldContext } from "./world-context.ts";
 
 interface Contest {
   readonly masters: Set<SimNode>;

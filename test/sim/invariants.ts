@@ -2,7 +2,7 @@
 // combination of faults.
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import { mayBeReplaced } from "../../src/cluster/claims.ts";
-import { isSlotmeshMessage, KINDS } from "../../src/cluster/failover/heirs/messages.ts";
+import { isSlotmeshMessage, KINDS } from "../../src/cluster/failover/write-acks/messages.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { route, servesAsking } from "../../src/cluster/route.ts";
@@ -10,7 +10,7 @@ import { hasSlot, slotRanges, slotsIn } from "../../src/cluster/bus/slot-bitmap.
 import { firstDueAtMs } from "../../src/cluster/tick.ts";
 import { plainRequest } from "./requests.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { WorldContext } from "./surroundings.ts";
+import type { WorldContext } from "./world-context.ts";
 
 /**
  * Returns whether the message carries a vote for another node or for its sender. Undefined if it carries no

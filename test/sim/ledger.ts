@@ -9,7 +9,7 @@ import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { claims, ForcedClaims } from "./forced-claims.ts";
 import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { WorldContext } from "./surroundings.ts";
+import type { WorldContext } from "./world-context.ts";
 
 /** A key's version at the end of a run. Undefined means that the key is absent. */
 type FinalVersion = Version | undefined;

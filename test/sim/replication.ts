@@ -5,8 +5,8 @@ import type { NodeId } from "../../src/cluster/bus/message.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { WorldContext } from "./surroundings.ts";
-import type { Network } from "./wires.ts";
+import type { WorldContext } from "./world-context.ts";
+import type { Network } from "./network.ts";
 
 /** A write to one key. An undefined `version` deletes the key. */
 export interface Change {

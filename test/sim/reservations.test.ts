@@ -3,8 +3,8 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
-import { startMigration, SLOTS } from "./whole-slots/strikes.ts";
-import { verifyConvergence } from "./whole-slots/rest.ts";
+import { startMigration, SLOTS } from "./atomic-migration/faults.ts";
+import { verifyConvergence } from "./atomic-migration/convergence.ts";
 import type { Script } from "./script.ts";
 import { World, type WorldOptions } from "./world.ts";
 

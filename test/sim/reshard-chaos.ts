@@ -6,7 +6,7 @@ import { load, SimClient } from "./client.ts";
 import { reshard, killAndRestart } from "./reshard.ts";
 import type { Script } from "./script.ts";
 import { repairAndVerify } from "./settle.ts";
-import { migrateRandomly } from "./whole-slots/chaos.ts";
+import { migrateRandomly } from "./atomic-migration/chaos.ts";
 import { World } from "./world.ts";
 
 const FAULTS = 30;

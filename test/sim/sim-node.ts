@@ -5,9 +5,9 @@ import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
 import type { NodesConf } from "../../src/cluster/nodes-conf.ts";
 import { SimKeys } from "./keys.ts";
-import { Subscribers } from "./listener.ts";
-import type { NodeMigrations } from "./whole-slots/node-moves.ts";
-import type { SimConnection } from "./wires.ts";
+import { Subscribers } from "./subscribers.ts";
+import type { NodeMigrations } from "./atomic-migration/node-migrations.ts";
+import type { SimConnection } from "./network.ts";
 
 export class SimNode {
   machine!: ClusterMachine;

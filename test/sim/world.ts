@@ -28,13 +28,13 @@ import { Ledger } from "./ledger.ts";
 import { Replication } from "./replication.ts";
 import type { Script } from "./script.ts";
 import { SimNode } from "./sim-node.ts";
-import type { WorldContext } from "./surroundings.ts";
-import type { MigrationMessage } from "./whole-slots/messages.ts";
-import { NodeMigrations } from "./whole-slots/node-moves.ts";
-import { Streams } from "./whole-slots/streams.ts";
+import type { WorldContext } from "./world-context.ts";
+import type { MigrationMessage } from "./atomic-migration/messages.ts";
+import { NodeMigrations } from "./atomic-migration/node-migrations.ts";
+import { Streams } from "./atomic-migration/streams.ts";
 import { Transcript } from "./transcript.ts";
 import { WatchedMachine } from "./watched-machine.ts";
-import { Network } from "./wires.ts";
+import { Network } from "./network.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;

@@ -14,10 +14,10 @@ import { Client } from "./client.ts";
 import { ABSENT, type LoadKey, makeKeys, INVALID, type Piece, piecesOf, shapeOf } from "./load/keys.ts";
 import { Router } from "./load/router.ts";
 import { tagsFor } from "./load/slots.ts";
-import { type Report, LoadStats } from "./load/tally.ts";
+import { type Report, LoadStats } from "./load/stats.ts";
 import { pickSeed, Random } from "./random.ts";
 
-export type { Report } from "./load/tally.ts";
+export type { Report } from "./load/stats.ts";
 
 export interface LoadOptions {
   /** Ports of the seed nodes. Clients discover other nodes through redirections. */

@@ -10,7 +10,7 @@ import {
   type ScenarioResult,
   tables,
   runScenario,
-} from "./growing-story.ts";
+} from "./growing-scenario.ts";
 
 /** Two clusters to compare, with the server implementation of each of their eight nodes. */
 interface Pair {

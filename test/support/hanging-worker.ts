@@ -2,7 +2,7 @@
 //
 //   bun hanging-worker.ts DEPLOYMENT_JSON QUEUE
 import { Scope } from "./cleanup.ts";
-import type { Deployment } from "./library-places.ts";
+import type { Deployment } from "./deployments.ts";
 import { Queues } from "./queues.ts";
 
 const [place, name] = process.argv.slice(2);

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import type { Scope } from "./cleanup.ts";
 import { type Client, Closed } from "./client.ts";
 import { eventually } from "./eventually.ts";
-import type { PowerLossDisk } from "./power.ts";
+import type { PowerLossDisk } from "./power-loss.ts";
 import { Random } from "./random.ts";
 import { type Server, startSlotmesh } from "./servers.ts";
 import { tempDir } from "./temp.ts";

@@ -10,7 +10,7 @@ import {
   type WorkerOptions,
 } from "bullmq";
 import type { Scope } from "./cleanup.ts";
-import { ioredis, type Deployment } from "./library-places.ts";
+import { ioredis, type Deployment } from "./deployments.ts";
 
 export class Queues {
   readonly #options: QueueOptions;

@@ -9,7 +9,7 @@ import type { ClusterMachine } from "../machine.ts";
 import type { BodyType, BusMessage, LinkId } from "./message.ts";
 import { isInHandshake } from "../node.ts";
 import type { ReplicationFacts } from "../state.ts";
-import { UnknownPeers } from "./strangers.ts";
+import { UnknownPeers } from "./unknown-peers.ts";
 import type { BusConnection, BusConnectionUser, Transport } from "./transport.ts";
 
 /** Interval between two ticks of the state machine. */

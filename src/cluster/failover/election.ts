@@ -7,12 +7,12 @@
 // its successor. If a partition then splits the other voters exactly in half, each half has a majority. The
 // two winners get distinct epochs when they reconnect (../claims.ts).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { hasNextEpoch } from "../door.ts";
+import { hasNextEpoch } from "../packet-validation.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, hasNeverSynced, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { ASK_EVERY_MS, sendToPeer } from "./heirs/messages.ts";
-import { hasEveryWrite, missingWritesReason, withdraw } from "./heirs/standing.ts";
+import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
+import { hasEveryWrite, missingWritesReason, withdraw } from "./write-acks/eligibility.ts";
 import {
   hasFailed,
   isBarredFromFailover,
@@ -28,7 +28,7 @@ import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
 import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 
 /**
  * Redis's election delays. A redis-server replica waits 500 ms for FAIL to reach the voters, a random time of

@@ -5,7 +5,7 @@ import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 
 /** Timeout of a manual failover. */
 export const MANUAL_LIMIT_MS = 5000;

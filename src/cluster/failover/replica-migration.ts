@@ -4,7 +4,7 @@ import { FLAG_MIGRATE_TO } from "../bus/message.ts";
 import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 
 /** How long a master must be orphaned before a replica migrates to it. */
 const ORPHAN_DELAY_MS = 5000;

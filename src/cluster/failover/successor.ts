@@ -10,7 +10,7 @@ import { RESTART_DELAY_MS } from "../health.ts";
 import { type ClusterNode, hasFailed, isMaster } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 
 /** A replaced master deletes the keys of lost slots after about 2 s (../lost-slots.ts). Before that, its data set is complete. */
 const COMPLETE_DATA_MS = 1500;

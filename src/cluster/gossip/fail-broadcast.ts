@@ -7,7 +7,7 @@
 // its gossip shows only PFAIL.
 import type { NodeId } from "../bus/message.ts";
 import { hasFailed, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 import { addNews } from "./heartbeats.ts";
 
 /**

@@ -18,8 +18,8 @@ import { senderAddress } from "../links.ts";
 import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
 import { endSolo } from "../solo.ts";
 import type { Link } from "../state.ts";
-import type { StepContext } from "../turn.ts";
-import { FORGET_PROPAGATION_MS } from "./hearsay.ts";
+import type { StepContext } from "../step-context.ts";
+import { FORGET_PROPAGATION_MS } from "./gossip-section.ts";
 import { broadcastPong, introduce, ping } from "./heartbeats.ts";
 
 const MIN_TIMEOUT_MS = 1000;

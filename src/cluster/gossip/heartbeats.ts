@@ -11,7 +11,7 @@
 import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState, Link } from "../state.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 
 /** Minimum number of random entries in a gossip section. */
 const RANDOM_ENTRIES = 3;

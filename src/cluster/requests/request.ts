@@ -2,7 +2,7 @@
 // CLUSTER subcommands that change the cluster.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import * as errors from "../../resp/errors.ts";
-import { MAX_EPOCH_JUMP } from "../door.ts";
+import { MAX_EPOCH_JUMP } from "../packet-validation.ts";
 import { isIpAddress } from "../ip-address.ts";
 import type { NodeId } from "../bus/message.ts";
 import { BUS_OFFSET } from "../options.ts";

@@ -15,7 +15,7 @@
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Header, NodeId, SlotBitmap } from "../bus/message.ts";
 import { BITMAP_BYTES, bitmapOf, bitmapsEqual, forEachSlot } from "../bus/slot-bitmap.ts";
-import { hasNextEpoch } from "../door.ts";
+import { hasNextEpoch } from "../packet-validation.ts";
 import {
   backoffMs,
   canStillWin,
@@ -28,11 +28,11 @@ import {
   votesNeeded,
 } from "../failover/election.ts";
 import { quorum } from "../failure.ts";
-import { sendToPeer } from "../failover/heirs/messages.ts";
+import { sendToPeer } from "../failover/write-acks/messages.ts";
 import { hasFailed, isMaster, type ClusterNode, type PendingTransfer } from "../node.ts";
 import { OK, refuse, type Answer } from "./request.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 
 /** An epoch that this node has requested, and may use once a majority has voted for it. */
 export interface Reservation {

@@ -1,5 +1,5 @@
 // Redis 8.4's commands for atomic slot migration: CLUSTER MIGRATION IMPORT, STATUS and CANCEL.
-import { parseImport } from "../../cluster/requests/whole-slots.ts";
+import { parseImport } from "../../cluster/requests/atomic-migration.ts";
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, UNKNOWN_ARGUMENT, cannotBlockInExec, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

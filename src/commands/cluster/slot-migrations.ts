@@ -4,7 +4,7 @@
 import type { NodeId, SlotBitmap } from "../../cluster/bus/message.ts";
 import { addRanges, emptyBitmap, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import type { Args } from "../../engine/args.ts";
-import type { SlotMove } from "../../cluster/requests/whole-slots.ts";
+import type { SlotMove } from "../../cluster/requests/atomic-migration.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";

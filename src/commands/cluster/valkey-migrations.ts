@@ -1,6 +1,6 @@
 // Valkey 9's commands for atomic slot migration: CLUSTER MIGRATESLOTS, GETSLOTMIGRATIONS and
 // CANCELSLOTMIGRATIONS.
-import { parseMigrateSlots } from "../../cluster/requests/whole-slots.ts";
+import { parseMigrateSlots } from "../../cluster/requests/atomic-migration.ts";
 import type { Args } from "../../engine/args.ts";
 import { NO_MIGRATIONS_ONGOING, ReplyError, cannotBlockInExec } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

@@ -12,7 +12,7 @@ import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
-import { killClients, listedClients } from "./chosen-clients.ts";
+import { killClients, listedClients } from "./client-filters.ts";
 
 /**
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated

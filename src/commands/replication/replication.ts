@@ -1,6 +1,6 @@
 // Handlers for the replication commands: REPLCONF, PSYNC, SYNC, REPLICAOF, FAILOVER, ROLE, WAIT and WAITAOF.
 // They parse the arguments and delegate to the server's `Replication` interface.
-import { hasAddressCharacters } from "../../cluster/door.ts";
+import { hasAddressCharacters } from "../../cluster/packet-validation.ts";
 import type { Args } from "../../engine/args.ts";
 import {
   CLIENT_IS_REPLICA,

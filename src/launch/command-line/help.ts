@@ -1,5 +1,5 @@
 // Generates the `--help` texts and docs/command-line.md from the subcommand table.
-import { DESCRIPTIONS } from "../../server/config/about.ts";
+import { DESCRIPTIONS } from "../../server/config/descriptions.ts";
 import { VERSION } from "../../server/node/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
 

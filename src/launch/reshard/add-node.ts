@@ -3,7 +3,7 @@
 // remaining steps are performed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { pause } from "../../io/clock.ts";
-import { resolveHost } from "../../io/names.ts";
+import { resolveHost } from "../../io/dns.ts";
 import { copyFunctions } from "../functions.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";

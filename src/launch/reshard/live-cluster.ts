@@ -1,6 +1,6 @@
 // A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
 // per node, waits for the nodes to agree about the topology, and resolves the node names that users type.
-import { resolveHost } from "../../io/names.ts";
+import { resolveHost } from "../../io/dns.ts";
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Part } from "../../resp/encode.ts";

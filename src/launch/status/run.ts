@@ -7,7 +7,7 @@ import { Flags, usageError } from "../command-line/flags.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import { LiveCluster, parseAddress } from "../reshard/live-cluster.ts";
 import { readEntry } from "../reshard/options.ts";
-import { StatusCollector } from "./look.ts";
+import { StatusCollector } from "./collect.ts";
 import { statusJson, statusTable } from "./texts.ts";
 
 /** Request timeout. A node that takes longer is shown as down. */

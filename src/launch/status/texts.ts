@@ -5,7 +5,7 @@ import { ROLE_COLOURS } from "../announcement.ts";
 import { countSlots, type NodeLine } from "../node-view.ts";
 import { namesOf } from "../reshard/live-cluster.ts";
 import { columns, count, countOf, grouped, rangesText } from "../reshard/texts.ts";
-import type { ClusterStatus, NodeStats } from "./look.ts";
+import type { ClusterStatus, NodeStats } from "./collect.ts";
 
 const MEGABYTE = 2 ** 20;
 const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "clients", "links"];

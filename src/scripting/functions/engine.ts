@@ -12,7 +12,7 @@ import { failureOf, OUT_OF_SCRIPT_MEMORY } from "../sandbox/failures.ts";
 import type { Verdict } from "../sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../sandbox/sandbox.ts";
 import { pushError } from "../values/reply-values.ts";
-import { ScriptRuntime, type RuntimeParts } from "../world.ts";
+import { ScriptRuntime, type RuntimeParts } from "../runtime.ts";
 import { Catalogue } from "./catalogue.ts";
 import { type Library, type LibraryFunction, validateName, parseLibraryHeader } from "./library.ts";
 import { readRegistration, type Registration, RegistrationError } from "./registration.ts";

@@ -18,7 +18,7 @@ import { currentAddress } from "../phase.ts";
 import * as requests from "../requests.ts";
 import { CRASHES, type SentinelState } from "../state.ts";
 import { TIMING_NAMES } from "../timings.ts";
-import type { StepContext } from "../turn.ts";
+import type { StepContext } from "../step-context.ts";
 import { fieldsOf, type Fields } from "./fields.ts";
 
 const NO_SUCH_MASTER = new ReplyError("ERR No such master with that name");

@@ -16,7 +16,7 @@ import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import type { Clients } from "./clients.ts";
-import { BufferedChunks } from "./held-chunks.ts";
+import { BufferedChunks } from "./buffered-chunks.ts";
 import { Input, type RequestBlock } from "./input.ts";
 import type { ClientSubscriptions } from "../subscribe/pubsub.ts";
 import type { Runs } from "../subscribe/pushes.ts";

@@ -1,7 +1,7 @@
 // All clients of a node: who is connected, who may connect, and who waits for a pause to end.
 import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
 import { nowMs } from "../../io/clock.ts";
-import { type OutputBuffer, writeBatch } from "../../io/turn.ts";
+import { type OutputBuffer, writeBatch } from "../../io/write-batch.ts";
 import { isLocal } from "./addresses.ts";
 import { ClientEviction } from "./client-eviction.ts";
 import { ClientConnection, type ClientHost } from "./client.ts";
@@ -12,7 +12,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Config } from "../config/config.ts";
 import { OutputLimits } from "./output-limits.ts";
 import type { Stats } from "../node/stats.ts";
-import { SubscribeOutputBuffer } from "./withheld-output.ts";
+import { SubscribeOutputBuffer } from "./subscribe-output-buffer.ts";
 
 const PROTECTED_MODE_REPLY =
   "-DENIED slotmesh is running in protected mode because protected mode is enabled and no password is set for the " +

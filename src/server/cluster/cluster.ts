@@ -7,7 +7,7 @@ import { addSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
-import { dryRun } from "../../cluster/requests/rehearsal.ts";
+import { dryRun } from "../../cluster/requests/dry-run.ts";
 import { saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";

@@ -14,7 +14,7 @@ import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { POSTPONE } from "../client/gates.ts";
-import { PostponedClients } from "../client/held-clients.ts";
+import { PostponedClients } from "../client/postponed-clients.ts";
 import type { RouteRejection, SlotAuthority, SlotRequest } from "../request/router.ts";
 
 export interface SlotRoutingParts {

@@ -11,7 +11,7 @@ import {
 } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "./config.ts";
-import { DESCRIPTIONS } from "./about.ts";
+import { DESCRIPTIONS } from "./descriptions.ts";
 import type { Name } from "./directives.ts";
 import { FatalConfigError, type Line, printable } from "./lines.ts";
 import { NOT_A_SENTINEL } from "./parse.ts";

@@ -15,7 +15,7 @@ import {
   type ValueOf,
   findDirective,
 } from "./directives.ts";
-import { DESCRIPTIONS } from "./about.ts";
+import { DESCRIPTIONS } from "./descriptions.ts";
 import { type DefaultUser, defaultUserConflict } from "./default-user.ts";
 import { ConfigError, type Setting, listWords } from "./kinds.ts";
 import type { Line } from "./lines.ts";

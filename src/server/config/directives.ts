@@ -1,10 +1,10 @@
 // The one table of configuration directives: name, kind, default, when it may change and whether it does anything. What it
-// does is in about.ts, and both are in docs/configuration.md.
+// does is in descriptions.ts, and both are in docs/configuration.md.
 // Start-up, CONFIG GET/SET/REWRITE and the typed accessors all derive from it. Defaults are Redis 7.0.15's but for:
 // `bind` (loopback, as in Redis's sample redis.conf; Redis's built-in default is all interfaces), `cluster-enabled` (this
 // is a cluster database), `activedefrag` (on) and `active-defrag-ignore-bytes` (lower, so that unused memory is freed).
 import { MAX_SECRETS } from "../../cluster/bus/signed/connection.ts";
-import { ADDRESS_LENGTH, hasAddressCharacters } from "../../cluster/door.ts";
+import { ADDRESS_LENGTH, hasAddressCharacters } from "../../cluster/packet-validation.ts";
 import { MEMORY_CEILING } from "../../engine/memory.ts";
 import { canSetProcessTitle } from "../../io/process.ts";
 import {

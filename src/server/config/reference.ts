@@ -1,5 +1,5 @@
 // Generates the tables of docs/configuration.md from the directive table.
-import { DESCRIPTIONS } from "./about.ts";
+import { DESCRIPTIONS } from "./descriptions.ts";
 import { type Directive, REJECTED_DIRECTIVES, GROUPS, type Name, OBSOLETE_DIRECTIVES } from "./directives.ts";
 
 const RUN_TIME: Readonly<Record<Directive["change"], string>> = {

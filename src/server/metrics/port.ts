@@ -9,7 +9,7 @@ import {
   formatHttpResponse,
   type HttpRequest,
   parseRequestLine,
-} from "../client/http-answer.ts";
+} from "../client/http-response.ts";
 import { Ports, type PortsParts } from "../client/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 

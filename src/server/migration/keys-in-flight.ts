@@ -5,7 +5,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { MovingKeys } from "../../engine/moving-keys.ts";
 import type { Bytes } from "../../engine/scratch.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { PostponedClients } from "../client/held-clients.ts";
+import { PostponedClients } from "../client/postponed-clients.ts";
 import { NEEDS_KEYS_NOT_IN_FLIGHT, type Gates } from "../client/gates.ts";
 
 export class KeysInFlight {

@@ -15,11 +15,11 @@ import type { Snapshots } from "../persistence/snapshots.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { KeyFeed } from "../request/key-feed.ts";
-import type { BlockedClients } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/blocked-clients.ts";
 import { Deadlines } from "../../io/deadlines.ts";
 import { KeysInFlight } from "./keys-in-flight.ts";
 import { TargetLinks } from "./target-links.ts";
-import { RestoreEncoder, type RestoreEncoderParts } from "./packing.ts";
+import { RestoreEncoder, type RestoreEncoderParts } from "./restore-encoder.ts";
 import { type Outcome, Transfer } from "./transfer.ts";
 
 /** So many are kept for the next requests. */

@@ -20,9 +20,9 @@ import {
   type SlotRange,
   slotsIn,
 } from "../../cluster/bus/slot-bitmap.ts";
-import { outcomeOf, checkCanExport, checkCanImport } from "../../cluster/requests/handover.ts";
+import { outcomeOf, checkCanExport, checkCanImport } from "../../cluster/requests/ownership-transfer.ts";
 import { parseInteger, parseSlot } from "../../cluster/requests/request.ts";
-import type { SlotMove } from "../../cluster/requests/whole-slots.ts";
+import type { SlotMove } from "../../cluster/requests/atomic-migration.ts";
 import type {
   SlotMigrationJob,
   SlotMigrationPhase,
@@ -31,7 +31,7 @@ import type {
 import type { Client } from "../../commands/context.ts";
 import { after, every, soon, type Timer } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
-import { slotsByTarget } from "../../migration/remarks.ts";
+import { slotsByTarget } from "../../migration/control-records.ts";
 import { type ExportPhase, unsupportedPeerMessage } from "../../migration/slot-export.ts";
 import { FLUSHED, type ImportEvent, type ImportPhase } from "../../migration/slot-import.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
@@ -39,7 +39,7 @@ import { BAD_SLOT, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { type ClientConnection, connectionOf } from "../client/client.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { BlockedClients } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/blocked-clients.ts";
 import { PeerLink } from "./peer-link.ts";
 import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";

@@ -2,11 +2,11 @@
 // out as a snapshot of these slots, and everything that happens to them from its cut on follows.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import { transferStatusOf, checkCanExport } from "../../cluster/requests/handover.ts";
+import { transferStatusOf, checkCanExport } from "../../cluster/requests/ownership-transfer.ts";
 import type { Refusal } from "../../cluster/requests/request.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../io/clock.ts";
-import { afterReplies } from "../../io/turn.ts";
+import { afterReplies } from "../../io/write-batch.ts";
 import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
 import {
   SlotExport,
@@ -23,7 +23,7 @@ import type { Pauses } from "../node/pauses.ts";
 import { dataErrorText } from "../persistence/snapshot-file.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Changes } from "../writes/changes.ts";
-import type { ExportTracker } from "./departures.ts";
+import type { ExportTracker } from "./export-tracker.ts";
 import { JobTimes } from "./job-times.ts";
 import { PeerLink } from "./peer-link.ts";
 import { SlotLog } from "./slot-log.ts";

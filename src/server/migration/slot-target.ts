@@ -2,7 +2,7 @@
 // source sends over its connection is, first, an RDB of the slots, and then requests, which run where no client sees them.
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import { checkCanImport } from "../../cluster/requests/handover.ts";
+import { checkCanImport } from "../../cluster/requests/ownership-transfer.ts";
 import { monotonicMs, nowMs, soon } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../migration/slot-import.ts";
@@ -15,7 +15,7 @@ import type { NodeReplication } from "../replication/replication.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import { createStreamClient } from "../request/stream-client.ts";
 import { JobTimes } from "./job-times.ts";
-import type { ImportSnapshotLoader, ImportStaging } from "./arrivals.ts";
+import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
 
 const encoder = new TextEncoder();
 

@@ -15,7 +15,7 @@ import {
   ReplyError,
 } from "../../resp/errors.ts";
 import type { Deadline, Deadlines } from "../../io/deadlines.ts";
-import type { RestoreEncoder, EncodedRequests } from "./packing.ts";
+import type { RestoreEncoder, EncodedRequests } from "./restore-encoder.ts";
 import { NO_DATABASE, type TargetLink, type TargetLinks } from "./target-links.ts";
 
 /** Bytes handed to the socket before everybody else has a turn: a target that reads as fast as we send takes all at once. */

@@ -4,7 +4,7 @@ import type { Administration, MemoryStats, ShutdownRequest } from "../../command
 import type { Client } from "../../commands/context.ts";
 import { nowUs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import { resolveHost } from "../../io/names.ts";
+import { resolveHost } from "../../io/dns.ts";
 import { readBeforeRewrite, DiskError } from "../../io/disk.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { machineBytes, residentBytes, jsHeapUsage } from "../../io/process.ts";

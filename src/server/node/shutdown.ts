@@ -5,7 +5,7 @@
 import type { ShutdownRequest } from "../../commands/administration.ts";
 import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
 import type { Node } from "./node.ts";
-import { ShutdownFailover } from "./succession.ts";
+import { ShutdownFailover } from "./shutdown-failover.ts";
 
 /** As operators and tools know it from Redis. */
 const SHUTDOWN_ERROR = "Errors trying to SHUTDOWN. Check logs.";

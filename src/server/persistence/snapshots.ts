@@ -11,7 +11,7 @@ import { SNAPSHOT_ABORTED } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { NEEDS_SNAPSHOT, type Gates } from "../client/gates.ts";
-import { PostponedClients } from "../client/held-clients.ts";
+import { PostponedClients } from "../client/postponed-clients.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { Router } from "../request/router.ts";

@@ -1,8 +1,8 @@
 // When the next step of long work is due, such as a save or a load. Between two steps everybody else has their turn. While clients ask
 // for something the work also rests now and then: who comes back at once with the next request is answered many times meanwhile.
 import { after, monotonicUs } from "../../io/clock.ts";
-import { deprioritizeJitThreads } from "../../io/processors.ts";
-import { afterReplies } from "../../io/turn.ts";
+import { deprioritizeJitThreads } from "../../io/scheduling.ts";
+import { afterReplies } from "../../io/write-batch.ts";
 import type { Stats } from "../node/stats.ts";
 
 /** How long a rest takes. */

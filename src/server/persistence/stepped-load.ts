@@ -20,7 +20,7 @@ export interface DataSource {
   close(): void;
 }
 
-/** Makes keys of the bytes. `feed` and `finish` throw what is wrong with them: see rdb-refusal.ts. */
+/** Makes keys of the bytes. `feed` and `finish` throw what is wrong with them: see load-errors.ts. */
 export interface DataReader {
   /** So many bytes will come, unless it is given up. */
   expect(bytes: number): void;

@@ -3,7 +3,7 @@ import {
   type FilterableClients,
   killClients,
   listedClients,
-} from "../../commands/connection/chosen-clients.ts";
+} from "../../commands/connection/client-filters.ts";
 import { libraryFields, setClientName, setLibraryInfo } from "../../commands/connection/clients.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs } from "../../io/clock.ts";

@@ -6,7 +6,7 @@ import { CommandTable } from "../../commands/table.ts";
 import { learnedRows } from "../../proxy/learned-rows.ts";
 import { type Route, routeOf } from "../../proxy/route.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./own-commands.ts";
+import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./local-commands.ts";
 
 interface Routes {
   /** By row id. */

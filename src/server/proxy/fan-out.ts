@@ -2,13 +2,13 @@
 import { wrongArity } from "../../commands/refusal.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { type Merge, Merger } from "../../proxy/merge.ts";
-import { releaseBuffer } from "../../proxy/rooms.ts";
+import { releaseBuffer } from "../../proxy/buffer-pool.ts";
 import { type Parts, writeParts } from "../../proxy/split.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { type PendingReply } from "./answer.ts";
+import { type PendingReply } from "./pending-reply.ts";
 import type { ProxyClient } from "./client.ts";
 import type { ReplyReceiver } from "./shards/link.ts";
-import { errorBytes } from "./shards/whole-reply.ts";
+import { errorBytes } from "./shards/reply-collector.ts";
 
 /** Of what every shard is asked whole. */
 const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };

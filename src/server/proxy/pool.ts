@@ -4,7 +4,7 @@ import { Args } from "../../engine/args.ts";
 import { isTetheredChild } from "../../io/children.ts";
 import { after, monotonicMs, nowMs, pause } from "../../io/clock.ts";
 import { type Connection, type Listener, openSockets } from "../../io/sockets.ts";
-import type { StatsTree } from "../../proxy/numbers.ts";
+import type { StatsTree } from "../../proxy/stats-tree.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import { Reply } from "../../resp/reply.ts";
@@ -14,13 +14,13 @@ import type { ListenSettings, PoolSettings } from "../config/proxy-settings.ts";
 import type { Log } from "../node/log.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
-import { PubSubHub } from "./hub.ts";
+import { PubSubHub } from "./pubsub-hub.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 import { RequestTable } from "./request-table.ts";
 import { ClusterShards } from "./shards/cluster-shards.ts";
 import { FixedShards } from "./shards/fixed-shards.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
-import { errorBytes, ReplyCollector } from "./shards/whole-reply.ts";
+import { errorBytes, ReplyCollector } from "./shards/reply-collector.ts";
 import { StatsServer } from "./stats.ts";
 
 /** So long clients wait for a shard to tell which commands it knows: reading that holds up the event loop for some 50 ms. */

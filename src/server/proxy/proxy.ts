@@ -1,7 +1,7 @@
 // The pools of a configuration file. When the file changes, they change with it, and no client is sent away that need not be.
 import { Sequence } from "../../io/clock.ts";
 import type { Listener } from "../../io/sockets.ts";
-import type { StatsTree } from "../../proxy/numbers.ts";
+import type { StatsTree } from "../../proxy/stats-tree.ts";
 import { isSameAddress, type PoolSettings } from "../config/proxy-settings.ts";
 import type { Log } from "../node/log.ts";
 import { listenTo, Pool } from "./pool.ts";

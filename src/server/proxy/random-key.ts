@@ -6,7 +6,7 @@ import { NOT_IN_TRANSACTION, ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Link } from "./shards/link.ts";
-import { sendRequest } from "./shards/whole-reply.ts";
+import { sendRequest } from "./shards/reply-collector.ts";
 
 const DBSIZE = encodeRequest(["DBSIZE"]);
 

@@ -25,7 +25,7 @@ import type { ProxyClient } from "./client.ts";
 import { deliverReply, type ConnectionProfile, type Link } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
-import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/whole-reply.ts";
+import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
 import { addressText } from "./shards/address.ts";
 
 const CURSOR_LIMIT = 2n ** 64n;

@@ -10,11 +10,11 @@ import {
   ReplyError,
   SELECT_IN_CLUSTER,
 } from "../../resp/errors.ts";
-import type { PendingReply } from "./answer.ts";
+import type { PendingReply } from "./pending-reply.ts";
 import type { ProxyClient } from "./client.ts";
 import { deliverReply } from "./shards/link.ts";
 import type { Shard } from "./shards/shard.ts";
-import { errorText, isError, sendRequest } from "./shards/whole-reply.ts";
+import { errorText, isError, sendRequest } from "./shards/reply-collector.ts";
 
 const PING = encodeRequest(["PING"]);
 const OK = bytesOf("+OK\r\n");

@@ -3,7 +3,7 @@
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { machineName } from "../../io/process.ts";
 import type { Connection, ConnectionHandler, Listener } from "../../io/sockets.ts";
-import { aggregateStats, type StatsTree } from "../../proxy/numbers.ts";
+import { aggregateStats, type StatsTree } from "../../proxy/stats-tree.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import {
@@ -11,12 +11,12 @@ import {
   formatHttpResponse,
   type HttpRequest,
   parseRequestLine,
-} from "../client/http-answer.ts";
+} from "../client/http-response.ts";
 import { listenOnAll } from "../client/listen.ts";
 import { VERSION } from "../node/version.ts";
 import type { Pool } from "./pool.ts";
 import type { Shard } from "./shards/shard.ts";
-import { ReplyCollector } from "./shards/whole-reply.ts";
+import { ReplyCollector } from "./shards/reply-collector.ts";
 
 /** Whoever sends nothing for so long wants the numbers as they are. */
 const REQUEST_WAIT_MS = 100;

@@ -4,7 +4,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { NOT_IN_TRANSACTION } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
-import { type TopicKind, TOPIC_KINDS, VERBS } from "./shards/feed.ts";
+import { type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 
 /** What a client is subscribed to, by kind. */
 export type Subscriptions = Readonly<Record<TopicKind, Set<string>>>;

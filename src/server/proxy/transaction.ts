@@ -15,9 +15,9 @@ import {
 } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
-import { ASKING, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
+import { ASKING, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
 import type { Redirects } from "./shards/shard-set.ts";
-import { errorText, ignoreReply, ReplyCollector } from "./shards/whole-reply.ts";
+import { errorText, ignoreReply, ReplyCollector } from "./shards/reply-collector.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);

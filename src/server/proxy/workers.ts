@@ -2,7 +2,7 @@
 // gives each connection to one of them. The first process starts the others, and tells the statistics of all.
 import { type Child, onParentMessage, startChild, sendToParent } from "../../io/children.ts";
 import { after, pause } from "../../io/clock.ts";
-import type { StatsTree } from "../../proxy/numbers.ts";
+import type { StatsTree } from "../../proxy/stats-tree.ts";
 import type { Log } from "../node/log.ts";
 
 const RESTART_MS = 1000;

@@ -12,8 +12,8 @@ import type { Pauses } from "../node/pauses.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import type { NodeFunctions } from "../scripting/functions.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
-import type { ImportStaging } from "../migration/arrivals.ts";
-import type { ExportTracker } from "../migration/departures.ts";
+import type { ImportStaging } from "../migration/import-staging.ts";
+import type { ExportTracker } from "../migration/export-tracker.ts";
 import type { NodeDatabases } from "../writes/databases.ts";
 import type { Config } from "../config/config.ts";
 import type { Gates } from "../client/gates.ts";
@@ -21,7 +21,7 @@ import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Stats } from "../node/stats.ts";
-import type { BlockedClients } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/blocked-clients.ts";
 
 export interface ReplicationHost {
   readonly memory: Memory;

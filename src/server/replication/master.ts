@@ -1,16 +1,20 @@
-// The node as a master: replicas come by PSYNC, get a copy where they need one (replica-copies.ts) and then every change.
+// The node as a master: replicas come by PSYNC, get a copy where they need one (full-sync-scheduler.ts) and then every change.
 import type { ReplicaSetting } from "../../commands/context.ts";
 import { after, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
-import { MASTER_CAPABILITY, MEMBER_CAPABILITY, parseReplicaIdentity } from "../../replication/holders.ts";
+import {
+  MASTER_CAPABILITY,
+  MEMBER_CAPABILITY,
+  parseReplicaIdentity,
+} from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import type { Part } from "../../resp/encode.ts";
 import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { FullSyncScheduler } from "./replica-copies.ts";
+import { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 import { WriteAcks } from "./write-acks.ts";

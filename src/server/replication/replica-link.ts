@@ -5,9 +5,9 @@
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
-import type { ConnectedReplica, ReplicaIdentity } from "../../replication/holders.ts";
+import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { FullSyncReader } from "./replica-copy.ts";
+import type { FullSyncReader } from "./full-sync.ts";
 import type { Totals } from "../node/stats.ts";
 
 /** A replica whose socket has taken nothing for so long is not waited for. */

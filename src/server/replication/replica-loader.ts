@@ -2,16 +2,16 @@
 // a moment's work: a small one is put in place in one go, and nobody finds the server loading. A server that holds
 // data keeps it, and serves it where that is allowed, until the copy is complete on disk and known to be good: a master
 // that dies half-way through a copy, or holds what we cannot, must not cost its replica all it had.
-import { parseControlRecord } from "../../migration/remarks.ts";
+import { parseControlRecord } from "../../migration/control-records.ts";
 import { Spool } from "../../io/disk.ts";
-import { stagingDatabase } from "../../rdb/hidden-databases.ts";
+import { stagingDatabase } from "../../rdb/staging-databases.ts";
 import { databaseRangeError, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
 import { STAGING_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
-import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/holders.ts";
+import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
-import { isDataError } from "../persistence/rdb-refusal.ts";
+import { isDataError } from "../persistence/load-errors.ts";
 import { StepPacer } from "../persistence/step-pacer.ts";
 import { SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
 import type { ReplicationHost } from "./host.ts";

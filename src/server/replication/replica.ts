@@ -13,7 +13,7 @@ import {
   isInSync,
   formatReplicaIdentity,
   parseInSyncReplicas,
-} from "../../replication/holders.ts";
+} from "../../replication/in-sync-replicas.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";

@@ -1,14 +1,18 @@
 // cluster-write-acks: replies wait until so many replicas have what they may tell of. Who counts, and how much that is,
-// is replication/holders.ts; which replica may take over then, cluster/failover/heirs/standing.ts.
+// is replication/in-sync-replicas.ts; which replica may take over then, cluster/failover/write-acks/eligibility.ts.
 //
 // A client's replies come this way from the first time it reads or writes a key. Whoever only asks how the node is never waits.
 import { nowMs, soon } from "../../io/clock.ts";
-import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/turn.ts";
-import { formatInSyncReplicas, CommitTracker, type InSyncReplicas } from "../../replication/holders.ts";
+import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/write-batch.ts";
+import {
+  formatInSyncReplicas,
+  CommitTracker,
+  type InSyncReplicas,
+} from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { type Clients, outputOf } from "../client/clients.ts";
 import type { Gates } from "../client/gates.ts";
-import { BufferedReplies } from "../client/held-replies.ts";
+import { BufferedReplies } from "../client/buffered-replies.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { ACKS_WITHOUT_CLUSTER, type Config } from "../config/config.ts";
 import { ConfigError } from "../config/kinds.ts";

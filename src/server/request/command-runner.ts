@@ -28,7 +28,7 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { ReplyOutput } from "../client/answers.ts";
+import type { ReplyOutput } from "../client/reply-output.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../client/client.ts";
@@ -36,7 +36,7 @@ import type { KeyFeed } from "./key-feed.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
-import type { RequestErrors } from "./refusals.ts";
+import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 

@@ -6,7 +6,7 @@ import { wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { ReplyOutput } from "../client/answers.ts";
+import { ReplyOutput } from "../client/reply-output.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { ClientConnection, Logs } from "../client/client.ts";
@@ -23,7 +23,7 @@ import {
   PRE_RUN_GATES,
   NEEDS_TRACKING,
 } from "../client/gates.ts";
-import { RequestErrors, type RequestErrorsParts } from "./refusals.ts";
+import { RequestErrors, type RequestErrorsParts } from "./request-errors.ts";
 import { type ScriptCallParts, ScriptCalls } from "./script-calls.ts";
 import type { Transaction } from "../client/transaction.ts";
 import type { DeclaredFlags } from "../scripting/declared-flags.ts";

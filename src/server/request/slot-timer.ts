@@ -11,7 +11,7 @@ import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../c
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Stats } from "../node/stats.ts";
 import type { NodeReplication } from "../replication/replication.ts";
-import type { BlockedClients } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/blocked-clients.ts";
 import type { Changes } from "../writes/changes.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { CommandObserver } from "./observer.ts";

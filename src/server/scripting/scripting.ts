@@ -19,12 +19,12 @@ import type { Verdict } from "../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../scripting/sandbox/sandbox.ts";
 import { REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "../../scripting/script-host.ts";
 import type { ScriptFlag } from "../../scripting/shebang.ts";
-import type { RuntimeParts } from "../../scripting/world.ts";
+import type { RuntimeParts } from "../../scripting/runtime.ts";
 import { type ClientConnection, connectionOf } from "../client/client.ts";
 import type { Node } from "../node/node.ts";
 import type { ScriptCalls } from "../request/script-calls.ts";
 import { LongScripts, type ScriptKind } from "./long-scripts.ts";
-import { permissionsOf } from "./rights.ts";
+import { permissionsOf } from "./permissions.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Where the keys of a script or function begin in its request, behind their number. */

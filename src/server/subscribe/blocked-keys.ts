@@ -25,7 +25,7 @@ import type { NodeMigration } from "../migration/migration.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { CommandObserver } from "../request/observer.ts";
 import type { RequestContext } from "../request/request-context.ts";
-import type { BlockedClients } from "./waiting.ts";
+import type { BlockedClients } from "./blocked-clients.ts";
 
 interface BlockedClient {
   readonly client: ClientConnection;

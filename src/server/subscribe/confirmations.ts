@@ -1,7 +1,7 @@
 // Clients whose subscriptions are not known yet to every node that publishes. Whatever such a client is sent waits, in its order, until
-// they are: one that knows it is subscribed may rely on it (see cluster/bus/publications.ts).
+// they are: one that knows it is subscribed may rely on it (see cluster/bus/pubsub.ts).
 import type { ClientConnection } from "../client/client.ts";
-import { SubscribeOutputBuffer } from "../client/withheld-output.ts";
+import { SubscribeOutputBuffer } from "../client/subscribe-output-buffer.ts";
 
 export class SubscribeConfirmations {
   readonly #clients = new Set<ClientConnection>();

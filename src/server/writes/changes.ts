@@ -126,7 +126,7 @@ export class Changes {
     if (this.isLogged) this.#logArguments(database, true);
   }
 
-  /** Logs what is no change, for those that know what it means: see migration/remarks.ts. @param slot one it is about */
+  /** Logs what is no change, for those that know what it means: see migration/control-records.ts. @param slot one it is about */
   logControlRecord(text: string, slot: number): void {
     this.flush();
     if (this.isLogged) this.#unit.append(0, slot, encodeRequest(["ECHO", text]), false);

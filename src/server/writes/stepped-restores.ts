@@ -12,7 +12,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import { monotonicUs } from "../../io/clock.ts";
-import { afterReplies } from "../../io/turn.ts";
+import { afterReplies } from "../../io/write-batch.ts";
 import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Dispatcher } from "../request/dispatch.ts";

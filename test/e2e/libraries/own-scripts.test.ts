@@ -11,7 +11,7 @@ import {
   type Deployment,
   failOverAll,
   startThreeMasters,
-} from "../../support/library-places.ts";
+} from "../../support/deployments.ts";
 
 /** Adds to a counter, and not beyond a limit. */
 const ADD_UP_TO = `

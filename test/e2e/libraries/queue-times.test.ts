@@ -3,12 +3,7 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { fileURLToPath } from "node:url";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import {
-  DEPLOYMENTS,
-  type Deployment,
-  failOverAll,
-  startThreeMasters,
-} from "../../support/library-places.ts";
+import { DEPLOYMENTS, type Deployment, failOverAll, startThreeMasters } from "../../support/deployments.ts";
 import { spawn } from "../../support/process.ts";
 import { Queues, results } from "../../support/queues.ts";
 

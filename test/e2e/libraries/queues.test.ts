@@ -3,7 +3,7 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { DEPLOYMENTS } from "../../support/library-places.ts";
+import { DEPLOYMENTS } from "../../support/deployments.ts";
 import { Queues, results } from "../../support/queues.ts";
 
 describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {

@@ -8,7 +8,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { nodeRedis, DEPLOYMENTS } from "../../support/library-places.ts";
+import { nodeRedis, DEPLOYMENTS } from "../../support/deployments.ts";
 
 describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
   const scope = fileScope();

@@ -19,7 +19,7 @@ import { currentAddress } from "../../../src/sentinel/phase.ts";
 import { withoutUnsavedVote, viewOfMaster } from "../../../src/sentinel/requests.ts";
 import { ScriptQueue } from "../../../src/sentinel/scripts.ts";
 import { SentinelState } from "../../../src/sentinel/state.ts";
-import type { StepContext } from "../../../src/sentinel/turn.ts";
+import type { StepContext } from "../../../src/sentinel/step-context.ts";
 import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
 import { Random } from "../../support/random.ts";
 import { EventQueue } from "../event-queue.ts";

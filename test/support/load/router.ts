@@ -6,7 +6,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Value } from "../resp.ts";
 import { ConnectionLost, encodeWords, LoadConnection } from "./connection.ts";
-import type { LoadStats } from "./tally.ts";
+import type { LoadStats } from "./stats.ts";
 
 export interface RouterOptions {
   /** Ports of the seed nodes. */

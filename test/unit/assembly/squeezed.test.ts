@@ -14,7 +14,7 @@ import { streamStep } from "../../conformance/streams.stream.ts";
 import { InProcess } from "../../support/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { type Argument, plain } from "../../support/resp.ts";
-import { MemoryPressure } from "../../support/squeeze.ts";
+import { MemoryPressure } from "../../support/memory-pressure.ts";
 
 const MIB = 2 ** 20;
 const STREAMS = [mixedStep, listStep, hashStep, setStep, sortedSetStep, streamStep, sortingStep];

@@ -1,7 +1,7 @@
 // One machine that hears what a test says: every single decision can be brought about.
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
-import { KINDS } from "../../../src/cluster/failover/heirs/messages.ts";
+import { KINDS } from "../../../src/cluster/failover/write-acks/messages.ts";
 import { hasFailed, isSuspected } from "../../../src/cluster/node.ts";
 import type { ClusterOptions } from "../../../src/cluster/options.ts";
 import { byteText, bytesOf } from "../../../src/resp/byte-text.ts";

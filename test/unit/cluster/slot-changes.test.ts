@@ -6,7 +6,7 @@ import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
 import { type ClusterNode, isMaster } from "../../../src/cluster/node.ts";
 import { describeNodes } from "../../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS } from "../../../src/cluster/options.ts";
-import { takeCheckpoint, takeSlotCheckpoint } from "../../../src/cluster/picture.ts";
+import { takeCheckpoint, takeSlotCheckpoint } from "../../../src/cluster/checkpoint.ts";
 import { RouteTable } from "../../../src/cluster/route.ts";
 import { addSlot, countSlots, hasSlot, removeSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { ClusterState } from "../../../src/cluster/state.ts";

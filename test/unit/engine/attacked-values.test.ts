@@ -1,7 +1,7 @@
 // Values and files that are wrong in some place, with right checksums: each is refused, or it is a value like any other.
 // test/long has many more of them.
 import { expect, test } from "bun:test";
-import { runFuzzer } from "../../support/attack/attack.ts";
+import { runFuzzer } from "../../support/fuzz/fuzzer.ts";
 
 test("RESTORE bears what is wrong", async () => {
   expect(await runFuzzer("restore", 5000)).toBeGreaterThan(500);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { pause } from "../../../src/io/clock.ts";
-import { deprioritizeJitThreads } from "../../../src/io/processors.ts";
+import { deprioritizeJitThreads } from "../../../src/io/scheduling.ts";
 
 const THREADS = "/proc/self/task";
 

@@ -1,6 +1,6 @@
 // What is gathered during a turn of the event loop, and in which order it is written.
 import { expect, test } from "bun:test";
-import { type Outlet, WriteBatch } from "../../../src/io/turn.ts";
+import { type Outlet, WriteBatch } from "../../../src/io/write-batch.ts";
 
 const endOfTurn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 

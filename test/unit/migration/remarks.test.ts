@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import { encodeSelect } from "../../../src/log/record-stream.ts";
-import { formatControlRecord, parseControlRecord } from "../../../src/migration/remarks.ts";
+import { formatControlRecord, parseControlRecord } from "../../../src/migration/control-records.ts";
 
 const NODE = "0123456789abcdef".repeat(3).slice(0, 40);
 

@@ -1,6 +1,6 @@
 // The source of slots that move whole: what it makes of a target that does not answer, or not what it was asked.
 import { expect, test } from "bun:test";
-import type { TransferStatus } from "../../../src/cluster/requests/handover.ts";
+import type { TransferStatus } from "../../../src/cluster/requests/ownership-transfer.ts";
 import { SlotExport, type ExportEffect, type ExportEvent } from "../../../src/migration/slot-export.ts";
 
 const ID = "1".repeat(40);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { aggregateStats } from "../../../src/proxy/numbers.ts";
+import { aggregateStats } from "../../../src/proxy/stats-tree.ts";
 
 test("what processes tell is added up, and of moments the latest counts", () => {
   const first = { total: 2, pool: { client_eof: 1, one: { requests: 5, server_ejected_at: 70 } } };

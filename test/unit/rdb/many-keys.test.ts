@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { codecOf, KeyspaceSink, type KeyspaceSinkOptions } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
-import { isDataError } from "../../../src/server/persistence/rdb-refusal.ts";
-import { RdbFileFuzzer } from "../../support/attack/file-attack.ts";
+import { isDataError } from "../../../src/server/persistence/load-errors.ts";
+import { RdbFileFuzzer } from "../../support/fuzz/rdb-file-fuzzer.ts";
 import { Random } from "../../support/random.ts";
 
 const FILES = 150;

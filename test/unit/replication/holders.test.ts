@@ -4,7 +4,7 @@ import {
   formatInSyncReplicas,
   CommitTracker,
   parseInSyncReplicas,
-} from "../../../src/replication/holders.ts";
+} from "../../../src/replication/in-sync-replicas.ts";
 
 const idOf = (digit: string): string => digit.repeat(40);
 

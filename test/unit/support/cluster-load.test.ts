@@ -9,8 +9,8 @@ import { eventually } from "../../support/eventually.ts";
 import { plain } from "../../support/resp.ts";
 import { Router } from "../../support/load/router.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
-import { LoadStats } from "../../support/load/tally.ts";
-import { LatencyHistogram } from "../../support/load/waits.ts";
+import { LoadStats } from "../../support/load/stats.ts";
+import { LatencyHistogram } from "../../support/load/latency-histogram.ts";
 import { ownAllSlots, redisCli, type Server, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();

@@ -6,8 +6,8 @@ import {
   gaveUp,
   type KeyLocations,
   retryOnGossipRace,
-} from "../../support/half-done/overtaken.ts";
-import type { Tag } from "../../support/half-done/tags.ts";
+} from "../../support/cluster-fix/gossip-race.ts";
+import type { Tag } from "../../support/cluster-fix/tags.ts";
 
 const before: KeyLocations = { a: "A:1", b: "A:2", c: "B:3" };
 const said = (dots: string): string => `>>> Fixing open slot 7\nMoving slot 7 from A to B: ${dots}\n`;

@@ -35,8 +35,8 @@ import { syncDirectory } from "../../../io/files/fsync.ts";
 import { journalOf } from "../../../io/journal.ts";
 import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
 import { DataFileName, type DataFileNameHost } from "../data-file-name.ts";
-import { DataFileLock } from "../file-claim.ts";
-import { cannotLoad } from "../rdb-refusal.ts";
+import { DataFileLock } from "../data-file-lock.ts";
+import { cannotLoad } from "../load-errors.ts";
 
 /** What follows `appendfilename` in the name of a base that is still being written. */
 const TEMPORARY_BASE = /^\.(?:\d+|received)\.base\.(?:aof|rdb)\.tmp-\d+$/;

@@ -8,7 +8,7 @@ import { type AofPart, partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import { verifiesRdb } from "../dump-loader.ts";
-import { cannotLoad, isDataError } from "../rdb-refusal.ts";
+import { cannotLoad, isDataError } from "../load-errors.ts";
 import {
   type DataLoad,
   type DataReader,

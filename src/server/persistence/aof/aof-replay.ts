@@ -10,7 +10,7 @@ import { joinBytes } from "../../../resp/copies.ts";
 import type { ClientConnection } from "../../client/client.ts";
 import type { Clients } from "../../client/clients.ts";
 import type { Log } from "../../node/log.ts";
-import type { ImportStaging } from "../../migration/arrivals.ts";
+import type { ImportStaging } from "../../migration/import-staging.ts";
 import type { Dispatcher } from "../../request/dispatch.ts";
 import type { DataReader } from "../stepped-load.ts";
 import type { NodeFunctions } from "../../scripting/functions.ts";

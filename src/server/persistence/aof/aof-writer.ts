@@ -8,10 +8,10 @@
 import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
-import { writeBatch } from "../../../io/turn.ts";
+import { writeBatch } from "../../../io/write-batch.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
-import { BufferedReplies } from "../../client/held-replies.ts";
+import { BufferedReplies } from "../../client/buffered-replies.ts";
 import { GroupCommit } from "./group-commit.ts";
 
 export type SyncPolicy = "always" | "everysec" | "no";

@@ -11,7 +11,7 @@ import type { AppendOnly } from "../../../commands/administration.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf, remove, sizeOf } from "../../../io/disk.ts";
-import { type OutputBuffer, writeBatch } from "../../../io/turn.ts";
+import { type OutputBuffer, writeBatch } from "../../../io/write-batch.ts";
 import {
   type AofManifest,
   type AofPart,

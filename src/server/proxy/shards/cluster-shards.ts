@@ -13,7 +13,7 @@ import type { ConnectionProfile, Link } from "./link.ts";
 import type { Links, Redirects, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";
-import { ReplyCollector } from "./whole-reply.ts";
+import { ReplyCollector } from "./reply-collector.ts";
 
 /** The slots are asked for so often, and at once when something does not fit; not more often than this, though. */
 const REFRESH_INTERVAL_MS = 5000;

@@ -6,7 +6,7 @@ import { Distribution } from "../../../proxy/distribution.ts";
 import type { PoolSettings } from "../../config/proxy-settings.ts";
 import type { Log } from "../../node/log.ts";
 import type { ConnectionProfile } from "./link.ts";
-import { SentinelDiscovery } from "./masters.ts";
+import { SentinelDiscovery } from "./sentinel-discovery.ts";
 import type { Links, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";

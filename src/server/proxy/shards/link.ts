@@ -12,7 +12,7 @@ import type { Address } from "../../config/proxy-settings.ts";
 import { addressText, connectTo } from "./address.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, isNoPasswordError, ReplyCollector } from "./whole-reply.ts";
+import { errorText, isNoPasswordError, ReplyCollector } from "./reply-collector.ts";
 
 /** Who waits for a reply. */
 export interface ReplyReceiver {

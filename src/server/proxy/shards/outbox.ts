@@ -1,5 +1,5 @@
 // What goes out on one connection during one turn of the event loop, written at its end: requests of many clients to a shard
-// share a write, and so do the answers of several shards to a client. The turn of io/turn.ts keeps what is sent in order and
+// share a write, and so do the answers of several shards to a client. The turn of io/write-batch.ts keeps what is sent in order and
 // writes whenever the receiver changes, which between shards it does all the time.
 import { soon } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";

@@ -1,7 +1,7 @@
 // Slots that change hands whole, as the cluster machines of both ends see it.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/handover.ts";
+import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/ownership-transfer.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
 import { Heard, pong } from "../heard.ts";

@@ -1,7 +1,7 @@
 // What clients will wait for is gone through beforehand: as it would happen, and without a trace.
 import { expect, test } from "bun:test";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
-import { dryRun } from "../../../../src/cluster/requests/rehearsal.ts";
+import { dryRun } from "../../../../src/cluster/requests/dry-run.ts";
 import { A, B, OneNode, START_MS, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];

@@ -1,6 +1,6 @@
 // Clients whose requests wait: what they sent meanwhile runs afterwards, once, in its order and none of it changed.
 import { expect, test } from "bun:test";
-import { BufferedChunks } from "../../../../src/server/client/held-chunks.ts";
+import { BufferedChunks } from "../../../../src/server/client/buffered-chunks.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { encodeRequest } from "../../../support/resp.ts";

@@ -6,7 +6,7 @@ import { SlotLog } from "../../../../src/server/migration/slot-log.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { isProbe } from "../../../conformance/harness/step.ts";
 import { mixedStep } from "../../../conformance/mixed.stream.ts";
-import { streamTo } from "../../../support/arriving.ts";
+import { streamTo } from "../../../support/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { seeded } from "../../../support/random.ts";

@@ -1,9 +1,9 @@
 // A node that takes another's place, or comes back, deletes the keys of slots that were handed over meanwhile.
 import { expect, test } from "bun:test";
-import { ExportTracker } from "../../../../src/server/migration/departures.ts";
-import { FullSync } from "../../../../src/server/replication/replica-copy.ts";
+import { ExportTracker } from "../../../../src/server/migration/export-tracker.ts";
+import { FullSync } from "../../../../src/server/replication/full-sync.ts";
 import { ReplicaLoader } from "../../../../src/server/replication/replica-loader.ts";
-import { streamTo } from "../../../support/arriving.ts";
+import { streamTo } from "../../../support/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
 import type { Connection, ConnectionHandler } from "../../../../src/io/sockets.ts";
 import type { MigrateRequest } from "../../../../src/commands/generic/migrate.ts";
-import type { RestoreEncoder } from "../../../../src/server/migration/packing.ts";
+import type { RestoreEncoder } from "../../../../src/server/migration/restore-encoder.ts";
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
 import { type Outcome, Transfer, BYTES_PER_ITERATION } from "../../../../src/server/migration/transfer.ts";
 

@@ -1,7 +1,7 @@
 // Long work rests between two of its steps while clients ask for something, and not too often; no answer waits for a step.
 import { expect, test } from "bun:test";
 import { untilSoon } from "../../../../src/io/clock.ts";
-import { type Outlet, writeBatch } from "../../../../src/io/turn.ts";
+import { type Outlet, writeBatch } from "../../../../src/io/write-batch.ts";
 import { Stats } from "../../../../src/server/node/stats.ts";
 import { StepPacer } from "../../../../src/server/persistence/step-pacer.ts";
 

@@ -1,7 +1,7 @@
 // The connection by which a proxy hears what a shard publishes, when the shard's master changes.
 import { expect, test } from "bun:test";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { SubscriberLink } from "../../../../src/server/proxy/shards/feed.ts";
+import { SubscriberLink } from "../../../../src/server/proxy/shards/subscriber-link.ts";
 import { Shard } from "../../../../src/server/proxy/shards/shard.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";

@@ -4,8 +4,8 @@ import { expect, test } from "bun:test";
 import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
 import { DiskError } from "../../../../../src/io/disk.ts";
-import type { Outlet, OutputBuffer } from "../../../../../src/io/turn.ts";
-import { writeBatch } from "../../../../../src/io/turn.ts";
+import type { Outlet, OutputBuffer } from "../../../../../src/io/write-batch.ts";
+import { writeBatch } from "../../../../../src/io/write-batch.ts";
 import { MutationLog } from "../../../../../src/log/mutation-log.ts";
 import { AofStream } from "../../../../../src/log/aof-stream.ts";
 import {

@@ -15,7 +15,7 @@ import { expect, test } from "bun:test";
 import { lockFile } from "../../../../../src/io/lock.ts";
 import type { Node } from "../../../../../src/server/node/node.ts";
 import { RetryLimit } from "../../../../../src/server/persistence/aof/retry-limit.ts";
-import { runFuzzer } from "../../../../support/attack/attack.ts";
+import { runFuzzer } from "../../../../support/fuzz/fuzzer.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../../support/node.ts";

@@ -1,0 +1,101 @@
+// Iterates, frees, copies, measures and defragments hash-table-encoded hashes and sets (see kind.ts).
+import { TYPE_HASH, TYPE_ZSET } from "../abi";
+import { alloc, free } from "../heap/heap";
+import { copyIfQuarantined } from "../heap/sparse";
+import { Bucket, bucketAt } from "../table/bucket";
+import { Cell } from "../table/chain";
+import { Item, Length, itemSize } from "../table/item";
+import { findMember, insertMember, releaseMembers } from "../table/members";
+import { MemberIterator, memberBytes } from "../table/memberiterator";
+import { TableRecord } from "../table/record";
+import { movedItem } from "../tree/move";
+import { Element } from "./element";
+import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine } from "./relocation";
+
+/** The table being iterated, and the position of its next item (0 at the end). */
+let iteratedTable: usize = 0;
+let position: u64 = 0;
+
+export abstract class HashtableKind {
+  static begin(record: usize): void {
+    iteratedTable = record;
+    position = MemberIterator.first(record);
+  }
+
+  static next(type: u32): bool {
+    if (position == 0) return false;
+    const item = MemberIterator.item(position);
+    position = MemberIterator.next(iteratedTable, position);
+    Element.text = Item.key(item);
+    Element.textLength = Item.keyLength(item);
+    if (type != TYPE_HASH) return true;
+    Element.value = Item.value(item);
+    Element.valueLength = Item.valueLength(item);
+    return true;
+  }
+
+  @inline static release(record: usize, budget: u32): bool {
+    return releaseMembers(record, budget);
+  }
+
+  static copy(from: usize, to: usize, type: u32): bool {
+    for (let at = MemberIterator.first(from); at != 0; at = MemberIterator.next(from, at)) {
+      if (copyItem(MemberIterator.item(at), to, type) == 0) return false;
+    }
+    return true;
+  }
+
+  @inline static bytes(record: usize, samples: u32): f64 {
+    return memberBytes(record, samples);
+  }
+
+  @inline static relocate(record: usize, from: u32): u32 {
+    return relocateItems(record, from, 0);
+  }
+}
+
+/** Copies an item into the table `to`. Returns the copy, or 0 if out of memory. */
+export function copyItem(item: usize, to: usize, type: u32): usize {
+  const length = Item.keyLength(item);
+  let payload: u32 = 0;
+  if (type == TYPE_ZSET) {
+    payload = 8;
+  } else if (type == TYPE_HASH) {
+    const value = Item.valueLength(item);
+    payload = Length.size(value) + value;
+  }
+  const size = itemSize(length, payload);
+  const fresh = alloc(size);
+  if (fresh == 0) return 0;
+  memory.copy(fresh, item, size);
+  assert(findMember(to, Item.key(fresh), length) == 0);
+  if (insertMember(to, fresh)) return fresh;
+  free(fresh);
+  return 0;
+}
+
+/**
+ * Defragments a table's buckets and items, starting at bucket `from`. Returns the next bucket, or RELOCATED
+ * when finished.
+ * @param tree a sorted set's tree, whose item pointers must also be updated, or 0
+ */
+export function relocateItems(record: usize, from: u32, tree: usize): u32 {
+  for (let index = from; index < TableRecord.buckets(record); index++) {
+    if (DefragBudget.left <= 0) return index;
+    relocateBuckets(record, index);
+    for (let line = bucketAt(record, index); line != 0; line = relocatedLine(line)) {
+      for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
+        const cell = Cell.of(line, ctz(taken));
+        const item = Cell.element(cell);
+        DefragBudget.left--;
+        const moved = copyIfQuarantined(item);
+        if (moved == 0) continue;
+        Cell.setElement(cell, moved);
+        // Searching the tree still reads the old item, so free it afterwards.
+        if (tree != 0) movedItem(tree, moved);
+        free(item);
+      }
+    }
+  }
+  return RELOCATED;
+}

@@ -1,0 +1,189 @@
+// Forwards Pub/Sub messages over the cluster bus, only to nodes that may have subscribers. Like redis-server,
+// a node sends every message to every peer by default. A busy publisher asks each peer for a summary of its
+// subscriptions (interest.ts) and then filters by it. A redis-server peer never provides one, so it gets
+// every message.
+//
+//   publisher                          subscriber
+//   interestRequest ───────────────▶   sent after enough Pub/Sub traffic
+//                   ◀───────────────   interestReply: the summary, a lease valid for LEASE_MS from the request
+//                   ◀───────────────   interestAdded: a client has made a new subscription
+//   interestAck     ───────────────▶   the subscription is now confirmed to the client
+//
+// As in Redis, a client whose subscription is confirmed must receive every later message published on any
+// node. So the confirmation waits until all peers with a lease have acknowledged the subscription, which
+// takes one round trip. A stalled peer cannot delay it for long, because leases expire. A lease also ends
+// when its link closes.
+import type { BusMessage, InterestBody } from "./message.ts";
+import { covers, type Interest, type SubscriptionKey, channelKey, withSubscription } from "./interest.ts";
+import type { Link } from "../state.ts";
+import type { StepContext } from "../step-context.ts";
+
+/** How long the publisher may use a summary, counted from its request. */
+const LEASE_MS = 1000;
+/** While publishing continues, the lease is renewed at this interval, before it expires. */
+const RENEW_MS = LEASE_MS / 2;
+/**
+ * Lease duration on the subscriber's side, in ticks. It must outlast LEASE_MS even if the first tick comes
+ * immediately.
+ */
+const LEASE_TICKS = 12;
+/**
+ * A summary is requested only after this many bytes were published since the last request. Each message
+ * counts as its payload plus PUBLICATION_BYTES.
+ */
+const ASK_BYTES = 4096;
+const PUBLICATION_BYTES = 256;
+
+/** Publisher's state for one link: the last request and the peer's subscription summary. */
+export interface PeerInterest {
+  askedAtMs: number;
+  /** Bytes published since the last request. */
+  bytes: number;
+  answer: { readonly interest: Interest; readonly askedAtMs: number } | undefined;
+}
+
+/** Subscriber's state for one link: the summary that the peer is filtering by. */
+export interface AdvertisedInterest {
+  readonly interest: Interest;
+  ticksLeft: number;
+  /**
+   * Sequence numbers of subscriptions added since the summary: the last one sent to the peer, and the last
+   * one it acknowledged.
+   */
+  addedNumber: number;
+  ackedNumber: number;
+}
+
+export interface Publication {
+  readonly shard: boolean;
+  readonly channel: Uint8Array;
+  readonly payload: Uint8Array;
+}
+
+// --- The publisher --------------------------------------------------------------------------------------------
+
+/**
+ * Sends a Pub/Sub message to the nodes that may have subscribers. A shard channel's message goes only to
+ * nodes in this shard.
+ */
+export function publish(step: StepContext, { shard, channel, payload }: Publication): void {
+  const { state } = step;
+  const shardMaster = state.shardMasterOf(state.myself);
+  const hash = channelKey(channel, shard);
+  const nowMs = step.clock.toWall(step.nowMs); // use wall-clock time, so that leases also expire during a process stall
+  let message: BusMessage | undefined;
+  for (const node of state.peers()) {
+    const link = node.linkUp ? state.links.get(node.link!) : undefined;
+    if (link === undefined || (shard && state.shardMasterOf(node) !== shardMaster)) continue;
+    const peerInterest = (link.peerInterest ??= { askedAtMs: 0, bytes: 0, answer: undefined });
+    peerInterest.bytes += PUBLICATION_BYTES + payload.length;
+    if (peerInterest.bytes >= ASK_BYTES && !isWithin(RENEW_MS, peerInterest.askedAtMs, nowMs)) {
+      peerInterest.askedAtMs = nowMs;
+      peerInterest.bytes = 0;
+      step.send(link.id, { type: "interestRequest", askedAtMs: nowMs });
+    }
+    const { answer } = peerInterest;
+    if (answer !== undefined && isWithin(LEASE_MS, answer.askedAtMs, nowMs)) {
+      const { interest } = answer;
+      if (!covers(interest, hash) && (shard || !covers(interest, channel))) continue;
+    }
+    message ??= {
+      header: step.header(),
+      body: { type: shard ? "publishShard" : "publish", channel, payload },
+    };
+    step.sendMessage(link.id, message);
+  }
+}
+
+/**
+ * Returns true if less than `ms` has passed since `fromMs`. Returns false if the clock was set back before
+ * `fromMs`.
+ */
+const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
+  nowMs >= fromMs && nowMs < fromMs + ms;
+
+// --- The subscriber -------------------------------------------------------------------------------------------
+
+/**
+ * Called when a channel or pattern gets its first local subscriber. Notifies the peers whose summary does not
+ * cover it.
+ */
+export function addSubscription(step: StepContext, key: SubscriptionKey): void {
+  const { state } = step;
+  const number = ++state.lastSubscription;
+  for (const { id, advertised } of state.links.values()) {
+    if (advertised === undefined || covers(advertised.interest, key)) continue;
+    advertised.addedNumber = number;
+    step.send(id, { type: "interestAdded", number, key });
+  }
+  updateKnownSubscription(step);
+}
+
+/** Called at every tick. Expires the leases that this node has granted. */
+export function expireLeases(step: StepContext): void {
+  const { state } = step;
+  if (state.advertisedTicksLeft > 0) {
+    state.advertisedTicksLeft--;
+    for (const link of state.links.values())
+      if (link.advertised !== undefined && --link.advertised.ticksLeft === 0) delete link.advertised;
+  }
+  updateKnownSubscription(step);
+}
+
+/** Advances `knownSubscription` to the latest subscription that all peers with a lease have acknowledged. */
+function updateKnownSubscription(step: StepContext): void {
+  const { state } = step;
+  let known = state.lastSubscription;
+  if (state.knownSubscription === known) return;
+  for (const { advertised } of state.links.values())
+    if (advertised !== undefined && advertised.ackedNumber < advertised.addedNumber)
+      known = Math.min(known, advertised.ackedNumber);
+  state.knownSubscription = known;
+  step.do({ type: "subscriptionsKnown" });
+}
+
+// --- Both -----------------------------------------------------------------------------------------------------
+
+export function handleInterest(step: StepContext, link: Link, body: InterestBody): void {
+  switch (body.type) {
+    case "interestRequest":
+      return advertiseInterest(step, link, body.askedAtMs);
+    case "interestReply":
+      if (link.peerInterest !== undefined) link.peerInterest.answer = body;
+      return;
+    case "interestAdded": {
+      const { peerInterest } = link;
+      if (peerInterest?.answer !== undefined)
+        peerInterest.answer = {
+          ...peerInterest.answer,
+          interest: withSubscription(peerInterest.answer.interest, body.key),
+        };
+      return step.send(link.id, { type: "interestAck", number: body.number });
+    }
+    case "interestAck":
+      if (link.advertised !== undefined) link.advertised.ackedNumber = body.number;
+      return updateKnownSubscription(step);
+    default:
+      body satisfies never;
+  }
+}
+
+/**
+ * Replies with the subscription summary, which starts a new lease. A peer with unacknowledged subscriptions
+ * gets no reply, because it could otherwise delay their confirmation forever.
+ */
+function advertiseInterest(step: StepContext, link: Link, askedAtMs: number): void {
+  const { lastSubscription } = step.state;
+  const { advertised } = link;
+  const interest = step.keyspace.interest?.();
+  if (interest === undefined || (advertised !== undefined && advertised.ackedNumber < advertised.addedNumber))
+    return;
+  link.advertised = {
+    interest,
+    ticksLeft: LEASE_TICKS,
+    addedNumber: lastSubscription,
+    ackedNumber: lastSubscription,
+  };
+  step.state.advertisedTicksLeft = LEASE_TICKS;
+  step.send(link.id, { type: "interestReply", askedAtMs, interest });
+}

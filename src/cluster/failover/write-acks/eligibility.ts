@@ -1,0 +1,197 @@
+// Decides whether a replica may run for election with cluster-write-acks, under which a write is acknowledged
+// only after `requiredAcks` of the master's in-sync replicas have it (see replication/in-sync-replicas.ts). A
+// candidate must have every acknowledged write, and the old master must be unable to acknowledge more.
+//
+// 1. With R in-sync replicas, any R - requiredAcks + 1 of them include one that has a given acknowledged
+//    write. The candidate asks its siblings for their offsets, and runs once it is at least as far as that
+//    many replicas, itself included. The stream has no gaps, so it then has every such write.
+// 2. The candidate and each sibling that replies are *fenced*: they stop sending acknowledgements to the old
+//    master, which may be alive and only cut off from the voters. Too few replicas are then left to
+//    acknowledge a write or a change of the in-sync set. A fence ends when the candidate withdraws
+//    (fencing.ts), never by timeout, because the candidate may have won and been cut off before announcing
+//    it.
+// 3. Fencing also applies to a manual failover, because the paused master resumes after a timeout. A fence
+//    stays in force under the next master too, because the candidate may still win later with the replies it
+//    already has. A winner that has replied to other candidates therefore serves only after they withdraw.
+// 4. A restarted replica has lost the data in its memory. It neither runs nor replies until its master's
+//    stream lists it as in sync again.
+//
+// If too few siblings reply, the shard stays down until they return or an operator runs CLUSTER FAILOVER
+// TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate
+// returns or an operator runs CLUSTER FORGET.
+import type { NodeId } from "../../bus/message.ts";
+import { startForced } from "../manual-failover.ts";
+import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
+import { electionMs } from "../../options.ts";
+import type { AckedWrites, ClusterState } from "../../state.ts";
+import type { StepContext } from "../../step-context.ts";
+import {
+  requestStatus,
+  ASK_EVERY_MS,
+  type ReplicaStatus,
+  parseReplicaStatus,
+  sendToPeer,
+} from "./messages.ts";
+import { answerMaster, recordRecoveryStatus } from "./recovery.ts";
+import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
+
+// --- The candidate --------------------------------------------------------------------------------------------
+
+/**
+ * Returns the reason why this replica must not run regardless of its siblings' offsets, or undefined if there
+ * is none.
+ */
+export function missingWritesReason({ state }: StepContext): string | undefined {
+  const { options, replication } = state;
+  if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isInSync)
+    return undefined;
+  return "this replica may lack acknowledged writes; restart the master, or accept losing them with CLUSTER FAILOVER TAKEOVER";
+}
+
+/**
+ * Returns true if this replica is known to have every acknowledged write. Also fences this replica and
+ * requests the siblings' statuses, at most once per ASK_EVERY_MS.
+ */
+export function hasEveryWrite(step: StepContext): boolean {
+  const { state, nowMs } = step;
+  const { acked, offset } = state.replication;
+  // Without the list of in-sync replicas, no sibling can be asked. A master that is paused for a manual
+  // failover does not send the list.
+  if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
+  const { each, some, someCount } = requiredReplies(state, acked);
+  const answerOf = (id: NodeId): ReplicaStatus | undefined => {
+    const status = state.siblingStatuses.get(id);
+    return status !== undefined && nowMs - status.askedAtMs <= electionMs(state.options) / 2
+      ? status
+      : undefined;
+  };
+  const isBehindUs = (id: NodeId): boolean => {
+    const status = answerOf(id);
+    return status?.replId === acked.replId && status.offset <= offset;
+  };
+  const hasOlderStream = (id: NodeId): boolean => {
+    const status = answerOf(id);
+    if (status === undefined || status.replId === acked.replId) return false;
+    // A master that has not listed its in-sync replicas yet has accepted no writes, so its stream is the
+    // previous one under a new replId. Only that master can confirm this, so equal epochs count only after
+    // its recovery has compared the replicas.
+    return (
+      status.epoch < acked.epoch ||
+      (status.epoch === acked.epoch && replicasComparedByMaster(state) !== undefined)
+    );
+  };
+  const isEnough =
+    acked.isFenced &&
+    each.every((id) => isBehindUs(id) || hasOlderStream(id)) &&
+    some.filter(isBehindUs).length >= someCount;
+  if (nowMs - state.askedSiblingsAtMs < ASK_EVERY_MS) return isEnough;
+  state.askedSiblingsAtMs = nowMs;
+  addFence(step, state.myself.id);
+  for (const id of [...each, ...some]) {
+    const node = state.nodes.get(id);
+    if (node !== undefined) requestStatus(step, node);
+  }
+  return isEnough;
+}
+
+/**
+ * Returns the in-sync replicas that a restarted master has compared, none of which has more data than this
+ * replica. Undefined if there was no such comparison.
+ */
+const replicasComparedByMaster = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
+  manual.phase === "ready" ? manual.inSyncReplicas : undefined;
+
+/**
+ * The replies that a candidate needs: from all siblings in `each`, and from `someCount` of the siblings in
+ * `some`.
+ */
+interface RequiredReplies {
+  readonly each: readonly NodeId[];
+  readonly some: readonly NodeId[];
+  readonly someCount: number;
+}
+
+function requiredReplies(
+  state: ClusterState,
+  { inSyncReplicas, requiredAcks }: AckedWrites,
+): RequiredReplies {
+  const isOther = (id: NodeId): boolean => id !== state.myself.id;
+  const compared = replicasComparedByMaster(state);
+  if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
+  const siblings = inSyncReplicas.filter(isOther);
+  const someCount =
+    Math.max(1, inSyncReplicas.length - requiredAcks + 1) - (inSyncReplicas.length - siblings.length);
+  // Also ask competing candidates that are not listed as in sync. One of them may have replaced the master
+  // and acknowledged writes of its own.
+  const each = competingCandidatesOf(state).filter((id) => !siblings.includes(id));
+  return { each, some: someCount > 0 ? siblings : [], someCount };
+}
+
+const hasSibling = (state: ClusterState): boolean =>
+  state.peers().some(({ masterId }) => masterId === state.myself.masterId);
+
+/** Ends this replica's candidacy and notifies the siblings, so that they can release their fences. */
+export function withdraw(step: StepContext): void {
+  const { state } = step;
+  if (state.askedSiblingsAtMs === 0) return;
+  clearSiblingStatuses(step);
+  releaseFence(step, state.myself.id);
+  for (const id of state.replication.acked?.inSyncReplicas ?? []) {
+    const node = state.nodes.get(id);
+    if (node !== undefined && node !== state.myself) sendToPeer(step, node, "withdraw");
+  }
+}
+
+/**
+ * Handles a fenced sibling's request for the outcome of this node's election. Replies `withdraw` if the
+ * election is over and the master was not replaced. If this node won, its heartbeats report that.
+ */
+export function handleOutcomeRequest(step: StepContext, sender: ClusterNode, masterId: NodeId): void {
+  const { election, nodes } = step.state;
+  const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
+  if (election.phase !== "idle" || !isUnreplaced) return;
+  withdraw(step);
+  clearSiblingStatuses(step); // the sibling is about to unfence, so its earlier status is invalid
+  sendToPeer(step, sender, "withdraw");
+}
+
+/** Discards the siblings' statuses and any vote in progress. Called after a withdrawal or a process stall. */
+export function clearSiblingStatuses({ state, nowMs }: StepContext): void {
+  if (state.replication.acked === undefined) return;
+  state.siblingStatuses.clear();
+  state.siblingStatusesSinceMs = nowMs; // also ignore replies that are still in flight
+  state.askedSiblingsAtMs = 0;
+  if (state.election.phase === "voting") state.election = { phase: "idle" };
+}
+
+// --- Its siblings ---------------------------------------------------------------------------------------------
+
+export function handleStatusReply(step: StepContext, sender: ClusterNode, text: string): void {
+  const { state } = step;
+  const status = parseReplicaStatus(text);
+  if (status.isInSync && status.askedAtMs >= state.siblingStatusesSinceMs)
+    state.siblingStatuses.set(sender.id, status);
+  recordRecoveryStatus(step, sender, status);
+}
+
+/** Handles a restarted master's request that this replica take over (see recovery.ts). */
+export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
+  const { state } = step;
+  if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
+  if (state.replication.acked?.isInSync === true)
+    startForced(step, text === "" ? undefined : text.split(" "));
+}
+
+/**
+ * Handles a status request. For a sibling's request, this replica first fences itself, and `answerCandidates`
+ * replies once acknowledgements have stopped.
+ */
+export function handleStatusRequest(step: StepContext, sender: ClusterNode, requestToken: string): void {
+  const { state } = step;
+  if (!isReplica(state.myself)) return;
+  if (isMaster(sender)) return answerMaster(step, sender, requestToken);
+  if (sender.masterId !== state.myself.masterId) return;
+  if (state.replication.acked?.isInSync !== true || state.saveError !== undefined) return;
+  step.beginDurableChange(); // the fence must survive a restart
+  addFence(step, sender.id, requestToken);
+}

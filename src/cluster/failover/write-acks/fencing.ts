@@ -1,0 +1,113 @@
+// Fencing for failover with cluster-write-acks. A replica that reports its offset to a failover candidate
+// stops sending acknowledgements to its master. It stays fenced until each such candidate has withdrawn, has
+// become the master or has been forgotten. The fence is saved to nodes.conf before the reply is sent.
+// eligibility.ts explains why elections need it.
+import type { NodeId } from "../../bus/message.ts";
+import { isMaster } from "../../node.ts";
+import { electionMs } from "../../options.ts";
+import type { ClusterState, Fence } from "../../state.ts";
+import type { StepContext } from "../../step-context.ts";
+import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
+
+/**
+ * Fences this replica on behalf of a candidate.
+ * @param requestToken the token of the candidate's status request, if it needs a reply
+ */
+export function addFence(step: StepContext, candidate: NodeId, requestToken?: string): void {
+  const { state, nowMs } = step;
+  const candidates = new Map(state.fence?.candidates).set(candidate, requestToken);
+  const first = { inquireAtMs: nowMs + 2 * electionMs(state.options), isOverdue: false };
+  state.fence = { ...(state.fence ?? first), candidates };
+  step.do({ type: "fenceAcks", on: true });
+}
+
+export function releaseFence(step: StepContext, candidate: NodeId): void {
+  const { fence } = step.state;
+  if (fence?.candidates.has(candidate) !== true) return;
+  const candidates = new Map([...fence.candidates].filter(([id]) => id !== candidate));
+  if (candidates.size === 0) unfence(step);
+  else step.state.fence = { ...fence, candidates };
+}
+
+/**
+ * Called when the replication status changes. Replies to pending status requests once the server confirms
+ * that acknowledgements have stopped, because only then can candidates rely on the offset.
+ */
+export function answerCandidates(step: StepContext): void {
+  const { nodes, replication, saveError, fence } = step.state;
+  if (fence === undefined || replication.acked?.isFenced !== true || saveError !== undefined) return;
+  for (const [id, requestToken] of fence.candidates) {
+    const node = nodes.get(id);
+    if (node !== undefined && requestToken !== undefined)
+      sendStatus(step, node, requestToken, replication.acked);
+  }
+  step.state.fence = {
+    ...fence,
+    candidates: withoutRequests([...fence.candidates.keys()]),
+  };
+}
+
+const withoutRequests = (ids: readonly NodeId[]): Fence["candidates"] =>
+  new Map(ids.map((id) => [id, undefined]));
+
+/** Returns the other candidates for which this node is fenced. */
+export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[] {
+  return [...(fence?.candidates.keys() ?? [])].filter((id) => id !== myself.id);
+}
+
+/** Restores the fence that was saved in nodes.conf. */
+export function restoreFence({ state }: StepContext, candidateIds: readonly NodeId[]): void {
+  state.fence = { candidates: withoutRequests(candidateIds), inquireAtMs: 0, isOverdue: false };
+}
+
+/**
+ * Called at every tick. Once the candidates' elections must have ended, asks them for the outcome, because a
+ * `withdraw` may have been lost.
+ */
+export function pollCandidates(step: StepContext): void {
+  const { state, nowMs } = step;
+  const { myself, nodes, fence } = state;
+  if (fence === undefined || nowMs <= fence.inquireAtMs) return;
+  if (isMaster(myself) && myself.slotCount === 0) return unfence(step); // another candidate has taken the slots
+  state.fence = { ...fence, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
+  if (state.election.phase === "idle") releaseFence(step, myself.id);
+  for (const id of competingCandidatesOf(state)) {
+    const node = nodes.get(id);
+    if (node === undefined) {
+      releaseFence(step, id);
+      continue;
+    }
+    if (!fence.isOverdue)
+      step.log(
+        "warning",
+        `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,
+      );
+    sendToPeer(step, node, "outcomeRequest", myself.masterId ?? myself.id);
+  }
+}
+
+/**
+ * Called when the shard has a new master, which may be this node. Releases the fence for the winner and for
+ * this node. The fence remains for other candidates, which are polled soon.
+ */
+export function releaseFenceForWinner(step: StepContext, winner: NodeId): void {
+  const { state, nowMs } = step;
+  releaseFence(step, winner);
+  releaseFence(step, state.myself.id);
+  if (state.fence !== undefined) state.fence = { ...state.fence, inquireAtMs: nowMs + ASK_EVERY_MS };
+}
+
+/**
+ * Returns true if this master may still be replaced by a candidate that it replied to while it was a replica.
+ */
+export const isAwaitingCandidates = ({ myself, fence }: ClusterState): boolean =>
+  fence !== undefined && isMaster(myself);
+
+/** Removes the fence. Called when no candidate is left, or when an operator's command overrides it. */
+export function unfence(step: StepContext): void {
+  if (step.state.fence === undefined) return;
+  step.state.fence = undefined;
+  step.pending.health = true;
+  step.saveSoon();
+  step.do({ type: "fenceAcks", on: false });
+}

@@ -1,0 +1,104 @@
+// Cluster bus messages that only slotmesh nodes exchange, for failover with cluster-write-acks and for the
+// epoch reservations of atomic slot migration. They are sent as MODULE messages, which redis-server counts
+// and ignores.
+import { byteText, bytesOf } from "../../../resp/byte-text.ts";
+import type { Body } from "../../bus/message.ts";
+import type { ClusterNode } from "../../node.ts";
+import type { AckedWrites } from "../../state.ts";
+import type { StepContext } from "../../step-context.ts";
+
+export type ModuleMessage = Extract<Body, { type: "module" }>;
+
+const MODULE_ID = bytesOf("slotmesh");
+
+/** Retry interval for status requests and vote requests, which are lost if a link is down at either end. */
+export const ASK_EVERY_MS = 500;
+
+export const KINDS = {
+  /** Asks a replica for its replication status. Payload: `askedAtMs`, a token that the reply echoes. */
+  statusRequest: 1,
+  /** Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. */
+  statusReply: 2,
+  /** The sender is no longer a candidate. */
+  withdraw: 3,
+  /** Sent to a voter before a vote request: the candidate has every acknowledged write. */
+  inSync: 4,
+  /**
+   * A restarted master asks a replica to take over. Payload: the ids of the remaining in-sync replicas if all
+   * replicas have replied, otherwise empty.
+   */
+  takeOver: 5,
+  /**
+   * A master requests a vote to reserve its currentEpoch (see ../../requests/reservations.ts). Payload: the
+   * source's id, then the slot bitmap.
+   */
+  reserve: 6,
+  /** Vote for a reservation. Payload: `epoch`. */
+  grant: 7,
+  /**
+   * The sender's vote for an epoch is already spent. Answers both election and reservation requests. Payload:
+   * `epoch`.
+   */
+  deny: 8,
+  /** The sender no longer needs a reserved epoch. Payload: `epoch`. */
+  cancelReservation: 9,
+  /** Asks a candidate to send `withdraw` if it did not replace the master. Payload: `masterId`. */
+  outcomeRequest: 10,
+} as const;
+
+export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
+  return byteText(moduleId) === byteText(MODULE_ID);
+}
+
+export const requestStatus = (step: StepContext, node: ClusterNode): void =>
+  sendToPeer(step, node, "statusRequest", `${step.nowMs}`);
+
+export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typeof KINDS, text = ""): void {
+  if (node.link === undefined || !node.linkUp) return;
+  const body = { type: "module", moduleId: MODULE_ID, kind: KINDS[kind], payload: bytesOf(text) } as const;
+  step.send(node.link, body);
+}
+
+/** A replica's report of how much of its master's replication stream it has. */
+export interface ReplicaStatus {
+  readonly replId: string;
+  /** The configEpoch of the master that produced the stream. */
+  readonly epoch: number;
+  readonly offset: number;
+  /** True if the replica still has every write that its master may have counted it for. */
+  readonly isInSync: boolean;
+  /** When the request was sent, by the requester's clock. */
+  readonly askedAtMs: number;
+}
+
+/**
+ * Replies to a `statusRequest`.
+ * @param acked this replica's state in the stream that the request is about; undefined if it has none
+ */
+export function sendStatus(
+  step: StepContext,
+  node: ClusterNode,
+  requestToken: string,
+  acked: AckedWrites | undefined,
+): void {
+  const { offset } = step.state.replication;
+  const words = [
+    requestToken,
+    acked?.replId ?? "-",
+    acked?.epoch ?? 0,
+    offset,
+    acked?.isInSync === true ? 1 : 0,
+  ];
+  sendToPeer(step, node, "statusReply", words.join(" "));
+}
+
+export function parseReplicaStatus(text: string): ReplicaStatus {
+  const [askedAtMs, replId = "", epoch, offset, isInSync] = text.split(" ");
+  return {
+    askedAtMs: Number(askedAtMs),
+    replId,
+    epoch: Number(epoch),
+    offset: Number(offset),
+    isInSync: isInSync === "1",
+  };
+}

@@ -1,0 +1,163 @@
+// Applies the gossip section and the extensions of a known node's heartbeat: failure reports, new nodes,
+// address changes, forgotten nodes and the hostname.
+import {
+  FLAG_FAIL,
+  FLAG_MASTER,
+  FLAG_NOADDR,
+  FLAG_PFAIL,
+  FLAG_REPLICA,
+  type Extensions,
+  type Forgotten,
+  type GossipEntry,
+} from "../bus/message.ts";
+import { isAddress } from "../packet-validation.ts";
+import {
+  addFailureReport,
+  countFailureReports,
+  dropFailureReport,
+  markFailedOnQuorum,
+  suspectIfSilent,
+} from "../failure.ts";
+import { connectOrWait } from "../links.ts";
+import { confirmSuspicion } from "./fail-broadcast.ts";
+import { addNews } from "./heartbeats.ts";
+import {
+  dropFlags,
+  hasFailed,
+  isMaster,
+  isSuspectedOrFailed,
+  setAddress,
+  type ClusterNode,
+} from "../node.ts";
+import { BLACKLIST_MS } from "../state.ts";
+import type { StepContext } from "../step-context.ts";
+
+/** Number of peers to which a node learned through gossip is forwarded. */
+const NEWS_FANOUT = 8;
+/**
+ * Time allowed for a CLUSTER FORGET to propagate. A node learned within this time after the FORGET is assumed
+ * to come from outdated gossip.
+ */
+export const FORGET_PROPAGATION_MS = 2000;
+/** A gossiped timestamp may be this far ahead of the local clock. */
+const CLOCK_SLACK_MS = 500;
+
+/** Applies a gossip section. */
+export function applyGossip(step: StepContext, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
+  for (const entry of gossip) {
+    sender.pendingNews?.delete(entry.id);
+    const node = step.state.nodes.get(entry.id);
+    if (node === undefined) addGossipedNode(step, sender, entry);
+    else if (node !== step.state.myself) updateKnownNode(step, sender, node, entry);
+  }
+}
+
+function updateKnownNode(
+  step: StepContext,
+  sender: ClusterNode,
+  node: ClusterNode,
+  entry: GossipEntry,
+): void {
+  const { nowMs } = step;
+  const reportsFailing = (entry.flags & (FLAG_PFAIL | FLAG_FAIL)) !== 0;
+  if (reportsFailing) {
+    if (isMaster(sender)) addFailureReport(step, node, sender);
+    suspectIfSilent(step, node); // check the local timeout now instead of at the next tick
+    markFailedOnQuorum(step, node);
+    if (!hasFailed(entry)) confirmSuspicion(step, sender, node);
+  } else if (isMaster(sender)) dropFailureReport(step, node, sender);
+  // Adopt the gossiped PONG time, which saves a PING, if the node has no failure reports and no PING is
+  // outstanding. Only the node's own reply can clear a local PFAIL or FAIL.
+  const isTrusted = !reportsFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
+  if (isTrusted && countFailureReports(step, node) === 0) {
+    const pongAtMs = entry.pongReceivedAtSec * 1000;
+    if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
+      node.pongReceivedAtMs = pongAtMs;
+  }
+  // Adopt a gossiped address only if this node cannot reach the node and the sender can.
+  const moved = node.ip !== entry.ip || node.port !== entry.port || node.busPort !== entry.busPort;
+  if (
+    isSuspectedOrFailed(node) &&
+    !reportsFailing &&
+    (entry.flags & FLAG_NOADDR) === 0 &&
+    moved &&
+    hasUsableAddress(entry)
+  ) {
+    step.dropLink(node);
+    setAddress(node, entry);
+    dropFlags(node, FLAG_NOADDR);
+    step.saveSoon();
+    step.markTopologyChanged();
+    step.openLink(node);
+  }
+}
+
+/**
+ * Returns true if the entry has a valid address. The sender may be relaying an address that it never
+ * validated.
+ */
+function hasUsableAddress({ ip, port, busPort }: GossipEntry): boolean {
+  return ip !== "" && isAddress(ip) && port !== 0 && busPort !== 0;
+}
+
+/** Adds an unknown node from a gossip entry. No handshake is needed, because the sender is trusted. */
+function addGossipedNode(step: StepContext, sender: ClusterNode, entry: GossipEntry): void {
+  const { state, nowMs } = step;
+  if ((entry.flags & FLAG_NOADDR) !== 0 || !hasUsableAddress(entry) || !state.canAddNode) return;
+  if (state.isBlacklisted(entry.id, nowMs)) {
+    sender.needsForgottenList = true;
+    return;
+  }
+  const role = (entry.flags & FLAG_REPLICA) !== 0 ? FLAG_REPLICA : FLAG_MASTER;
+  const node = state.addNode(entry.id, role, nowMs);
+  setAddress(node, entry);
+  forwardNews(step, node, sender);
+  step.saveSoon();
+  step.markTopologyChanged();
+  connectOrWait(step, node);
+}
+
+/**
+ * Applies a CLUSTER FORGET that was run on another node, unless the forgotten node:
+ * 1. is this node's master,
+ * 2. has been met again since, or
+ * 3. owns slots and has not failed. An operator's mistake would otherwise cost the cluster that node's data.
+ *    Gossip later restores the node at the sender.
+ */
+function applyForgotten(step: StepContext, { id, forSec }: Forgotten): void {
+  const { state, nowMs } = step;
+  const node = state.nodes.get(id);
+  if (node === undefined || node === state.myself || node === state.masterOf(state.myself)) return;
+  if (node.slotCount > 0 && !hasFailed(node)) return;
+  const forMs = Math.min(forSec * 1000, BLACKLIST_MS);
+  const forgottenAtMs = nowMs + forMs - BLACKLIST_MS;
+  if (node.knownSinceMs > forgottenAtMs + FORGET_PROPAGATION_MS) return;
+  step.log("notice", `Removing node ${id}: CLUSTER FORGET was run on another node.`);
+  step.removeNode(node);
+  state.forget(id, nowMs, forMs);
+}
+
+/**
+ * Applies a heartbeat's extensions: forgotten nodes and the sender's hostname. An absent hostname clears the
+ * stored one.
+ */
+export function applyExtensions(step: StepContext, sender: ClusterNode, extensions: Extensions): void {
+  for (const one of extensions.forgotten ?? []) applyForgotten(step, one);
+  const hostname = extensions.hostname ?? "";
+  if (sender.hostname === hostname) return;
+  sender.hostname = hostname;
+  step.saveSoon();
+  step.markTopologyChanged();
+}
+
+function forwardNews(step: StepContext, newcomer: ClusterNode, sender: ClusterNode): void {
+  const peers = step.state.peers();
+  const start = Math.floor(step.state.random() * peers.length);
+  let left = NEWS_FANOUT;
+  for (let i = 0; i < peers.length && left > 0; i++) {
+    const node = peers[(start + i) % peers.length]!;
+    if (node === newcomer || node === sender) continue;
+    addNews(step, node, newcomer);
+    left--;
+  }
+}

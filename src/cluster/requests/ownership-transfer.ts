@@ -1,0 +1,217 @@
+// The ownership transfer that ends an atomic slot migration. Once the target has all the keys, all the slots
+// change owner in one step.
+//
+//   source                                             target
+//                                               <---   reserve: a majority of the masters votes for an epoch
+//   freeze: postpone requests for the slots     --->
+//                                                      take: own the slots under that epoch; save, then
+//                                                      announce
+//   give: the target has taken the slots        <---
+//   or release: it has not, and never will
+//
+// After freezing, the source cannot know who owns the slots. It does not serve them until it learns the
+// outcome from the target, from the bus or from the target's failure.
+//
+// To take the slots back from a failed target, the source first has the masters vote for a greater epoch. A
+// target that took the slots without announcing it then loses them when it returns. If the target's promoted
+// replica has the slots, the source does not override it.
+import type { NodeId } from "../bus/message.ts";
+import { addSlot } from "../bus/slot-bitmap.ts";
+import { applyClaim } from "../claims.ts";
+import { maxAcceptedEpoch } from "../packet-validation.ts";
+import { hasFailed, isMaster, isReplica } from "../node.ts";
+import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
+import { isReserved, reserveEpoch } from "./reservations.ts";
+import type { ClusterState } from "../state.ts";
+import type { StepContext } from "../step-context.ts";
+
+type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
+
+/** A node that is cut off cannot know whether it, or the other side of the migration, has been replaced. */
+const CUT_OFF = "The node is cut off from the cluster";
+
+const FAILOVER = "A failover is in progress";
+const INVALID_EPOCH = "The epoch is too far ahead of this node's current epoch";
+/** The reserved epoch is no longer usable. The target must reserve another. */
+const SPENT: Refusal = { error: "EPOCH" };
+
+/** Returns the error that prevents exporting these slots to node `id`, or undefined if there is none. */
+export function checkCanExport(
+  state: Readonly<ClusterState>,
+  moved: readonly number[],
+  id: NodeId,
+): Refusal | undefined {
+  const { nodes, myself, manual } = state;
+  const node = nodes.get(id);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
+  if (node === myself) return refuse("Target node is this node itself");
+  if (isReplica(node)) return refuse("Target node is not a master");
+  if (hasFailed(node)) return refuse("Target node has failed");
+  if (manual.phase !== "idle") return refuse(FAILOVER);
+  return checkCanFreeze(state, moved, id);
+}
+
+function checkCanFreeze(
+  { slots, myself }: Readonly<ClusterState>,
+  moved: readonly number[],
+  id: NodeId,
+): Refusal | undefined {
+  for (const slot of moved) {
+    if (slots.owner(slot) !== myself) return refuse(`Slot ${slot} is not served by this node`);
+    if (slots.migrating.has(slot) || (slots.leaving.get(slot) ?? id) !== id)
+      return refuse(`Slot ${slot} is already being migrated`);
+  }
+  return undefined;
+}
+
+/**
+ * Source: stops serving the slots until the transfer's outcome is known. A request without an epoch comes
+ * from a restarted source or a promoted replica that does not know whether the target took the slots. It
+ * freezes them regardless of the target's state, even before this node is up to date.
+ */
+export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"freezeSlots">): Answer {
+  const { state } = step;
+  const refusal = (epoch === undefined ? checkCanFreeze : checkCanExport)(state, slots, node);
+  if (refusal !== undefined) return refusal;
+  if (state.slots.leaving.size === 0) state.transferEpoch = Infinity;
+  if (epoch !== undefined) {
+    if (!state.isCurrent) return refuse(CUT_OFF);
+    if (epoch > maxAcceptedEpoch(state)) return refuse(INVALID_EPOCH);
+    state.currentEpoch = Math.max(state.currentEpoch, epoch);
+    state.transferEpoch = Math.min(state.transferEpoch, epoch);
+  }
+  for (const slot of slots) state.slots.leaving.set(slot, node);
+  step.saveWithoutFsync(); // a source that is killed and restarts must not serve the slots either
+  step.markTopologyChanged();
+  return OK;
+}
+
+/**
+ * Source: keeps the slots and serves them again.
+ * @param request `isInDoubt` is true if the target may have taken the slots before it failed
+ */
+export function releaseSlots(step: StepContext, { slots, isInDoubt }: Request<"releaseSlots">): Answer {
+  const { state } = step;
+  const { leaving } = state.slots;
+  const kept = slots.filter((slot) => leaving.has(slot));
+  const [first] = kept;
+  if (first === undefined) return OK;
+  if (isInDoubt) {
+    const reserved = reserveEpoch(step, kept, leaving.get(first)!);
+    if ("error" in reserved) return reserved;
+    step.beginDurableChange();
+    useEpoch(step, Number(reserved.status));
+  }
+  for (const slot of kept) leaving.delete(slot);
+  step.saveSoon();
+  step.markTopologyChanged();
+  return OK;
+}
+
+/** Returns the error that prevents importing these slots from `source`, or undefined if there is none. */
+export function checkCanImport(
+  { nodes, slots, myself, manual, isLoading, isCurrent }: Readonly<ClusterState>,
+  moved: readonly number[],
+  source: NodeId,
+): Refusal | undefined {
+  const sourceNode = nodes.get(source);
+  if (!isMaster(myself)) return refuse("Target node is not a master");
+  if (isLoading) return refuse("Target node is loading its data");
+  if (!isCurrent) return refuse(CUT_OFF);
+  if (manual.phase !== "idle") return refuse(FAILOVER);
+  if (sourceNode !== undefined && hasFailed(sourceNode)) return refuse("Source node has failed"); // its replica will take over the slots
+  for (const slot of moved) {
+    if (slots.owner(slot)?.id !== source)
+      return refuse(`Slot ${slot} is not owned by the source node, according to the target node`);
+    if (slots.importing.has(slot)) return refuse(`Slot ${slot} is already being imported`);
+  }
+  return undefined;
+}
+
+/** Target: takes ownership of the slots, if the source still owns them. */
+export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"takeSlots">): Answer {
+  const { state } = step;
+  const refusal = checkCanImport(state, slots, source);
+  if (refusal !== undefined) return refusal;
+  // The reservation has expired, or this node has taken a later epoch for other slots.
+  if (!isReserved(step, epoch)) return SPENT;
+  // The source deletes its keys once it learns of this, so the new ownership must survive a power failure.
+  step.beginDurableChange();
+  useEpoch(step, epoch);
+  for (const slot of slots) {
+    state.slots.close(slot);
+    state.slots.assign(slot, state.myself);
+  }
+  step.markTopologyChanged();
+  return OK;
+}
+
+/** Source: applies the target's confirmation that it has taken the slots. */
+export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request<"giveSlots">): Answer {
+  const { state } = step;
+  const node = state.nodes.get(id);
+  const given = slots.filter((slot) => state.slots.leaving.get(slot) === id);
+  if (node === undefined || given.length === 0) return OK; // the target's claim has already arrived over the bus
+  if (epoch > maxAcceptedEpoch(state)) return refuse(INVALID_EPOCH);
+  // Add only the transferred slots. The target announces its own epoch and other slots, some of which it may
+  // be exporting right now.
+  const claimed = state.slots.claimedBy(node);
+  for (const slot of given) addSlot(claimed, slot);
+  applyClaim(step, node, epoch, claimed, false);
+  return OK;
+}
+
+/**
+ * Target: returns the reply to a source that asks whether these slots were taken: `TAKEN epoch`, or `NEVER`
+ * if they were not and never will be.
+ * @returns undefined if a third node owns them by now; the source will learn that from the owner
+ */
+export function outcomeOf(
+  state: Readonly<ClusterState>,
+  moved: readonly number[],
+  source: NodeId,
+): string | undefined {
+  const { myself, slots } = state;
+  const owners = new Set(moved.map((slot) => slots.owner(slot)));
+  if (owners.size === 1 && owners.has(myself)) return `TAKEN ${myself.configEpoch}`;
+  const isStillAtSource = [...owners].some((owner) => owner === undefined || owner.id === source);
+  return isStillAtSource ? "NEVER" : undefined;
+}
+
+/** The status of slots that the source has frozen, according to this node's view of the cluster. */
+export type TransferStatus =
+  /** Another node owns the slots. */
+  | "given"
+  /** The target is alive and must be asked. */
+  | "open"
+  /** The target has failed or was forgotten, so it will not take the slots. */
+  | "abandoned"
+  /** The target appears to be gone, but this node is cut off and cannot be sure. */
+  | "unknown"
+  /** This node is no longer the master of the slots, so there is nothing for it to decide. */
+  | "moot";
+
+export function transferStatusOf(
+  { nodes, slots, myself, isCurrent }: Readonly<ClusterState>,
+  moved: readonly number[],
+  id: NodeId,
+): TransferStatus {
+  const target = nodes.get(id);
+  if (!moved.some((slot) => slots.leaving.has(slot))) {
+    const owner = slots.owner(moved[0] ?? 0);
+    if (owner === target || (isMaster(myself) && owner !== myself)) return "given";
+    return "moot";
+  }
+  if (target !== undefined && !hasFailed(target)) return "open";
+  return isCurrent ? "abandoned" : "unknown";
+}
+
+/** Makes a reserved epoch this node's configEpoch and announces it immediately. */
+function useEpoch(step: StepContext, epoch: number): void {
+  const { state } = step;
+  state.reservations.delete(epoch);
+  state.currentEpoch = Math.max(state.currentEpoch, epoch);
+  state.myself.configEpoch = epoch;
+  step.pending.announce = true;
+  step.log("warning", `New configEpoch set to ${epoch}`);
+}

@@ -1,0 +1,190 @@
+// Batches the socket writes of one event-loop iteration, and flushes them after all readable sockets have
+// been read. Waking a peer costs more than the write itself. The first write of a batch wakes its peer, and
+// the other writes are done by the time that peer is scheduled, so under load many connections share one
+// wakeup.
+//
+// With a single active connection, batching would only add latency, so its writes go out directly. One
+// iteration is still batched periodically, to detect whether more connections have become active.
+import { setImmediate } from "./time/real-time.ts";
+import { copyBytes } from "../resp/copies.ts";
+import { soon } from "./clock.ts";
+import { FaultDomain } from "./fault-domain.ts";
+import { yieldCpu } from "./scheduling.ts";
+
+/** The destination of buffered bytes, normally a connection. */
+export interface Outlet {
+  /** Writes the bytes in [from, to); the caller may reuse them. */
+  write(bytes: Uint8Array, from: number, to: number): void;
+}
+
+/** Buffers the output of connections until it is written. */
+export interface OutputBuffer {
+  /** Buffers bytes for a later write. Returns false if the caller must write them now. */
+  take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean;
+  /** Calls `then` once everything buffered so far has been written. */
+  afterAll(then: () => void): void;
+}
+
+const CAPACITY_BYTES = 262_144;
+/** Larger writes bypass the batch, because copying them costs more than batching saves. */
+const LONG_BYTES = 16_384;
+/** With a single active connection, an iteration is batched again after this many direct writes. */
+const MAX_DIRECT_WRITES = 32;
+
+/** A buffer of consecutive byte runs, each with its destination. */
+export class GatheredOutput {
+  readonly #bytes: Uint8Array;
+  readonly #outlets: Outlet[] = [];
+  /** End offset of each run. */
+  readonly #ends: number[] = [];
+  #length = 0;
+
+  constructor(private readonly capacityBytes = CAPACITY_BYTES) {
+    this.#bytes = new Uint8Array(capacityBytes);
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  get isShared(): boolean {
+    return this.#outlets.length > 1;
+  }
+
+  /** True if the buffer has the default capacity, so it is worth keeping for reuse. */
+  get hasDefaultCapacity(): boolean {
+    return this.capacityBytes === CAPACITY_BYTES;
+  }
+
+  /** Appends bytes for a destination. Returns false if they do not fit. */
+  add(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
+    if (this.#length + to - from > this.capacityBytes) return false;
+    this.#length = copyBytes(bytes, from, to, this.#bytes, this.#length);
+    const last = this.#outlets.length - 1;
+    if (last >= 0 && this.#outlets[last] === outlet) {
+      this.#ends[last] = this.#length;
+    } else {
+      this.#outlets.push(outlet);
+      this.#ends.push(this.#length);
+    }
+    return true;
+  }
+
+  /**
+   * Writes all runs and empties the buffer. Writing never re-enters this buffer, because a socket reports its
+   * close in a separate event.
+   * @param next another buffer that is offered each run first
+   */
+  write(next?: OutputBuffer): void {
+    if (this.#length === 0) return;
+    const outlets = this.#outlets;
+    let from = 0;
+    for (let i = 0; i < outlets.length; i++) {
+      const to = this.#ends[i]!;
+      const outlet = outlets[i]!;
+      if (next?.take(outlet, this.#bytes, from, to) !== true) outlet.write(this.#bytes, from, to);
+      from = to;
+    }
+    this.#clear();
+  }
+
+  /** Discards all runs and adds their destinations to `outlets`. */
+  drop(outlets: Set<Outlet>): void {
+    for (const outlet of this.#outlets) outlets.add(outlet);
+    this.#clear();
+  }
+
+  #clear(): void {
+    this.#outlets.length = 0;
+    this.#ends.length = 0;
+    this.#length = 0;
+  }
+}
+
+export class WriteBatch implements OutputBuffer {
+  /** Hooks that run before any output is written. */
+  #beforeWriteHooks: readonly (() => void)[] = [];
+  readonly #gathered = new GatheredOutput();
+  /** True while a flush is scheduled for the end of this iteration. */
+  #isOpen = false;
+  #isShared = true;
+  #directWrites = 0;
+
+  take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
+    if (!this.#isShared && !this.#isOpen && ++this.#directWrites < MAX_DIRECT_WRITES) {
+      this.#prepare();
+      return false;
+    }
+    if (to - from > LONG_BYTES) {
+      this.flush();
+      return false;
+    }
+    if (!this.#gathered.add(outlet, bytes, from, to)) {
+      this.flush();
+      this.#gathered.add(outlet, bytes, from, to);
+    }
+    if (!this.#isOpen) {
+      this.#isOpen = true;
+      setImmediate(this.#end);
+    }
+    return true;
+  }
+
+  afterAll(then: () => void): void {
+    this.flush();
+    then();
+  }
+
+  /**
+   * Registers a hook that runs before any output is written, until the current fault domain ends. This allows
+   * a log such as the AOF to be written before the replies to its changes are sent.
+   * @returns a function that removes the hook
+   */
+  beforeWrite(work: () => void): () => void {
+    const domain = FaultDomain.current;
+    const prepare = (): void => (domain === undefined ? work() : domain.repeat(work));
+    this.#beforeWriteHooks = [...this.#beforeWriteHooks, prepare];
+    const abort = (): void => {
+      this.#beforeWriteHooks = this.#beforeWriteHooks.filter((other) => other !== prepare);
+    };
+    const resource = { abort };
+    domain?.own(resource);
+    return () => {
+      domain?.disown(resource);
+      abort();
+    };
+  }
+
+  /** Writes everything buffered so far. */
+  flush(): void {
+    this.#prepare();
+    this.#gathered.write();
+  }
+
+  #prepare(): void {
+    for (const prepare of this.#beforeWriteHooks) prepare();
+  }
+
+  readonly #end = (): void => {
+    this.#isOpen = false;
+    this.#isShared = this.#gathered.isShared;
+    this.#directWrites = 0;
+    this.flush();
+  };
+}
+
+/** The write batch of this process, shared by all its nodes. */
+export const writeBatch = new WriteBatch();
+
+/**
+ * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use it
+ * for the steps of long-running work. With `soon` alone, the batch would be flushed after the step, and the
+ * buffered replies would wait for it.
+ */
+export function afterReplies(step: () => void): void {
+  soon(() => {
+    writeBatch.flush();
+    yieldCpu(); // with few cores, a client that was just answered may be waiting for this core
+    step();
+  });
+}

@@ -1,0 +1,68 @@
+// Control records that inform replicas and the AOF about atomic slot migrations. Each record is the single
+// argument of an ECHO in the replication stream, so it has no effect on a server that does not understand it,
+// such as redis-server:
+//
+//   slotmesh:arriving          after SELECT 0, until the next SELECT: the keys belong to slots that are being imported
+//   slotmesh:departed          the same, for slots that have been exported
+//   slotmesh:arrived 0-99 205  this node now owns these slots and their keys
+//   slotmesh:leaving id 0-99   ownership of these slots is being transferred to node `id`
+//   slotmesh:staying 0-99 205  no ownership transfer of these slots is in progress (any more)
+//   slotmesh:left 0-99 205     another node now owns these slots: their keys are hidden from clients and will be deleted
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import type { NodeId } from "../cluster/bus/message.ts";
+import { rangesOf, rangeText } from "../cluster/bus/slot-bitmap.ts";
+import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
+import { stagingDatabase } from "../rdb/staging-databases.ts";
+
+export type ControlRecord =
+  | { readonly type: "database"; readonly database: number }
+  | { readonly type: "arrived" | "left" | "staying"; readonly slots: readonly number[] }
+  | { readonly type: "leaving"; readonly slots: readonly number[]; readonly target: NodeId };
+
+const PATTERN = /^slotmesh:(?:(arrived|left|staying)|leaving ([0-9a-f]{40}))((?: \d{1,5}(?:-\d{1,5})?)+)$/;
+
+export function formatControlRecord(record: Exclude<ControlRecord, { type: "database" }>): string {
+  const target = record.type === "leaving" ? ` ${record.target}` : "";
+  return `${CONTROL_RECORD_PREFIX}${record.type}${target} ${formatSlots(record.slots)}`;
+}
+
+/** Parses a control record. Returns undefined if the text is not one of these records. */
+export function parseControlRecord(text: string): ControlRecord | undefined {
+  const database = text.startsWith(CONTROL_RECORD_PREFIX)
+    ? stagingDatabase(text.slice(CONTROL_RECORD_PREFIX.length))
+    : undefined;
+  if (database !== undefined) return { type: "database", database };
+  const [, type, target, ranges] = PATTERN.exec(text) ?? [];
+  if (ranges === undefined) return undefined;
+  const slots = parseSlots(ranges);
+  if (target !== undefined) return { type: "leaving", slots, target };
+  return { type: type as "arrived" | "left" | "staying", slots };
+}
+
+/** Formats slots as ranges, for example `0-99 205`. */
+export function formatSlots(slots: readonly number[]): string {
+  return rangesOf(slots).map(rangeText).join(" ");
+}
+
+export function parseSlots(text: string): number[] {
+  const slots: number[] = [];
+  for (const range of text.split(" ").filter((each) => each !== "")) {
+    const [first = NaN, last = first] = range.split("-").map(Number);
+    for (let slot = first; slot <= Math.min(last, SLOT_COUNT - 1); slot++) slots.push(slot);
+  }
+  return slots;
+}
+
+/**
+ * Groups slots by their target node.
+ * @param targets target node of each slot
+ */
+export function slotsByTarget(targets: ReadonlyMap<number, NodeId>): ReadonlyMap<NodeId, readonly number[]> {
+  const byTarget = new Map<NodeId, number[]>();
+  for (const [slot, target] of targets) {
+    const slots = byTarget.get(target);
+    if (slots === undefined) byTarget.set(target, [slot]);
+    else slots.push(slot);
+  }
+  return byTarget;
+}

@@ -1,0 +1,215 @@
+// When copies for replicas begin, and who shares one. A copy begins as soon as somebody asks; who comes while its beginning
+// is still kept shares it, who comes later shares the next, which begins when this one has been produced, or beside it for
+// those that have waited for long. Where
+// `repl-diskless-sync-delay` says so, a copy waits that long for more replicas, or until there are
+// `repl-diskless-sync-max-replicas`.
+import { monotonicUs, nowMs } from "../../io/clock.ts";
+import { afterReplies } from "../../io/write-batch.ts";
+import { randomHex } from "../../io/random.ts";
+import type { History } from "../../replication/history.ts";
+import { type InSyncReplicas, isInSync } from "../../replication/in-sync-replicas.ts";
+import type { SnapshotSource } from "../../rdb/snapshot.ts";
+import { isDataError } from "../persistence/load-errors.ts";
+import { type FullSyncOrigin, FullSync } from "./full-sync.ts";
+import type { ReplicaLink } from "./replica-link.ts";
+import type { ReplicationHost } from "./host.ts";
+
+/** Microseconds a snapshot may take of the event loop at a time. */
+const BUDGET_US = 1000;
+/** Copies that replicas have not taken to the end; while there are so many, no other begins. */
+const MAX_FULL_SYNCS = 4;
+/** Replicas that have waited so long are not kept waiting any more by those that take the copy before them. */
+const URGENT_MS = 5000;
+
+interface Waiter {
+  readonly sinceMs: number;
+  /** Told when it has its share. */
+  readonly onStarted: (origin: FullSyncOrigin) => void;
+}
+
+export class FullSyncScheduler {
+  readonly #fullSyncs = new Set<FullSync>();
+  readonly #waiting = new Map<ReplicaLink, Waiter>();
+  #isScheduled = false;
+
+  constructor(
+    private readonly host: ReplicationHost,
+    private readonly history: History,
+    private readonly parts: {
+      /** The database the stream of our own master is in; undefined = we have no master. */
+      streamDatabase(): number | undefined;
+      /** Whom our own stream has named last, with cluster-write-acks. */
+      inSyncReplicas(): InSyncReplicas | undefined;
+      /** There is more to be sent. */
+      onData(): void;
+    },
+  ) {}
+
+  /** What is kept of copies until replicas have taken it. */
+  get memoryBytes(): number {
+    let total = 0;
+    for (const fullSync of this.#fullSyncs) total += fullSync.bytes.memoryBytes;
+    return total;
+  }
+
+  /** Gives a replica its share of a copy, at once if one can be had. @param begun told when it has it */
+  request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
+    link.phase = "waiting";
+    this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
+    if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#captureOrigin(NO_KEYS)), [link]);
+    for (const fullSync of this.#fullSyncs)
+      if (this.#canJoin(fullSync, link)) return this.#begin(fullSync, [link]);
+    this.#beginIfDue();
+  }
+
+  /** A replica has all of its copy, or is gone. */
+  leave(link: ReplicaLink): void {
+    this.#waiting.delete(link);
+    for (const fullSync of this.#fullSyncs) {
+      if (!fullSync.links.includes(link)) continue;
+      fullSync.leave(link);
+      if (fullSync.links.length === 0) this.#drop(fullSync);
+    }
+    this.wake();
+  }
+
+  /**
+   * A replica has taken something, or time has passed: copies may begin or go on, behind the batch at hand. A copy never
+   * begins within one, where a transaction may have changed keys and not logged it yet.
+   */
+  wake(): void {
+    if (this.#isScheduled || !this.#hasWork) return;
+    this.#isScheduled = true;
+    afterReplies(() => {
+      this.#isScheduled = false;
+      this.#beginIfDue();
+      this.#produce();
+    });
+  }
+
+  get #hasWork(): boolean {
+    if (this.#waiting.size > 0 && this.#fullSyncs.size < MAX_FULL_SYNCS) return true;
+    return this.#producing().some((fullSync) => fullSync.mayProduce(this.#isUrgent));
+  }
+
+  #producing(): readonly FullSync[] {
+    return [...this.#fullSyncs].filter((fullSync) => !fullSync.isDone);
+  }
+
+  /** Somebody has waited for long. */
+  get #hasOverdueReplica(): boolean {
+    for (const { sinceMs } of this.#waiting.values()) return nowMs() - sinceMs > URGENT_MS;
+    return false;
+  }
+
+  /** Somebody has waited for long, and no other copy can be begun. */
+  get #isUrgent(): boolean {
+    return this.#fullSyncs.size >= MAX_FULL_SYNCS && this.#hasOverdueReplica;
+  }
+
+  #beginIfDue(): void {
+    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.host.scripting.hasPartialWrites) return;
+    if (this.#producing().length > 0 && !this.#hasOverdueReplica) return;
+    const { config } = this.host;
+    const delayMs = config.number("repl-diskless-sync-delay") * 1000;
+    const maxReplicas = config.number("repl-diskless-sync-max-replicas");
+    for (const { sinceMs } of this.#waiting.values()) {
+      const isDue = nowMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
+      if (!isDue) return;
+      const fullSync = new FullSync(this.host, this.#captureOrigin(this.host.snapshots.source));
+      return this.#begin(fullSync, [...this.#waiting.keys()]);
+    }
+  }
+
+  #captureOrigin(source: SnapshotSource): FullSyncOrigin {
+    const { backlog } = this.host;
+    const database = this.parts.streamDatabase();
+    // A reader that begins here must be told the database; in our master's stream nothing can be inserted.
+    if (database === undefined) backlog.forgetDatabase();
+    return {
+      replId: this.history.replId,
+      offset: backlog.end,
+      database: database ?? 0,
+      inSyncReplicas: database === undefined ? this.parts.inSyncReplicas() : undefined,
+      createdAtMs: nowMs(),
+      mark: randomHex(20),
+      source,
+    };
+  }
+
+  /** Whether a copy can still be had, and the log from its cut on. */
+  #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
+    const { replId, offset, inSyncReplicas, source } = fullSync.origin;
+    if (isInSync(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
+    if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.history.replId) return false;
+    return link.rdbOnly || offset >= this.host.backlog.start;
+  }
+
+  #begin(fullSync: FullSync, links: readonly ReplicaLink[]): void {
+    const { backlog, snapshots } = this.host;
+    const hasKeys = fullSync.origin.source !== NO_KEYS;
+    if (!this.#fullSyncs.has(fullSync)) {
+      this.#fullSyncs.add(fullSync);
+      if (hasKeys)
+        snapshots.add(fullSync.snapshot, {
+          onFailed: (error) => this.#failed(fullSync, error),
+          isWaitedFor: () => this.wake(),
+        });
+    }
+    for (const link of links) {
+      const waiter = this.#waiting.get(link);
+      this.#waiting.delete(link);
+      try {
+        link.beginFullSync(
+          fullSync.addReplica(link),
+          link.rdbOnly ? undefined : backlog.open("replica", fullSync.origin.offset),
+        );
+        if (!hasKeys) fullSync.produce(() => true, true);
+      } catch (error) {
+        if (!isDataError(error)) throw error;
+        link.client.close(`full SYNC failed: ${error.message}`);
+        continue;
+      }
+      waiter?.onStarted(fullSync.origin);
+    }
+    if (fullSync.links.length === 0) this.#drop(fullSync);
+    this.wake();
+  }
+
+  /** Each copy that may go on has its part of the time. */
+  #produce(): void {
+    const isUrgent = this.#isUrgent;
+    const due = this.#producing().filter((fullSync) => fullSync.mayProduce(isUrgent));
+    for (const fullSync of due) {
+      const endUs = monotonicUs() + BUDGET_US / due.length;
+      try {
+        fullSync.produce(() => monotonicUs() < endUs, isUrgent);
+      } catch (error) {
+        this.#failed(fullSync, error);
+        continue;
+      }
+      if (fullSync.isDone) this.host.snapshots.remove(fullSync.snapshot);
+    }
+    if (due.length === 0) return;
+    this.parts.onData();
+    this.wake();
+  }
+
+  #failed(fullSync: FullSync, error: unknown): void {
+    if (!isDataError(error)) throw error;
+    this.#drop(fullSync);
+    for (const link of fullSync.links) link.client.close(`full SYNC failed: ${error.message}`);
+  }
+
+  #drop(fullSync: FullSync): void {
+    this.#fullSyncs.delete(fullSync);
+    this.host.snapshots.remove(fullSync.snapshot);
+    fullSync.close();
+  }
+}
+
+const NO_KEYS: SnapshotSource = {
+  databases: () => [],
+  sizes: () => ({ keys: 0, expires: 0 }),
+  begin: () => undefined,
+};

@@ -1,0 +1,151 @@
+// In-process fuzzers for the RDB file reader.
+//
+// - `RdbFileFuzzer` generates malformed files with a valid checksum. The reader must either reject a file
+//   with a proper error or load consistent values.
+// - `RdbChecksumFuzzer` corrupts valid files after the checksum is computed. The reader must reject every
+//   one.
+import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
+import { RdbReader } from "../../../src/rdb/reader.ts";
+import { isDataError } from "../../../src/server/persistence/load-errors.ts";
+import { InProcess } from "../inprocess.ts";
+import { Random } from "../random.ts";
+import { text } from "../rdbforms.ts";
+import { type Fuzzer, drainLazyFree, usedWhenEmpty } from "./fuzzer.ts";
+import { mutated } from "./mutations.ts";
+import { checkValue } from "./probes.ts";
+import { Seeds } from "./seeds.ts";
+
+const STRIDE = 6007;
+const DATABASES = 16;
+const CHECKSUM = 8;
+
+/** RDB opcodes with valid and invalid operands, for insertion before keys. */
+const OPCODES: readonly (readonly number[])[] = [
+  [250, ...text("redis-ver"), ...text("7.0.15")],
+  [250, ...text("repl-offset"), ...text("-99999999999999999999")],
+  [250, 0xc0, 1, 0xc2, 255, 255, 255, 127],
+  [251, 3, 1],
+  [251, 0x81, 255, 255, 255, 255, 255, 255, 255, 255, 1],
+  [251, 0x80, 255, 255, 255, 255, 0x80, 255, 255, 255, 255],
+  [254, 0],
+  [254, 0x40, 15],
+  [254, 0x80, 0, 0, 255, 255],
+  [252, 0, 0, 0, 0, 0, 0, 0, 0],
+  [252, 255, 255, 255, 255, 255, 255, 255, 127],
+  [252, 255, 255, 255, 255, 255, 255, 255, 255],
+  [253, 255, 255, 255, 127],
+  [248, 0x81, 0, 255, 255, 255, 255, 255, 255, 255],
+  [249, 255],
+  [244, 1, 2, 3],
+  [245, 0],
+  [247, 1, 2, 3],
+  [255],
+];
+
+export class RdbFileFuzzer implements Fuzzer {
+  readonly executor = new InProcess({ protocol: 2 });
+
+  readonly #seeds: Seeds;
+
+  constructor(readonly seed: number) {
+    this.#seeds = new Seeds(this.executor, new Random(seed), () => {});
+    drainLazyFree(this.executor);
+  }
+
+  /** Returns the file for case `index`. */
+  file(index: number): Uint8Array {
+    const random = new Random(this.seed + index * STRIDE);
+    const other = this.body(random);
+    const body = this.body(random);
+    const wrong = mutated(random, body, other);
+    return this.withChecksum(
+      Buffer.concat([wrong, random.chance(0.9) ? Buffer.from([255]) : Buffer.alloc(0)]),
+    );
+  }
+
+  /** Returns the bytes with their CRC-64 appended. */
+  protected withChecksum(whole: Uint8Array): Buffer {
+    const all = Buffer.concat([whole, Buffer.alloc(CHECKSUM)]);
+    all.writeBigUInt64LE(this.executor.rdb.crc64(0n, whole), whole.length);
+    return all;
+  }
+
+  run(index: number): boolean {
+    const random = new Random(this.seed + index * STRIDE + 1);
+    const file = this.file(index);
+    const isLoaded = this.#load(file, random);
+    if (isLoaded) this.#check();
+    for (let database = 0; database < DATABASES; database++)
+      if (this.executor.keys.size(database) > 0) this.executor.keys.flush(database);
+    drainLazyFree(this.executor);
+    return isLoaded;
+  }
+
+  #check(): void {
+    const names: Uint8Array[] = [];
+    this.executor.keys.keys((key) => names.push(this.executor.memory.copy(key)));
+    for (const name of names) checkValue(this.executor, name);
+  }
+
+  end(): number {
+    return usedWhenEmpty(this.executor);
+  }
+
+  /** Feeds the file to the reader in chunks of random size. Returns false if it is rejected. */
+  #load(file: Uint8Array, random: Random): boolean {
+    const { memory, keys, rdb } = this.executor;
+    const parts = { memory, keys, rdb, loadedDatabases: DATABASES };
+    const shouldKeep = (): boolean => random.chance(0.9);
+    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.executor.memory.nowMs]); // if set, the engine can load keys in bulk
+    const sink = new KeyspaceSink(parts, { aux: () => {}, shouldKeep, keepsFromMs });
+    const reader = new RdbReader(sink, codecOf(rdb));
+    const longest = random.pick([1, 7, 100, 1e6]);
+    try {
+      for (let at = 0; at < file.length;) {
+        const length = random.between(1, longest);
+        reader.feed(file.subarray(at, at + length));
+        at += length;
+      }
+      reader.finish();
+      return true;
+    } catch (error) {
+      if (!isDataError(error)) throw error;
+      reader.abandon();
+      return false;
+    } finally {
+      memory.database = 0;
+    }
+  }
+
+  protected body(random: Random): Uint8Array {
+    const parts: Uint8Array[] = [Buffer.from(`REDIS00${random.pick(["10", "11", "12", "09", "05", "03"])}`)];
+    const count = random.between(1, 6);
+    for (let i = 0; i < count; i++) {
+      while (random.chance(0.3)) parts.push(Uint8Array.from(random.pick(OPCODES)));
+      const value = this.#seeds.any(random);
+      parts.push(value.subarray(0, 1), Uint8Array.from(text(`key${i}`)), value.subarray(1));
+    }
+    return Buffer.concat(parts);
+  }
+}
+
+export class RdbChecksumFuzzer extends RdbFileFuzzer {
+  override file(index: number): Uint8Array {
+    const random = new Random(this.seed + index * STRIDE);
+    const body = Buffer.concat([this.body(random), Buffer.from([255])]);
+    body.write("REDIS0010"); // old RDB versions have no checksum
+    const whole = this.withChecksum(body);
+    const damaged = Buffer.from(mutated(random, whole, whole));
+    // A mutation may change nothing, or zero the checksum and so disable it. Truncate the file instead in
+    // those cases, or if the header changed.
+    const isDetectable = !damaged.equals(whole) && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);
+    return isDetectable && damaged.subarray(0, 9).equals(whole.subarray(0, 9))
+      ? damaged
+      : whole.subarray(0, -1);
+  }
+
+  override run(index: number): boolean {
+    if (super.run(index)) throw new Error("a corrupted file was loaded");
+    return false;
+  }
+}
