@@ -13,7 +13,7 @@ const LOAD_MS = 60_000;
 /** Each write to a collection adds `ELEMENTS` random elements out of `RANGE` possible values. */
 const ELEMENTS = 5;
 const RANGE = 20;
-/** Fraction of the string writes that set a TTL. TTLs are at most `LIFE_MS`. */
+/** Fraction of the string writes that set a TTL. TTLs are at most `MAX_TTL_MS`. */
 const EXPIRING = 0.2;
 const MAX_TTL_MS = 120_000;
 

@@ -141,7 +141,7 @@ function hasFields(lp: usize, first: u32, fields: u32): bool {
     at = Listpack.next(at);
     const ptr = Args.ptr(i);
     const length = Args.length(i);
-    // `elementIs` compares strings shorter than 64 bytes directly. Other encodings need `seekText` first.
+    // `elementIs` compares strings shorter than 64 bytes directly. Other encodings need `setSearchText` first.
     const head = <u32>load<u8>(at);
     if (head < 0x80 || head >= 0xc0) setSearchText(ptr, length);
     if (!elementIs(at, ptr, length)) return false;

@@ -47,7 +47,7 @@ export abstract class NodesOut {
   }
 
   /**
-   * Saves the position: | isInside u32 | node index u32 | node address u32 | `nodesGone` counter u32 |
+   * Saves the position: | isInside u32 | node index u32 | node address u32 | `nodeGeneration` counter u32 |
    *
    * `resume` reuses the address only if the counter is unchanged, which means that no node has been moved or
    * freed. Otherwise it finds the node by index.

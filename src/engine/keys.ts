@@ -52,7 +52,7 @@ function encodingOf(shape: number): string | undefined {
   return type === abi.TYPE_ZSET && encoding === abi.ENCODING_RECORD ? "skiplist" : ENCODING_NAMES[encoding];
 }
 
-/** Formats a type and encoding, as returned by the engine's `shapeOf` and `inspect`. */
+/** Formats a type and encoding, as returned by the engine's `typeAndEncodingOf` and `inspect`. */
 export function shapeText(shape: number): string {
   return shape === 0 ? "no value" : `${TYPE_NAMES[shape & 7]}, ${encodingOf(shape)}`;
 }

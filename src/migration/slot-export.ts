@@ -34,7 +34,7 @@ export type ExportEvent =
   | { readonly type: "closed"; readonly reason: string }
   /**
    * A reply line from the target, without the line ending.
-   * @param behindBytes bytes written to the target since the request that this line answers
+   * @param lagBytes bytes written to the target since the request that this line answers
    */
   | { readonly type: "answered"; readonly line: string; readonly lagBytes: number }
   /** The whole snapshot has been written to the connection. */

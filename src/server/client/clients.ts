@@ -49,7 +49,7 @@ export class Clients {
   readonly #all = new Map<number, ClientConnection>();
   #lastId = 0;
   #peakResetAtMs = 0;
-  /** How often `measure` measures; undefined = every few seconds. */
+  /** How often `resetReplyPeaksIfDue` measures; undefined = every few seconds. */
   peakResetMs: number | undefined;
   /** Clients that said MONITOR. */
   monitorCount = 0;

@@ -175,7 +175,7 @@ export class Gates {
     return undefined;
   }
 
-  /** The request at hand is about to run. @param shut gates it needs that are closed, some of NEEDS_NOTICE among them */
+  /** The request at hand is about to run. @param shut gates it needs that are closed, some of PRE_RUN_GATES among them */
   beforeRun(closedGates: number, id: number, client: ClientConnection): void {
     // Any other client has waited for it.
     if ((closedGates & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
@@ -231,7 +231,7 @@ export class Gates {
     return (this.closed & NEEDS_MEMORY) !== 0 && context.maxMemoryBytes > 0 && !context.freeMemory(client);
   }
 
-  /** As `pass`, for a command of a script that has not written yet. The command cannot wait. */
+  /** As `checkAfterRouting`, for a command of a script that has not written yet. The command cannot wait. */
   checkInScript(closedGates: number): ReplyError | undefined {
     const { context } = this;
     if ((closedGates & NEEDS_WRITABLE) !== 0 && context.isReadOnlyReplica) return READ_ONLY_REPLICA;

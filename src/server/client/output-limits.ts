@@ -26,7 +26,7 @@ export class OutputLimits {
 
   /**
    * Closes a client that is over the hard limit, or has been over the soft one for too long.
-   * @param aheadBytes about to be sent
+   * @param pendingBytes about to be sent
    */
   check(client: ClientConnection, nowMs: number, pendingBytes = 0): void {
     const { kind } = client;

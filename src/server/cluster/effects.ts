@@ -41,7 +41,7 @@ export interface EffectParts {
 }
 
 export class ClusterEffects {
-  /** @param tellReplication has the machine hear how replication stands */
+  /** @param reportReplication has the machine hear how replication stands */
   constructor(
     private readonly parts: EffectParts,
     private readonly reportReplication: () => void,

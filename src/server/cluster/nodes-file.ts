@@ -24,7 +24,7 @@ export class NodesFile {
   #newest: string | undefined;
 
   /**
-   * @param isLasting false = what is saved is gone with this process anyway
+   * @param isDurable false = what is saved is gone with this process anyway
    * @param clock milliseconds; it never goes back
    */
   constructor(
@@ -85,7 +85,7 @@ export class NodesFile {
     }
   }
 
-  /** `note` will be called, by somebody who is in a hurry. Throws DiskError. */
+  /** `writeJournal` will be called, by somebody who is in a hurry. Throws DiskError. */
   prepare(): void {
     this.#journal.prepare(this.#fileText());
   }

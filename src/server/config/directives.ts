@@ -35,7 +35,7 @@ export interface Directive<V = unknown> {
   /** Set at run time only when somebody watches it, since nothing reads it after the start. */
   readonly watched: boolean;
   /**
-   * False = known from Redis or Valkey, but nothing here acts on it: any value but the default is refused. `moot` = nothing
+   * False = known from Redis or Valkey, but nothing here acts on it: any value but the default is refused. `ignored` = nothing
    * acts on it, and no client could tell: another value is accepted with a warning.
    */
   readonly supported: boolean | "ignored";

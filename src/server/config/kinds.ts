@@ -175,7 +175,7 @@ export function choice<const W extends string>(...options: readonly W[]): Kind<W
   };
 }
 
-/** Several of a set of words, as in `shutdown-on-sigterm nosave now`; `refuse` returns why some do not go together. */
+/** Several of a set of words, as in `shutdown-on-sigterm nosave now`; `validate` returns why some do not go together. */
 export function choices<const W extends string>(
   options: readonly W[],
   validate: (words: readonly W[]) => string | undefined,
@@ -196,7 +196,7 @@ export function choices<const W extends string>(
   };
 }
 
-/** Any bytes but NUL, where Redis would end the value without a word; `refuse` returns why others will not do. */
+/** Any bytes but NUL, where Redis would end the value without a word; `validate` returns why others will not do. */
 export function string(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
   return anyBytes((word) => (word.includes("\0") ? "argument must not contain a NUL byte" : validate(word)));
 }
@@ -206,7 +206,7 @@ export function fileName(validate: (word: string) => string | undefined = () => 
   return string((word) => (isUnicode(word) ? validate(word) : "a file name must be valid UTF-8"));
 }
 
-/** Any bytes; `refuse` returns why they will not do. */
+/** Any bytes; `validate` returns why they will not do. */
 export function anyBytes(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
   return {
     parse(words) {
@@ -219,7 +219,7 @@ export function anyBytes(validate: (word: string) => string | undefined = () => 
   };
 }
 
-/** A list of words, as `bind` takes. @param tooMany said when there are more than `limit` */
+/** A list of words, as `bind` takes. @param tooManyMessage said when there are more than `limit` */
 export function list(limit: number, tooManyMessage: string): Kind<readonly string[]> {
   return {
     takesMultipleWords: true,

@@ -66,7 +66,7 @@ export function printable(text: string): string {
 
 /**
  * Parses lines. Empty lines, comments and refused lines are left out.
- * @param whereIs where a line of this number stands
+ * @param locate where a line of this number stands
  */
 export function readLines(
   texts: readonly string[],

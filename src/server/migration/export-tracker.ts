@@ -42,7 +42,7 @@ export class ExportTracker {
       this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
   }
 
-  /** This slot is being imported again. Its keys may be the only copy, so `settle` must not delete them. */
+  /** This slot is being imported again. Its keys may be the only copy, so `recover` must not delete them. */
   noteImport(slot: number): void {
     this.#targets.delete(slot);
   }

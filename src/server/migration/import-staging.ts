@@ -89,7 +89,7 @@ export class ImportStaging {
 
   /**
    * Whatever is left here of these slots, which are another node's, is gone at once. Slots without keys are dealt with as well, unlike in
-   * `clear`: a deletion that is still due for one would take the keys that arrive next.
+   * `clearStep`: a deletion that is still due for one would take the keys that arrive next.
    */
   clearNow(slots: readonly number[]): void {
     const { exportTracker, frame, slotDeletions, snapshots } = this.parts;
@@ -105,8 +105,8 @@ export class ImportStaging {
 
   /**
    * Begins to take the keys of slots that are empty here.
-   * @param stream runs requests in ARRIVING_DATABASE
-   * @param takeRest gets what follows the copy, whose memory may be used again; without it nothing may
+   * @param stream runs requests in IMPORTING_DATABASE
+   * @param onRest gets what follows the copy, whose memory may be used again; without it nothing may
    */
   open(stream: ClientConnection, onRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
     const run = (request: Uint8Array): void => {
@@ -116,7 +116,7 @@ export class ImportStaging {
     return new SnapshotLoader(this.parts, run, onRest);
   }
 
-  /** Runs requests of the source's stream, in ARRIVING_DATABASE: what has expired there is deleted when the source says so. */
+  /** Runs requests of the source's stream, in IMPORTING_DATABASE: what has expired there is deleted when the source says so. */
   run<T>(work: () => T): T {
     return this.parts.memory.withExpired(EXPIRED_ALIVE, work);
   }

@@ -20,7 +20,7 @@ export class SlotLog extends SharedBytes implements RecordReader {
   /** Of a transaction: whether anything of it is for these slots. */
   #unit: "none" | "expected" | "begun" = "none";
 
-  /** @param isMoved by slot: 1 = it is one of them */
+  /** @param isMigrating by slot: 1 = it is one of them */
   constructor(
     private readonly isMigrating: Uint8Array,
     private readonly listener: SlotLogListener,

@@ -313,7 +313,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   /**
    * This node decides about its keys from here on, after a start or a failover. Where it, or the master it follows no more, was
    * handing slots over, nobody is served them until whoever was to have them has said whether it does.
-   * @param handedOver by slot, who was to have it
+   * @param pendingTransfers by slot, who was to have it
    */
   recover(pendingTransfers: ReadonlyMap<number, NodeId>): void {
     soon(() => {

@@ -8,7 +8,7 @@ export class DataFileLock {
   readonly #inUse: string;
 
   /**
-   * @param host `isLasting`: false = nobody else knows the directory, which was made for one run
+   * @param host `isDurable`: false = nobody else knows the directory, which was made for one run
    * @param directive what names the file
    */
   constructor(
@@ -27,7 +27,7 @@ export class DataFileLock {
     this.#lock = { path, release: lock.release };
   }
 
-  /** As `hold`, but only another node is an obstacle: what else is wrong shows when the file is written. */
+  /** As `acquire`, but only another node is an obstacle: what else is wrong shows when the file is written. */
   acquireForReading(path: string): void {
     try {
       this.acquire(path);

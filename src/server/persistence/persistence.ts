@@ -150,7 +150,7 @@ export class NodePersistence implements Persistence {
     return true;
   }
 
-  /** @param isLast for the end of the node, uncounted. As with `save`, a failure leaves writes alone if the node goes on */
+  /** @param isFinal for the end of the node, uncounted. As with `save`, a failure leaves writes alone if the node goes on */
   saveInBackground(isFinal = false): boolean {
     if (this.#running !== undefined) return false;
     const { host } = this;
@@ -261,7 +261,7 @@ export class NodePersistence implements Persistence {
   }
 
   /**
-   * Begins to load the append-only file where it is on, or the dump, if there is one: `goOnLoading` does it. A dump that was
+   * Begins to load the append-only file where it is on, or the dump, if there is one: `continueLoading` does it. A dump that was
    * saved after the append-only file was turned off goes before it. Throws StartError when it cannot be read.
    * @param isMaster keys that have expired are left out, where nobody else decides when they do
    * @param begun told of the history the data is part of, before the first key

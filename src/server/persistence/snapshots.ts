@@ -92,7 +92,7 @@ export class Snapshots {
     return !mayRun;
   }
 
-  /** As `holds` for a request that cannot wait: one of our master's stream. */
+  /** As `postpones` for a request that cannot wait: one of our master's stream. */
   beforeWrite(id: number): void {
     this.parts.router.eachWrittenKey(id, undefined, (key) => {
       if (key !== undefined) this.prepare(key, true);

@@ -26,7 +26,7 @@ import { errorBytes } from "./shards/reply-collector.ts";
 import { unsubscribeAll, noSubscriptions } from "./subscribing.ts";
 import { Transaction } from "./transaction.ts";
 
-/** Requests that may be without an answer at a time, at most and at least: as many as give `MOST_BYTES` of answers. */
+/** Requests that may be without an answer at a time, at most and at least: as many as give `BACKPRESSURE_BYTES` of answers. */
 const MAX_PENDING_REPLIES = 10_000;
 const MIN_PENDING_REPLIES = 64;
 /** Answers that were not read, or requests that a shard has not taken: with more of them no more requests are taken. */
@@ -369,7 +369,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /**
    * Sends the request at hand on a connection of this client alone, where it could overtake others: none is without an answer,
    * and those behind it wait for its own.
-   * @param isWaiting it may take as long as it likes
+   * @param isBlocking it may take as long as it likes
    */
   forwardDedicated(partition: number, isBlocking: boolean): void {
     if (isBlocking && this.#hasInputEnded) return this.finish();

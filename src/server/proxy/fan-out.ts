@@ -59,7 +59,7 @@ export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
 
 /**
  * Sends the request at hand to every shard.
- * @param mayMiss those that cannot be reached are left out, as long as there is another; not for merges that heed the order
+ * @param skipsUnreachable those that cannot be reached are left out, as long as there is another; not for merges that heed the order
  */
 export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
   const bytes = client.request();

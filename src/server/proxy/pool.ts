@@ -140,7 +140,7 @@ export class Pool {
     connection.close();
   }
 
-  /** @param hasEnded it was the client's will */
+  /** @param isCleanClose it was the client's will */
   onClientClosed(client: ProxyClient, isCleanClose: boolean): void {
     if (!this.clients.delete(client)) return;
     if (isCleanClose) this.#endedCount++;

@@ -181,7 +181,7 @@ class TransactionAttempt {
   #redirect: string | undefined;
   #tries = 0;
 
-  /** @param mayRepeat whether it overtakes nothing when it is sent again later */
+  /** @param claimRetry whether it overtakes nothing when it is sent again later */
   constructor(
     private readonly client: ProxyClient,
     private readonly requests: readonly Uint8Array[],

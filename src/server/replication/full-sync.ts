@@ -124,7 +124,7 @@ export class FullSync {
 
   /**
    * Goes on with the snapshot.
-   * @param mayGoOn whether there is time
+   * @param hasTime whether there is time
    * @param isUrgent others wait for a copy that cannot begin before this one ends: slow replicas are not waited for
    */
   produce(hasTime: () => boolean, isUrgent: boolean): void {

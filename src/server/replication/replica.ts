@@ -428,7 +428,7 @@ export class ReplicationReplica {
     this.feed({ type: "acknowledge" });
   }
 
-  /** All of the unapplied bytes but the last `kept` have been applied. */
+  /** All of the unapplied bytes but the last `unappliedBytes` have been applied. */
   #advanceOffset(unappliedBytes: number): void {
     let index = 0;
     while (this.#unappliedBytes > unappliedBytes) {

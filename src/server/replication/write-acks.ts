@@ -76,7 +76,7 @@ export class WriteAcks implements OutputBuffer {
     });
   }
 
-  /** See HeldWrites. */
+  /** See CommitTracker. */
   get inSyncReplicas(): InSyncReplicas | undefined {
     return this.#writes.inSyncReplicas;
   }

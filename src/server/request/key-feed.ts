@@ -21,7 +21,7 @@ export interface KeyListener extends KeyChangeSink {
 
 export class KeyFeed implements KeyChangeSink {
   isActive = false;
-  /** Whose request runs; kept up to date only while `isOn`. */
+  /** Whose request runs; kept up to date only while `isActive`. */
   currentClient: ClientConnection | undefined;
   readonly #listeners: KeyListener[] = [];
 

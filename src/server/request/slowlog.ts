@@ -42,7 +42,7 @@ export class Slowlog implements SlowEntries {
     this.addTruncated(truncateArgs(args), us, nowMs, address, clientName);
   }
 
-  /** @param args what `abridged` made of them */
+  /** @param args what `truncateArgs` made of them */
   addTruncated(
     args: readonly Uint8Array[],
     us: number,

@@ -49,7 +49,7 @@ export class NodeFunctions implements Functions {
 
   /**
    * Finds out whether a library could be taken, before others make room for it. Throws an RdbError.
-   * @param isAdded those that are here stay
+   * @param keepsExisting those that are here stay
    */
   check(code: Uint8Array, keepsExisting = false): void {
     withRdbErrors(() => this.#engine.check(code, keepsExisting));

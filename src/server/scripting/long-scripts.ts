@@ -2,7 +2,7 @@
 // and replies -BUSY to clients. The script stays atomic:
 // - Its records enter the mutation log as one unit when it ends.
 // - Nothing else changes keys: clients, expiry, eviction, the master's stream and the deletion of lost slots wait.
-// - No snapshot starts after its first write (`isHalfDone`).
+// - No snapshot starts after its first write (`hasPartialWrites`).
 // - After its first write, a change of the cluster's state does not affect its commands (`ScriptCalls.pinRoutes`).
 //
 // What cannot be suspended, a script within EXEC for one, is ended by an error instead after twice the time, unless it has written.
@@ -69,7 +69,7 @@ export class LongScripts {
   /**
    * The script of the request at hand was suspended: its client is answered when it has ended.
    * @param running as FUNCTION STATS tells it
-   * @param goOn runs a slice of it; true = that was the last
+   * @param runSlice runs a slice of it; true = that was the last
    */
   suspend(running: Omit<RunningFunction, "durationMs">, runSlice: () => boolean): void {
     this.#running = running;

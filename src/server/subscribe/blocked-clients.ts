@@ -62,7 +62,7 @@ export class BlockedClients {
   /**
    * Ends a wait with a reply; what the client sent meanwhile runs soon.
    * @param write may throw a ReplyError, which is the reply then
-   * @param goOn what happens soon
+   * @param resume what happens soon
    */
   unblockWithReply(
     client: ClientConnection,

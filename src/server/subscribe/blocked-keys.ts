@@ -194,7 +194,7 @@ export class BlockedKeys implements Blocking {
     }
   }
 
-  /** False while a key is on its way to another server, or being written out: `landed` is called then. */
+  /** False while a key is on its way to another server, or being written out: `retryPostponed` is called then. */
   #mayWrite(key: Uint8Array): boolean {
     const { migration, snapshots } = this.parts;
     return !migration.inFlight.has(key) && snapshots.prepare(key);

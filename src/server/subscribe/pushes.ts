@@ -100,7 +100,7 @@ export class Pushes {
     return this.#length;
   }
 
-  /** Writes a push for many, or a part of one, for `hand`. @returns where it begins */
+  /** Writes a push for many, or a part of one, for `enqueue`. @returns where it begins */
   write(bytes: Uint8Array): number {
     const from = this.#allocate(bytes.length);
     this.#block.set(bytes, from);

@@ -1,5 +1,5 @@
 // Tells clients that cache what they read which of it has changed (CLIENT TRACKING). While no connected client has
-// asked for it nothing here runs: the dispatcher looks at `isOn`. Which keys changed is the key feed's to find out.
+// asked for it nothing here runs: the dispatcher looks at `isActive`. Which keys changed is the key feed's to find out.
 //
 // A request's changes are gathered while it runs and told when its reply stands. Who changed a key that it had cached is
 // told after the reply; a connection that is told on behalf of another, and changed the key itself, before it.
@@ -200,7 +200,7 @@ export class KeyTracking implements Tracking, KeyListener {
       this.#table.remember(args.latin1(this.#keyPositions.position(n)), client);
   }
 
-  /** @param others where the client is told what it is to hear on behalf of others, `own` where its own */
+  /** @param others where the client is told what it is to hear on behalf of others, `callerPosition` where its own */
   #invalidateForCaller(
     client: ClientConnection,
     redirectPosition: PushPosition,

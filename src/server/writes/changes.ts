@@ -82,7 +82,7 @@ export class Changes {
     this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
   }
 
-  /** The handler has run; `from` and `to` say where its request lies, as in `applied`. */
+  /** The handler has run; `from` and `to` say where its request lies, as in `propagateVerbatim`. */
   commit(database: number, from: number, to: number): void {
     if (this.#count === 0) return;
     if (this.#isRewritten) this.sinceSave += this.#count;
@@ -201,7 +201,7 @@ export class Changes {
     this.log.exclude(audiences);
   }
 
-  /** What is logged from here to `apart` takes effect at once on whoever reads the log. */
+  /** What is logged from here to `endUnit` takes effect at once on whoever reads the log. */
   beginUnit(): void {
     this.flush();
     this.#unit.begin();
@@ -213,7 +213,7 @@ export class Changes {
     this.#unit.end();
   }
 
-  /** Keeps the current unit out of the log until `apart`, so that it can be suspended. */
+  /** Keeps the current unit out of the log until `endUnit`, so that it can be suspended. */
   deferUnit(): void {
     this.#unit.defer();
   }

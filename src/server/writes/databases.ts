@@ -54,7 +54,7 @@ export class NodeDatabases implements Databases {
 
   /**
    * Empties all databases, and forgets all functions, for a reason that no record tells of: whatever snapshots have yet to write is worth nothing now,
-   * and the append-only file stays as it is until `settled`.
+   * and the append-only file stays as it is until `finishLoad`.
    * @param isReplaced another server's data takes its place
    */
   discard(isReplaced: boolean): void {

@@ -144,7 +144,7 @@ export class NodeAof implements AppendOnly {
       this.#onRewriteFailed("dir was changed");
     });
     config.onChange("aof-disable-auto-gc", () => {
-      // Until there is a base a dump may know the files by their manifest: see `staleMark`.
+      // Until there is a base a dump may know the files by their manifest: see `staleFingerprint`.
       if (this.state === "on") this.#files.removeHistory();
     });
   }
@@ -241,7 +241,7 @@ export class NodeAof implements AppendOnly {
 
   /**
    * What brings back the data that the files hold; undefined = there are none, or newer ones. Throws StartError.
-   * @param staleMark of the files that a dump is newer than
+   * @param staleFingerprint of the files that a dump is newer than
    */
   openLoad(staleFingerprint?: string): DataLoad | undefined {
     this.#files.open();

@@ -32,7 +32,7 @@ export class Outbox {
 
   /**
    * @param expectsMore whether more will soon follow what is there
-   * @param mostBytes what may be gathered, `LONG_BYTES` at least
+   * @param maxBytes what may be gathered, `LONG_BYTES` at least
    */
   constructor(
     private readonly connection: Connection,

@@ -67,7 +67,7 @@ export class Shard implements Destination {
     return links[n % links.length]!;
   }
 
-  /** A connection for one client alone, which is to end it by `endOwn`. */
+  /** A connection for one client alone, which is to end it by `closeDedicatedLink`. */
   openDedicatedLink(profile: ConnectionProfile): Link {
     const link = new Link(this, profile, this.nowMs);
     this.#dedicatedLinks.add(link);
