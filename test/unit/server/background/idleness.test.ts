@@ -1,4 +1,5 @@
-// When the cron leaves rounds out, and what has it make all of them again.
+// Tests idle detection: an idle node runs its cron once per second instead of `hz` times, and activity
+// restores the full rate.
 import { describe, expect, spyOn, test } from "bun:test";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -6,7 +7,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-/** A node, a client of it, and a timer for its cron that runs in virtual time. */
+/** A node and a client, with the node's cron driven by a virtual clock. */
 class Ticked {
   readonly node: Node;
   readonly peer: Peer;
@@ -19,7 +20,7 @@ class Ticked {
     this.#run = spyOn(this.node.cron, "run");
   }
 
-  /** @returns how many rounds the cron makes meanwhile */
+  /** Advances the clock by `ms` and returns the number of cron runs in that time. */
   pass(ms: number): number {
     const periodMs = 1000 / this.node.config.number("hz");
     this.#run.mockClear();
@@ -27,7 +28,7 @@ class Ticked {
     return this.#run.mock.calls.length;
   }
 
-  /** Rounds a second, after a while. */
+  /** Cron runs per second, measured after 3 seconds without activity. */
   get rate(): number {
     this.pass(3000);
     return this.pass(1000);
@@ -100,7 +101,7 @@ describe("a node is never idle", () => {
   });
 
   test("while it defragments", () => {
-    const ticked = new Ticked({ activedefrag: "no" }); // so that the pass does not end
+    const ticked = new Ticked({ activedefrag: "no" }); // Disabled, so that the defragmentation pass never finishes.
     ticked.node.cron.defrag.percent = 1;
     expect(ticked.rate).toBe(10);
   });

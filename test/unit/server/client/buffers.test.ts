@@ -1,12 +1,12 @@
-// What CLIENT LIST tells of the memory a client takes. That it is what redis-server tells, where both have it, is in
-// test/conformance/connection.test.ts.
+// Tests the output buffer fields of CLIENT LIST. test/conformance/connection.test.ts compares the fields that
+// both servers have with redis-server.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-/** Fields of a client's line, as another sees them. */
+/** Returns the named fields of a client's CLIENT LIST line, as requested by another client. */
 function fieldsOf(watcher: Peer, id: number, names: string): string {
   const line = watcher.ask("CLIENT", "LIST", "ID", String(id));
   return names

@@ -1,4 +1,5 @@
-// Clients whose requests wait: what they sent meanwhile runs afterwards, once, in its order and none of it changed.
+// Tests paused and blocked clients: requests received in the meantime run afterwards, exactly once, in order
+// and unchanged.
 import { expect, test } from "bun:test";
 import { BufferedChunks } from "../../../../src/server/client/buffered-chunks.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -7,7 +8,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 
-/** Lets go on whoever may. */
+/** Waits two event-loop iterations, so that resumed clients can run their requests. */
 const released = (): Promise<void> => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 
 test("requests in pieces, inline ones among them, wait for the end of a pause", async () => {
@@ -22,7 +23,7 @@ test("requests in pieces, inline ones among them, wait for the end of a pause", 
     encodeRequest(["INCR", "n"]),
   ]);
   for (let at = 0; at < sent.length; at += 7) expect(peer.chunk(sent.subarray(at, at + 7))).toBe("");
-  expect(operator.chunk("CLIENT UNPAUSE\r\n")).toBe(""); // it waits itself: only the time ends a pause of all
+  expect(operator.chunk("CLIENT UNPAUSE\r\n")).toBe(""); // CLIENT UNPAUSE is paused too: only the timeout ends a pause of all commands.
   node.pauses.end("operator");
   await released();
   expect(peer.takeOutput()).toBe("+OK\r\n+OK\r\n:9\r\n$9\r\none\r\ntwo!\r\n$4\r\nxA\\y\r\n:1\r\n");

@@ -1,4 +1,4 @@
-// When a client counts as idle: what it says and what it takes are both signs of life.
+// Tests the `timeout` directive: both sending requests and receiving output count as client activity.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
@@ -16,7 +16,7 @@ test("a client that takes its reply slowly is not idle, nor is one that is told 
     peer.reads = false;
     peer.ask("ECHO", "x".repeat(1000));
   }
-  node.cron.run(); // what waits is noted
+  node.cron.run(); // Records the current amount of unsent output.
   for (const client of node.clients.all()) client.lastActiveAtMs -= LONG_MS;
   slow.queuedBytes -= 100;
   speaker.ask("SET", "k", "v");

@@ -12,7 +12,7 @@ test("a request of very many arguments outlives the argv table being made small 
   const arena = new RequestArena(memory);
   const decoder = new Decoder();
   const input = new Input(arena, decoder);
-  // Whoever stands behind the table would be overwritten.
+  // These allocations detect writes past the end of the argv table.
   const neighbours = Array.from({ length: 40 }, () => memory.alloc(8192));
   for (const ptr of neighbours) memory.bytes.fill(7, ptr, ptr + 8192);
   const words = Array.from({ length: 200_000 }, (_, i) => `word${i}`);

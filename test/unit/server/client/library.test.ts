@@ -1,4 +1,4 @@
-// What client libraries say of themselves as they connect.
+// Tests CLIENT SETINFO, which client libraries send on connect to report their name and version.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

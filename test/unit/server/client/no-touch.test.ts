@@ -1,4 +1,4 @@
-// CLIENT NO-TOUCH: what looks through all keys does not make them look used.
+// Tests CLIENT NO-TOUCH, which lets a client access keys without updating their last access time.
 import { beforeEach, expect, test } from "bun:test";
 import { STATE_ACCESS_CLOCK } from "../../../../assembly/abi.ts";
 import type { Node } from "../../../../src/server/node/node.ts";

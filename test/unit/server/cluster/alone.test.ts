@@ -1,5 +1,6 @@
-// A node alone takes keys of several slots in one request, as a redis-server without a cluster does, and what was begun so
-// ends when it becomes part of a cluster.
+// Tests `cluster-solo`: a cluster node without peers or slots accepts cross-slot requests, like a standalone
+// redis-server. Cross-slot transactions and blocking commands that are still pending fail when the node is
+// assigned slots.
 import { expect, test } from "bun:test";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -15,7 +16,7 @@ function aloneNode(directives: Readonly<Record<string, string>> = {}): Node {
   return node;
 }
 
-/** What a node alone replies to each request, in turn. */
+/** Requests in execution order, each with the expected reply of a solo node. */
 const REPLIES: readonly (readonly [request: readonly string[], reply: string])[] = [
   [["MSET", "a", "1", "b", "2", "c", "3"], "+OK\r\n"],
   [["MGET", "a", "b", "c"], "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n"],

@@ -23,7 +23,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-/** As after kill -9. */
+/** Reads the saved state as a new process would after kill -9. */
 const readAnew = (): { text: string; isBehind: boolean } => {
   const file = new NodesFile(path, false);
   return { text: file.read(), isBehind: file.isBehind };
@@ -56,7 +56,7 @@ test("a cleared journal is synced, so that a power failure cannot bring its reco
   const file = new NodesFile(path, true);
   file.replace("one\n");
   file.writeJournal("two\n");
-  let journalOnDisk = readFileSync(journalOf(path)); // written back by the kernel
+  let journalOnDisk = readFileSync(journalOf(path)); // Assume that the kernel has written the record to disk.
   const calls = watchingSyncs((name) => {
     if (name.endsWith(".journal")) journalOnDisk = readFileSync(name);
   });
@@ -134,7 +134,10 @@ test("what could not be saved is written when it is to be saved again", () => {
   file.close();
 });
 
-/** Runs code with a NodesFile called `file` in a process of its own, which ends by kill -9; gives what it wrote. */
+/**
+ * Runs `code` in a child process with a NodesFile named `file`, and returns its stdout. The child exits by
+ * SIGKILL.
+ */
 function inChild(code: string, wrapper: readonly string[], isDurable = false): string {
   const module = new URL("../../../../src/server/cluster/nodes-file.ts", import.meta.url).pathname;
   const script = `
@@ -159,7 +162,7 @@ test("where neither takes any more, what was noted before still holds", () => {
     file.replace("one\\n");
     file.note(${JSON.stringify(noted)});
     attempt(() => file.note(${JSON.stringify(longer)}));`;
-  // Files of 4 KiB at most: the first record fits, and of the second one its beginning.
+  // Limit files to 4 KiB: the first record fits, and the second is truncated.
   const told = inChild(code, ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "bash"]);
   expect(told).toBe("DiskError");
   expect(readAnew()).toEqual({ text: noted, isBehind: true });
@@ -173,7 +176,7 @@ test("what is noted after a replacement that could not be synced, and was not ma
     attempt(() => file.replace("two\\n"));
     chmodSync(directory, 0o700);
     file.note("three\\n");`;
-  // Root may open it nevertheless, unless it gives up what lets it.
+  // Root can open the directory regardless of its mode, unless these capabilities are dropped.
   const powerless = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"];
   const told = inChild(code, process.getuid!() === 0 ? powerless : [], true);
   expect(told).toBe("DiskError");
@@ -192,7 +195,7 @@ test("who saves briefly has a second before the file is replaced, however long a
   file.writeJournal("two\n");
   expect(file.isDue).toBe(false);
   nowMs += 999;
-  file.writeJournal("three\n"); // nobody puts it off by going on
+  file.writeJournal("three\n"); // Further writes do not extend the delay.
   expect(file.isDue).toBe(false);
   nowMs += 1;
   expect(file.isDue).toBe(true);

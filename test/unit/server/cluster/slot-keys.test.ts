@@ -1,4 +1,5 @@
-// Clients that cache or WATCH keys of a slot that left hear of it a few keys at a time, and of no other slot's keys.
+// Tests that a node that loses a slot invalidates the slot's keys for tracking and WATCH clients
+// incrementally, and no other keys.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

@@ -1,5 +1,5 @@
-// CLUSTER SLOT-STATS on a node without ports: what requests are counted for, byte by byte as Redis documents it. The judge
-// of other tests, redis-server 7.0, does not know the command.
+// Tests CLUSTER SLOT-STATS on an in-process node, with exact byte counts as Redis documents them. The
+// conformance tests cannot cover the command because their reference, redis-server 7.0, does not have it.
 import { describe, expect, test } from "bun:test";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -9,7 +9,7 @@ import { encodeRequest, plain, ReplyReader, type Argument, type Plain } from "..
 
 const scope = fileScope();
 
-const KEY_SLOT = 12539; // of `key`
+const KEY_SLOT = 12539; // Hash slot of `key`.
 const NET = ["network-bytes-in", "network-bytes-out"];
 
 function clusterNode(kept: string, directives: Readonly<Record<string, string>> = {}): Node {
@@ -34,7 +34,10 @@ function parse(text: string): Plain {
 
 type Row = readonly [slot: number, pairs: readonly (string | number)[]];
 
-/** The figures of all slots that have any, by slot; those of memory and time left out unless asked for. */
+/**
+ * Returns the named metrics by slot, omitting slots where all are 0. Default: the key count and the network
+ * metrics.
+ */
 function figures(node: Node, names = ["key-count", ...NET]): Record<number, number[]> {
   const rows = parse(new Peer(node).ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)) as unknown as Row[];
   expect(rows.length).toBe(16384);
@@ -198,7 +201,7 @@ describe("time", () => {
     const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
     expect(used.length).toBe(3);
     expect(told.length).toBeGreaterThan(10);
-    expect(Math.abs(sum(told) - sum(used))).toBeLessThan(60); // each slot's is rounded down
+    expect(Math.abs(sum(told) - sum(used))).toBeLessThan(60); // Each slot's value is rounded down.
   });
 });
 
@@ -253,14 +256,14 @@ describe("memory", () => {
     const ask = (...words: readonly Argument[]): void => expect(peer.ask(...words)).not.toStartWith("-");
     for (let i = 0; i < 2000; i++) ask("SET", `{key}${i}`, "x".repeat(i % 300));
     ask("SADD", "{key}set", ...Array.from({ length: 3000 }, (_, i) => `member:${i + 1000}`));
-    ask("HSET", "{key}hash", ...Array.from({ length: 400 }, (_, i) => "x".repeat(i % 97) + i)); // no two alike
+    ask("HSET", "{key}hash", ...Array.from({ length: 400 }, (_, i) => "x".repeat(i % 97) + i)); // All fields and values are distinct.
     ask("RPUSH", "{key}list", ...Array.from({ length: 30 }, () => "x".repeat(1000)));
     const told = bytesOf(node, KEY_SLOT);
     const used = node.memory.usedBytes;
     expect(told).toBe(Math.trunc(told));
     ask("DEL", "{key}set", "{key}hash", "{key}list", ...Array.from({ length: 2000 }, (_, i) => `{key}${i}`));
     while (node.keys.release(1000));
-    expect(Math.abs(told / (used - node.memory.usedBytes) - 1)).toBeLessThan(0.05); // five elements speak for all
+    expect(Math.abs(told / (used - node.memory.usedBytes) - 1)).toBeLessThan(0.05); // Collection sizes are estimated from five elements.
     expect(bytesOf(node, KEY_SLOT)).toBe(0);
   });
 

@@ -1,4 +1,4 @@
-// What `slotmesh check-config` says of a configuration.
+// Tests the report of `slotmesh check-config`.
 import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,14 +9,17 @@ import { tempDir } from "../../../support/temp.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 
-/** The report on `a.conf`; DIR is the directory it is in. */
+/**
+ * Writes the files and returns the report for `a.conf` and whether it is valid. DIR stands for the files'
+ * directory.
+ */
 async function check(files: Readonly<Record<string, string>>, ...args: string[]): Promise<[string, boolean]> {
   const dir = tempDir(scope);
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(dir, name), text.replaceAll("DIR", dir));
   const { report, isValid } = await checkConfig([join(dir, "a.conf"), ...args]);
   const plain = report.replaceAll(`${dir}/`, "").replaceAll(dir, "DIR");
-  return [plain.replaceAll(/(?<=\S) {2,}/g, "  "), isValid]; // columns are as wide as the paths
+  return [plain.replaceAll(/(?<=\S) {2,}/g, "  "), isValid]; // Column widths depend on the path length.
 }
 
 test("what is set, what is passed over, and that a node would start", async () => {

@@ -91,7 +91,7 @@ describe("start", () => {
     expect(start(["--bind", "127.0.0.1 ::1"]).value("bind")).toEqual(["127.0.0.1", "::1"]);
   });
 
-  // Each as redis-server 7.0.15 has it.
+  // The expected values are those of redis-server 7.0.15.
   test.each<[string[], Record<string, string>]>([
     [["--maxmemory 700mb"], { maxmemory: "734003200" }],
     [["--port 5", "--hz", "20"], { port: "5", hz: "20" }],

@@ -1,4 +1,5 @@
-// `user` lines: the unrestricted default user that Redis and Valkey write is accepted; any real ACL is refused.
+// Tests `user` lines: the unrestricted default user that Redis and Valkey write is accepted, and any other
+// ACL is rejected.
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { writeLines } from "../../../../src/sentinel/configuration.ts";

@@ -1,14 +1,14 @@
-// A directive of the cluster, of replication or of persistence that is taken is read by something, or must say that it is not
-// built.
+// Checks that the source code reads every cluster, replication and persistence directive that is marked as
+// supported.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { DIRECTIVES } from "../../../../src/server/config/directives.ts";
 import { ROOT } from "../../../support/servers.ts";
 
-/** Read by nobody, and every value is served all the same. */
+/** Supported directives that no code reads, because the server's behaviour satisfies every value. */
 const SERVED_ANYHOW = new Set([
-  "replica-lazy-flush", // what is big is given back by and by in any case
-  "repl-diskless-sync-delay", // the longest a copy may wait: copies begin at once
+  "replica-lazy-flush", // Large values are always freed incrementally.
+  "repl-diskless-sync-delay", // An upper bound on the delay before a full sync.
 ]);
 
 const IS_OURS =

@@ -1,4 +1,4 @@
-// Empty values, which a template produces for an unset variable.
+// Tests empty directive values, which a configuration template produces for an unset variable.
 import { expect, test } from "bun:test";
 import { Config } from "../../../../src/server/config/config.ts";
 import { readState } from "../../../../src/server/sentinel/role.ts";

@@ -1,4 +1,5 @@
-// Configuration files as editors save them: each is read like the clean file, or the error names the character.
+// Tests configuration files with the encodings, line endings and lookalike characters that editors produce.
+// Each file is either parsed like plain UTF-8 or rejected with an error that names the character.
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

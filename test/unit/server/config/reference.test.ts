@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { directiveTables } from "../../../../src/server/config/reference.ts";
 import { ROOT } from "../../../support/servers.ts";
 
-/** Without the padding that aligns a table's columns. */
+/** Splits Markdown into lines, removing the padding that aligns table columns. */
 const plain = (text: string): readonly string[] =>
   text.replace(/-{3,}/g, "---").replace(/ +/g, " ").trim().split("\n");
 

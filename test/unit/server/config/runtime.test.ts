@@ -1,4 +1,4 @@
-// Directives of a running node: CONFIG GET, SET and REWRITE.
+// Tests CONFIG GET, CONFIG SET and CONFIG REWRITE at the level of the Config class.
 import { describe, expect, test } from "bun:test";
 import { Config } from "../../../../src/server/config/config.ts";
 import { DIRECTIVES } from "../../../../src/server/config/directives.ts";

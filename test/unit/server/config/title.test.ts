@@ -1,4 +1,4 @@
-// Titles and refusals are those of redis-server 7.0.15.
+// Tests proc-title-template. The expected titles and errors are those of redis-server 7.0.15.
 import { expect, test } from "bun:test";
 import { Config } from "../../../../src/server/config/config.ts";
 import { validateTitleTemplate, titleOf } from "../../../../src/server/config/title.ts";

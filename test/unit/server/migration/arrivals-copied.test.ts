@@ -1,6 +1,6 @@
-// Whoever copies a node while slots arrive there has what the node has: a snapshot begun at any moment, and the log from its
-// cut on, make another node the same. Slots come, are adopted, given up, lost and come again, by seed. So it is with a copy of a node
-// that follows.
+// Tests full syncs from a node that is importing slots. A snapshot started at any moment, plus the
+// replication stream from that point on, must reproduce the node's data. A seeded generator imports, commits,
+// aborts, loses and reimports slots. Snapshots of the node's replica are checked in the same way.
 import { expect, test } from "bun:test";
 import {
   IMPORTING_DATABASE,
@@ -27,10 +27,10 @@ const scope = fileScope();
 const TAGS = ["a", "b", "c", "d", "e", "f"];
 const KEYS = 40;
 const STEPS = 1200;
-/** Written out in steps of its own. */
+/** Length in bytes of a value that a snapshot writes in several steps. */
 const LONG = 200_000;
 
-/** Requests that do the same on every node that holds the same. */
+/** Returns a random write command whose effect depends only on the existing data. */
 function change(random: Random, tag: string): Words {
   const key = (kind: string): string => `{${tag}}${kind}${random.below(KEYS / 4)}`;
   const text = (): string => "x".repeat(random.chance(0.02) ? LONG : random.below(100));
@@ -50,7 +50,7 @@ function change(random: Random, tag: string): Words {
 
 const none = (): void => {};
 
-/** A snapshot under way, and the log from its cut on. */
+/** A simulated full sync: a snapshot in progress, plus the replication stream since the snapshot started. */
 class Copying {
   readonly #pieces: Uint8Array[] = [];
   readonly #log: LogReader;
@@ -72,7 +72,7 @@ class Copying {
     node.snapshots.add(this.snapshot, { onFailed, isWaitedFor: none });
   }
 
-  /** The same is in a node made of the copy. */
+  /** Loads the snapshot and the stream into a new node and checks that both nodes have the same data. */
   check(): void {
     const { node } = this;
     this.snapshot.complete();
@@ -94,7 +94,7 @@ class Copying {
   }
 }
 
-/** redis-server ends when a copy holds a key twice. */
+/** Checks that no key occurs twice in the RDB data. redis-server exits if it loads a duplicate key. */
 function expectOnce(node: Node, rdb: Uint8Array): void {
   const seen = new Set<string>();
   const checker = new KeyspaceSink(node, {
@@ -120,14 +120,14 @@ function standing(node: Node): unknown {
   };
 }
 
-/** One slot, and who has it. */
+/** Moves one slot at random between another node ("theirs") and the node under test ("ours"). */
 class Moving {
   readonly slot: number;
   state: "theirs" | "arriving" | "ours" = "theirs";
   adoptions = 0;
   #copy: ImportSnapshotLoader | undefined;
   #rdb: Buffer = Buffer.alloc(0);
-  /** What has changed at the source since its cut. */
+  /** Writes on the source since its snapshot, not yet applied to the target. */
   #behind: Buffer[] = [];
   #source: Node | undefined;
 
@@ -148,7 +148,7 @@ class Moving {
     else this.client.ask(...change(random, this.tag));
   }
 
-  /** Its keys come one by one, as clients write them. */
+  /** Takes ownership of the slot without an import. Clients then create its keys. */
   #takeEmpty(): void {
     const { importStaging, frame, slotDeletions } = this.node;
     const served = bitmapOf([this.slot]);
@@ -215,7 +215,7 @@ class Moving {
   }
 }
 
-/** A key of a slot comes whole from another node. */
+/** Imports the key's slot from a new source node into the staging database, and returns the slot. */
 function arrive(node: Node, key: string): number {
   const source = bareNode(scope);
   new Peer(source).ask("SET", key, "theirs");
@@ -230,7 +230,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   node.backlog.window = 1;
   const client = new Peer(node);
   client.ask("SET", "key", "ours");
-  arrive(node, "other"); // so that the copy has a part for what arrives
+  arrive(node, "other"); // Makes the snapshot include the staging database.
   const copying = new Copying(node);
   copying.snapshot.writeDatabase(0, () => true);
   node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
@@ -240,7 +240,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   expect(client.ask("GET", "key")).toBe("$6\r\ntheirs\r\n");
 });
 
-/** A node that does what another's log says. */
+/** A simulated replica: a node that applies the replication stream of `master`. */
 class Follower {
   readonly node = bareNode(scope);
   readonly #log: LogReader;

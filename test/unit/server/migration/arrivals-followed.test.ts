@@ -1,5 +1,6 @@
-// What happens to keys while their slots move is in the source's log, and runs among what has arrived: whatever commands there are, the
-// target has the same keys in the end.
+// Tests the write stream of an atomic slot migration. The source logs writes to migrating slots and the
+// target applies them to its staging database. After any sequence of commands, both nodes must have the same
+// keys.
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { SlotLog } from "../../../../src/server/migration/slot-log.ts";
@@ -15,7 +16,10 @@ const scope = fileScope();
 const STEPS = 5000;
 const ALL = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
 
-/** Two nodes of clusters of one; what happens to any key of the first runs among what arrives at the second. */
+/**
+ * Creates a source and a target node, with all slots migrating. `follow` applies the source's new writes to
+ * the target's staging database.
+ */
 function ends(): { readonly source: Node; readonly target: Node; readonly follow: () => void } {
   const [source, target] = [0, 1].map(() => bareNode(scope, { "cluster-enabled": "yes" })) as [Node, Node];
   const stream = streamTo(target);
@@ -37,10 +41,10 @@ test("all that is written to slots that move is done at their target", async () 
     let client = new Peer(source);
     for (let i = 0; i < STEPS; i++) {
       const step = mixedStep(random, "cluster");
-      // What ends a move, and limits that the other end does not share.
+      // Skip probes, flushes (they abort a migration) and CONFIG (the target would not get the same limits).
       if (isProbe(step) || /^(?:flush|config)/i.test(String(step.args[0]))) continue;
       if (client.ask(...step.args) === "") {
-        client.close(); // it waits for elements
+        client.close(); // The command has blocked.
         client = new Peer(source);
       }
       follow();

@@ -1,4 +1,5 @@
-// Slots that another node hands over: their keys are in nobody's sight until they are adopted, and then all there.
+// Tests the target side of an atomic slot migration. Imported keys stay in a staging database that clients
+// cannot see, and all become visible at once when the import is committed.
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
 import { RdbError } from "../../../../src/rdb/reader.ts";
@@ -12,7 +13,7 @@ import { type Random, seeded } from "../../../support/random.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
-/** What a socket hands on at a time. */
+/** Typical size of one socket read. */
 const PIECE_BYTES = 16_384;
 const ALL = Array.from({ length: 16384 }, (_, slot) => slot);
 
@@ -20,7 +21,7 @@ function sizeOf(parts: readonly { readonly length: number }[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Feeds a copy in pieces of odd sizes. */
+/** Feeds RDB data to the node's import in chunks of random sizes. */
 function feed(node: Node, rdb: Uint8Array, random: Random): void {
   const copy = node.importStaging.open(streamTo(node), () => {});
   for (let at = 0; at < rdb.length;) {
@@ -174,7 +175,7 @@ test.each(["its own", "its master's"])(
     const node = bareNode(scope);
     const expiresAtMs = Date.now() + 2;
     new Peer(node).ask("SET", "expired", "", "PXAT", expiresAtMs);
-    while (Date.now() <= expiresAtMs); // nobody may look for it: it would be deleted
+    while (Date.now() <= expiresAtMs); // Wait without accessing the key, which would delete it.
     const [reader, listener, waiter, ...watchers] = Array.from({ length: 7 }, () => new Peer(node));
     for (const peer of [reader!, listener!]) peer.ask("HELLO", 3);
     reader!.ask("CLIENT", "TRACKING", "ON");

@@ -1,4 +1,5 @@
-// A node that takes another's place, or comes back, deletes the keys of slots that were handed over meanwhile.
+// Tests ExportTracker, which records the slots that are being exported. A promoted replica or a restarted
+// node uses the record to delete the keys of slots whose ownership has been transferred.
 import { expect, test } from "bun:test";
 import { ExportTracker } from "../../../../src/server/migration/export-tracker.ts";
 import { FullSync } from "../../../../src/server/replication/full-sync.ts";
@@ -19,7 +20,7 @@ test("a replica that is promoted deletes what its master had handed over, and no
   const [a, b, c] = slots as [number, number, number];
   master.exportTracker.markLeaving([a, b, c], TARGET);
   master.exportTracker.clearLeaving([c]);
-  // Slot c is another's too, by other ways: it is not for us to judge.
+  // Slot c also has another owner, but is no longer marked as leaving, so its keys must stay.
   const cluster = { holderOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
   const departures = new ExportTracker({
     changes: replica.changes,

@@ -1,4 +1,5 @@
-// Keys on their way to another server: who waits for them, who does not, and what becomes of them however it ends.
+// Tests MIGRATE against a fake target: which requests wait for a key in flight (sent but not yet
+// acknowledged), and what happens to the key after each kind of success or failure.
 import { describe, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -18,7 +19,7 @@ const LONG_MS = 60_000;
 interface Stage {
   readonly node: Node;
   readonly target: FakeTarget;
-  /** Whose MIGRATE it is. */
+  /** The client that sends MIGRATE. */
   readonly mover: Peer;
   readonly other: Peer;
 }
@@ -28,7 +29,10 @@ async function stage(): Promise<Stage> {
   return { node, target: await FakeTarget.start(scope), mover: new Peer(node), other: new Peer(node) };
 }
 
-/** MIGRATE is on its way with those keys, whose RESTOREs the target has got and not answered. */
+/**
+ * Starts a MIGRATE of `keys` and returns when the target has received their RESTORE commands but has not
+ * replied.
+ */
 async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Stage> {
   const made = await stage();
   const { target, mover, other } = made;
@@ -89,7 +93,7 @@ for (const [how, said, left] of [
   test(`a write of a key in flight waits until it ${how}`, async () => {
     const { target, mover, other } = await inFlight(["k"]);
     expect(other.ask("APPEND", "k", "new")).toBe("");
-    expect(other.ask("PING")).toBe(""); // behind it
+    expect(other.ask("PING")).toBe(""); // Queued behind the APPEND.
     target.write(said);
     const error = "-ERR Target instance replied with error: BUSYKEY Target key name already exists.\r\n";
     expect(await told(mover)).toBe(said.includes("BUSYKEY") ? error : OK);
@@ -155,7 +159,7 @@ test("a client that waited before the key it feeds set out is served when both k
   await target.untilReceived(4);
   target.sockets[0]!.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
-  // Both elements are on their way: nobody is given one.
+  // The source list is in flight, so neither client gets an element.
   expect([feeder.takeOutput(), popper.takeOutput()]).toEqual(["", ""]);
   expect(other.ask("LLEN", "source")).toBe(":2\r\n");
   target.write("+OK\r\n-BUSYKEY Target key name already exists.\r\n");
@@ -212,7 +216,7 @@ test("keys answered before the connection broke are gone, the others stay", asyn
 
 test("a target that says nothing in time has not got the key", async () => {
   const { target, mover, other } = await inFlight(["k"], 200);
-  const atOnce = other.ask("APPEND", "k", "!"); // on a busy machine the time may be over by now
+  const atOnce = other.ask("APPEND", "k", "!"); // On a busy machine the timeout may already have expired.
   expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
   expect(atOnce || (await told(other))).toBe(":6\r\n");
   expect(target.sockets.length).toBe(1);
@@ -231,7 +235,7 @@ test("nobody is there: the client is told, and the key stays", async () => {
   const { port } = target;
   other.ask("SET", "k", "old");
   for (const [badPort, what] of [
-    [0, "writing to target instance"], // refused
+    [0, "writing to target instance"], // Connection refused.
     ["none", "writing to target instance"],
     [65_536, "connecting to the client"],
     ["-1", "connecting to the client"],
@@ -246,7 +250,7 @@ test("nobody is there: the client is told, and the key stays", async () => {
 test("a connection whose target answers before it has got all is not used again", async () => {
   const { node, mover, other } = await stage();
   const target = await FakeTarget.start(scope, (_, connection) => {
-    if (connection === 0) target.sockets[0]!.pause(); // more than the system takes stays with us
+    if (connection === 0) target.sockets[0]!.pause(); // Data beyond the socket buffers stays unsent.
     return undefined;
   });
   const random = new Random(1);
@@ -263,7 +267,10 @@ test("a connection whose target answers before it has got all is not used again"
   expect(target.requests.slice(1)).toEqual(["SELECT 0", "RESTORE short"]);
 });
 
-/** What takes more than one step to write: many keys, long ones, and one that does so alone behind another. */
+/**
+ * Data sets that MIGRATE encodes in several steps: many keys, long values, and a large value after a small
+ * one.
+ */
 const SEVERAL_STEPS: readonly (readonly [
   about: string,
   fill: (ask: (...words: (string | number)[]) => void) => void,
@@ -342,7 +349,7 @@ test("a timeout longer than a timer of the runtime is one", async () => {
   target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   process.off("warning", note);
-  expect(warnings).toEqual([]); // "TimeoutOverflowWarning … set to 1": who is not there within a millisecond, is not
+  expect(warnings).toEqual([]); // An overflow would emit a TimeoutOverflowWarning and set the timer to 1 ms.
 });
 
 test("the client may leave: what the target has is gone here all the same", async () => {
@@ -384,7 +391,7 @@ test("inside a transaction it is refused: nothing can wait there", async () => {
   expect(other.ask("EXISTS", "k")).toBe(":1\r\n");
 });
 
-/** What DUMP answers. */
+/** Returns the DUMP payload of a key. */
 function dumped(peer: Peer, key: string): string {
   const [, length, rest] = /^\$(\d+)\r\n([^]*)$/.exec(peer.ask("DUMP", key)) ?? [];
   return rest!.slice(0, Number(length));
@@ -461,7 +468,10 @@ for (const replace of [[], ["REPLACE"]]) {
   });
 }
 
-/** Around what has an index of its names, what is written in one step, and what is written at once of one value. */
+/**
+ * Key counts and value lengths around the limits for indexing key names, for one encoding step and for
+ * encoding a value in one piece.
+ */
 const COUNTS = [1, 2, 62, 63, 64, 65, 255, 256, 257, 511, 513];
 const LENGTHS = [0, 1, 44, 45, 200, 3000, 16_300, 16_384, 16_400, 40_000, 140_000];
 
@@ -472,7 +482,7 @@ for (const count of COUNTS) {
     const keys = Array.from({ length: count }, (_, i) => `${"k".repeat(random.below(9))}${i}`);
     const sent: string[][] = [["SELECT", "0"]];
     for (const key of keys) {
-      // Mostly short ones: a step ends after so many keys, or after so many bytes.
+      // Mostly short values, so that steps end on the key limit as well as on the byte limit.
       const length = random.below(8) === 0 ? random.pick(LENGTHS) : random.below(60);
       const text = Array.from({ length: Math.ceil(length / 5) }, () => random.below(36 ** 5).toString(36));
       other.ask("SET", key, text.join("").slice(0, length));

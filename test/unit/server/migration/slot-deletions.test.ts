@@ -1,4 +1,5 @@
-// Keys of a slot that is not this node's any more are in nobody's sight at once. They go a few at a time, and replicas are told of each.
+// Tests the deletion of keys in slots that the node has lost. The keys move at once to a staging database
+// that clients cannot see. They are then deleted incrementally, and each deletion is propagated to replicas.
 import { copyFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import { EXPORTED_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
@@ -28,7 +29,7 @@ function filled(directives: Readonly<Record<string, string>> = {}) {
 
 const leftOf = (node: Node): number => node.keys.size(EXPORTED_DATABASE);
 
-/** Every way a client has to find keys it does not know. */
+/** Checks that every command that lists or counts keys sees only the key "stays". */
 function expectOnlyWhatStays(peer: Peer, slot: number): void {
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   expect(peer.ask("SCAN", "0", "COUNT", "100000")).toBe("*2\r\n$1\r\n0\r\n*1\r\n$5\r\nstays\r\n");
@@ -112,7 +113,7 @@ test("with replicas they go in steps, each of which is logged, and the log makes
   expect(steps).toBeGreaterThan(100);
   expect(logged).toBeLessThan(10_000);
   expect(peer.ask("DBSIZE")).toBe(":2\r\n");
-  // To a client that knows nothing of remarks, as to redis-server, the keys are in database 0.
+  // A consumer that ignores control records, such as redis-server, deletes the keys from database 0.
   const { node: copy, peer: other } = filled();
   other.chunk(Buffer.concat(stream));
   expect(copy.keys.countInSlot(slot, 0)).toBe(0);
@@ -126,14 +127,14 @@ test("while writes are held nothing reaches the log: none is deleted, though all
   const { end } = node.backlog;
   node.exportTracker.onSlotsLost([slot]);
   expect(node.frame.run(() => node.slotDeletions.step())).toBe(false);
-  node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // as whenever any slot has another owner
+  node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // Called on every change of slot ownership.
   expect(node.backlog.end).toBe(end);
   expect(leftOf(node)).toBe(MANY);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   expect(peer.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
   node.frame.run(() => node.slotDeletions.step());
   expect(leftOf(node)).toBeLessThan(MANY);
-  // Whoever follows hears that the slot has left before it hears of the first key.
+  // The control record for the lost slot precedes the first DEL in the stream.
   const told = Buffer.concat(node.backlog.peekAll(reader)).toString();
   expect(told.indexOf(`slotmesh:left ${slot}`)).toBeGreaterThan(0);
   expect(told.indexOf("DEL")).toBeGreaterThan(told.indexOf("slotmesh:left"));

@@ -1,4 +1,5 @@
-// Slots that move as a whole, at a node whose other end is no node of the cluster, or one that plays dead.
+// Tests atomic slot migration on one node. The other side is a plain client or a fake target that stops
+// reading.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
@@ -32,7 +33,7 @@ test("slots that are named again and again are refused before they are counted",
 test("what is left of slots that did not arrive is gone before they are served", () => {
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   node.cluster!.start(false);
-  node.backlog.open("replica"); // otherwise it is gone in one step
+  node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
   const source = bareNode(scope);
   new Peer(source).ask("SET", "key", "old");
   const slot = source.keys.slotOf(Buffer.from("key"));
@@ -43,7 +44,7 @@ test("what is left of slots that did not arrive is gone before they are served",
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
 });
 
-/** A node of two masters, the other of which has slot 0. */
+/** Creates one node of a two-master cluster. The other master owns slot 0. */
 function besideOwner(): Node {
   const dir = tempDir(scope);
   const lines = [
@@ -54,7 +55,7 @@ function besideOwner(): Node {
   writeFileSync(`${dir}/nodes.conf`, lines.join("\n"));
   const node = bareNode(scope, { dir, "cluster-enabled": "yes" });
   node.cluster!.start(false);
-  // As if the other master were there.
+  // Pretend that the other master is reachable.
   Object.defineProperty(node.cluster!.state, "current", { get: () => true, set: () => {} });
   return node;
 }
@@ -68,7 +69,7 @@ test("slots that are imported key by key do not arrive whole as well", async () 
   const source = bareNode(scope);
   const [tag = ""] = tagsFor([0]);
   new Peer(source).ask("SET", tag, "old");
-  (from as unknown as Connection).handler!.received(rdbOf(source)); // the connection is the move's by now
+  (from as unknown as Connection).handler!.received(rdbOf(source)); // The migration has taken over the connection.
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
   expect(peer.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", TARGET)).toBe("+OK\r\n");
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
@@ -76,7 +77,7 @@ test("slots that are imported key by key do not arrive whole as well", async () 
 
 test("a node that still has keys of slots that are to come deletes them first, a few at a time", async () => {
   const node = besideOwner();
-  node.backlog.open("replica"); // otherwise they are gone in one step
+  node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
   const [tag = ""] = tagsFor([0]);
   const source = bareNode(scope);
   new Peer(source).chunk(
@@ -85,8 +86,8 @@ test("a node that still has keys of slots that are to come deletes them first, a
   const rdb = rdbOf(source);
   const held = (): number => node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
   node.importStaging.open(streamTo(node)).feed(rdb);
-  node.importStaging.commit([0]); // and leaves
-  node.importStaging.open(streamTo(node)).feed(rdb); // comes again, in vain
+  node.importStaging.commit([0]); // The node does not own slot 0, so the keys count as exported.
+  node.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
   const from = new Peer(node);
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node says something");
@@ -115,7 +116,7 @@ test("a target that is too slow for what is written ends the move, and costs no 
   peer.submit("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
   await eventually(() => peer.peek() !== "", WAIT_MS, "the target has agreed");
   expect(peer.takeOutput()).toBe("+OK\r\n");
-  node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // more than sockets hold
+  node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // More than the socket buffers can take.
   const told = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
   await eventually(() => told().includes("failed"), WAIT_MS, "the move has failed");
   expect(told()).toContain("client-output-buffer-limit replica");

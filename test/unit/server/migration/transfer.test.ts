@@ -1,4 +1,5 @@
-// How what MIGRATE sends goes to its socket: no more in one turn than others can wait for, however fast it is taken.
+// Tests how MIGRATE writes to its socket. The bytes per event-loop iteration are limited even on a fast
+// socket, so that other clients are not delayed.
 import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
@@ -8,10 +9,10 @@ import type { RestoreEncoder } from "../../../../src/server/migration/restore-en
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
 import { type Outcome, Transfer, BYTES_PER_ITERATION } from "../../../../src/server/migration/transfer.ts";
 
-/** The longest piece, which the last one of a turn may be. */
+/** Maximum size of one write. The last write of an iteration can exceed the limit by this much. */
 const PIECE_BYTES = 131_072;
 
-/** A socket that takes everything, or nothing for a while; and what it was given. */
+/** A fake socket that records all writes. While `takes` is false, written bytes stay queued. */
 class Socket {
   user: ConnectionHandler | undefined;
   isClosed = false;
@@ -38,11 +39,11 @@ class Socket {
 interface Stage {
   readonly socket: Socket;
   readonly outcomes: Outcome[];
-  /** Turns of the event loop until it has been sent so much; what was sent in each. */
+  /** Runs the event loop until `byteCount` bytes are sent, and returns the bytes sent in each iteration. */
   sent(byteCount: number): Promise<number[]>;
 }
 
-/** A transfer of those blocks over a connection that is there already, just begun. */
+/** Starts a transfer of `blocks` over an established connection. */
 function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
   const link: TargetLink = {
     target: "host:1",

@@ -1,4 +1,5 @@
-// Faults on every path a node runs on by itself: wherever the engine traps, the node says so once and is gone.
+// Tests crash handling outside client commands: wherever the engine traps, the node logs one crash report and
+// stops.
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { FAULT_UNREACHABLE } from "../../../../assembly/abi.ts";
@@ -19,11 +20,11 @@ const scope = fileScope();
 interface Crashing {
   readonly node: Node;
   readonly client: Client;
-  /** The log, once the node has crashed. */
+  /** Waits for the node to crash and returns its log. */
   report(): Promise<string>;
 }
 
-/** A node that serves in this process. */
+/** Starts a node in this process and connects a client to it. */
 async function serving(directives: Readonly<Record<string, string>> = {}): Promise<Crashing> {
   const port = await freePort();
   const dir = tempDir(scope);

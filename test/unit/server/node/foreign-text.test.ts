@@ -1,4 +1,5 @@
-// What others say of themselves is shown as it is: none of it may look like a line, or a field, that is ours.
+// Tests that text supplied by clients, replicas and scripts cannot inject lines or fields into INFO or the
+// log.
 import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

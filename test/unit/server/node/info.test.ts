@@ -1,4 +1,4 @@
-// INFO tells what happened: each counter moves when its event does, and CONFIG RESETSTAT begins anew.
+// Tests INFO counters: each changes when its event occurs, and CONFIG RESETSTAT resets them.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -60,7 +60,7 @@ test("what a replica that lags keeps of the backlog is told as its memory", () =
     Number(new RegExp(`${name}:(\\d+)`).exec(peer.ask("INFO", "memory"))?.[1]);
   expect(bytesOf("mem_clients_slaves")).toBe(0);
   replica.ask("PSYNC", "?", -1);
-  expect(peer.ask("INFO", "clients")).toContain("connected_clients:1\r\n"); // replicas are counted apart
+  expect(peer.ask("INFO", "clients")).toContain("connected_clients:1\r\n"); // Replicas are not included.
   replica.reads = false;
   for (let i = 0; i < 50; i++) peer.ask("SET", "k", "v".repeat(100_000));
   expect(bytesOf("mem_clients_slaves")).toBeGreaterThan(3_000_000);
@@ -76,8 +76,8 @@ test("what a client has sent of a request is counted once, and what waits for it
   slow.chunk(`*2\r\n$3\r\nGET\r\n$1000000\r\n${"x".repeat(900_000)}`);
   const more = bytesOf("used_memory") - before;
   expect(more).toBeGreaterThanOrEqual(900_000);
-  expect(more).toBeLessThan(2 * 900_000 + 100_000); // its block has room to grow
-  expect(bytesOf("mem_not_counted_for_evict")).toBeLessThan(10_000); // the connections themselves
+  expect(more).toBeLessThan(2 * 900_000 + 100_000); // The query buffer has spare capacity.
+  expect(bytesOf("mem_not_counted_for_evict")).toBeLessThan(10_000); // Only the per-connection overhead.
   slow.chunk("x".repeat(100_000));
   slow.reads = false;
   slow.chunk(`\r\n*2\r\n$4\r\nECHO\r\n$100000\r\n${"x".repeat(100_000)}\r\n`);

@@ -1,4 +1,5 @@
-// A node whose data takes a while to load: its ports are open, and whoever asks is told.
+// Tests a node while it loads its data at startup: the port is open, and commands that need data get a
+// LOADING error.
 import { afterEach, beforeEach, expect, setSystemTime, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { FAULT_UNREACHABLE } from "../../../../assembly/abi.ts";
@@ -25,7 +26,7 @@ afterEach(async () => {
   await scope.close();
 });
 
-/** A dump without a checksum. */
+/** Builds an RDB file without a checksum. */
 function dumpOf(entries: readonly number[]): Uint8Array {
   return Buffer.concat([Buffer.from("REDIS0010"), Uint8Array.from([...entries, 255]), Buffer.alloc(8)]);
 }
@@ -35,15 +36,18 @@ const ONE_KEY = [0, ...text("key"), ...text("value")];
 interface Starting {
   readonly node: Node;
   readonly port: number;
-  /** As `start` of the node. */
+  /** The promise returned by `node.start()`. */
   readonly started: Promise<void>;
   readonly client: Client;
   readonly path: string;
-  /** Lets the load go on, to its end. */
+  /** Lets loading run to completion. */
   goOn(): void;
 }
 
-/** A node that has read the first piece of its file, all of a small one, and stands still there. */
+/**
+ * Starts a node and suspends loading after the first chunk of `file`. For a small file, that chunk is the
+ * whole file.
+ */
 async function starting(
   file: Uint8Array,
   directives: Readonly<Record<string, string>> = {},
@@ -64,7 +68,7 @@ async function starting(
   let steps = 0;
   persistence.continueLoading = () => (++steps === 1 ? step(0) : false);
   const started = node.start();
-  started.catch(() => {}); // tests look at it later
+  started.catch(() => {}); // Prevents an unhandled rejection. Tests check the promise later.
   scope.defer(() => node.stop());
   await eventually(() => steps > 1, 5000, "the node serves");
   const client = await Client.open(port);
@@ -107,7 +111,7 @@ test("an append-only file is no other", async () => {
 });
 
 test("nothing by itself: no key expires, none is evicted, no save point is due", async () => {
-  const dueAtMs = Date.now() + 100_000; // it is still alive when it is read
+  const dueAtMs = Date.now() + 100_000; // The key has not expired yet when it is loaded.
   const expires = [252, ...new Uint8Array(new BigInt64Array([BigInt(dueAtMs)]).buffer)];
   const { node, started, goOn, path } = await starting(dumpOf([...expires, ...ONE_KEY]), { maxmemory: "1" });
   const before = readFileSync(path);

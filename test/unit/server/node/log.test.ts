@@ -1,4 +1,4 @@
-// A line begins with the moment, in local time, as `date` says it.
+// Tests the formats of log lines. In the default format, the timestamp is in local time.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Log } from "../../../../src/server/node/log.ts";
@@ -38,7 +38,10 @@ test("lines for programs to read", () => {
   });
 });
 
-/** The clocks were put forward or back between these; Nepal's are no whole hours ahead. */
+/**
+ * Expected local times by time zone: just before and after daylight saving changes, and in Nepal, whose
+ * offset is not a whole number of hours.
+ */
 const MOMENTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Europe/Berlin": {
     "2026-03-29T00:59:59Z": "29 Mar 2026 01:59:59",

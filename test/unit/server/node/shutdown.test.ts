@@ -1,4 +1,4 @@
-// The end of a node that has much to save: it takes its time in steps, and can be called off.
+// Tests shutdown with a large dataset: the final save runs incrementally and can be aborted.
 import { expect, test } from "bun:test";
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -20,7 +20,7 @@ function withKeys(): { node: Node; peer: Peer } {
   return { node, peer };
 }
 
-/** Keys that a new node finds in the file. */
+/** Returns the number of keys that a new node loads from the node's RDB file. */
 function savedKeys(node: Node): number {
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, next.persistence.path);
@@ -79,7 +79,7 @@ test("a save that fails is said, unless the end is forced", async () => {
   await eventually(() => answers.length > 0, 10_000, "the refusal");
   expect(answers).toEqual(["Errors trying to SHUTDOWN. Check logs."]);
   expect(hasEnded).toBe(false);
-  expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n"); // no BGSAVE has failed
+  expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n"); // Writes are accepted: this was not a failed BGSAVE.
   node.shutdown.request({ ...SAVE, force: true }, (refusal) => answers.push(refusal));
   await eventually(() => hasEnded, 10_000, "the end");
 });
