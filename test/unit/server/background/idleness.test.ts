@@ -41,26 +41,29 @@ function idle(): Ticked {
   return ticked;
 }
 
-test.each([1, 10, 100, 500])("at hz %d all rounds of two seconds are made, and then one a second", (hz) => {
-  const ticked = new Ticked({ hz: String(hz) });
-  expect([ticked.pass(2000), ticked.pass(5000)]).toEqual([2 * hz, 5]);
-});
+test.each([1, 10, 100, 500])(
+  "at hz %d, the cron runs at the full rate for two seconds and then once per second",
+  (hz) => {
+    const ticked = new Ticked({ hz: String(hz) });
+    expect([ticked.pass(2000), ticked.pass(5000)]).toEqual([2 * hz, 5]);
+  },
+);
 
-describe("all rounds are made again", () => {
+describe("the cron returns to the full rate", () => {
   test.each<[string, (ticked: Ticked) => unknown]>([
     ["a command", ({ peer }) => peer.ask("GET", "k")],
-    ["a flood of PINGs", ({ peer }) => peer.chunk("PING\r\n".repeat(50))],
-    ["half a long request", ({ peer }) => peer.chunk(`*2\r\n$4\r\nECHO\r\n$9000\r\n${"x".repeat(1000)}`)],
-    ["a piece of a copy from the master", ({ node }) => (node.stats.totals.replicationInputBytes += 1000)],
-    ["a piece of a copy for a replica", ({ node }) => (node.stats.totals.replicationOutputBytes += 1000)],
-    ["work for the background tasks", ({ node }) => node.cron.wake()],
+    ["a burst of PINGs", ({ peer }) => peer.chunk("PING\r\n".repeat(50))],
+    ["part of a long request", ({ peer }) => peer.chunk(`*2\r\n$4\r\nECHO\r\n$9000\r\n${"x".repeat(1000)}`)],
+    ["full sync data from the master", ({ node }) => (node.stats.totals.replicationInputBytes += 1000)],
+    ["full sync data sent to a replica", ({ node }) => (node.stats.totals.replicationOutputBytes += 1000)],
+    ["a background task is scheduled", ({ node }) => node.cron.wake()],
   ])("after %s", (_, work) => {
     const ticked = idle();
     work(ticked);
     expect(ticked.pass(2000)).toBe(20);
   });
 
-  test("after a publication that no client of this node has made", () => {
+  test("after a Pub/Sub message that did not come from a local client", () => {
     const ticked = new Ticked();
     ticked.peer.ask("SUBSCRIBE", "news");
     expect(ticked.rate).toBe(1);
@@ -68,7 +71,7 @@ describe("all rounds are made again", () => {
     expect(ticked.pass(2000)).toBe(20);
   });
 
-  test("not after what keeps links alive", () => {
+  test("but not after keepalive traffic", () => {
     const ticked = idle();
     ticked.peer.chunk("PING\r\nREPLCONF ACK 0\r\n");
     expect(ticked.pass(2000)).toBe(2);
@@ -84,7 +87,7 @@ describe("a node is never idle", () => {
     expect(new Ticked(directives).rate).toBe(10);
   });
 
-  test("while a key of any database is to expire", () => {
+  test("while any database has a key with a TTL", () => {
     const ticked = idle();
     ticked.peer.ask("SELECT", "15");
     ticked.peer.ask("SET", "k", "v", "EX", "1000");
@@ -93,7 +96,7 @@ describe("a node is never idle", () => {
     expect(ticked.rate).toBe(1);
   });
 
-  test("while it has pages to give back", () => {
+  test("while it has free pages to return to the operating system", () => {
     const ticked = idle();
     ticked.peer.ask("SETRANGE", "k", String(200 * 2 ** 20), "x");
     ticked.peer.ask("DEL", "k");
@@ -107,7 +110,7 @@ describe("a node is never idle", () => {
   });
 });
 
-test("rates are sampled as often as ever", () => {
+test("instantaneous rates are still sampled every 100 ms on an idle node", () => {
   const ticked = idle();
   ticked.peer.chunk("GET k\r\n".repeat(1600));
   ticked.pass(100);

@@ -15,7 +15,7 @@ function fieldsOf(watcher: Peer, id: number, names: string): string {
     .join(" ");
 }
 
-test("replies: the largest of the last seconds, and what the socket does not take", () => {
+test("CLIENT LIST reports the recent peak reply size and the output that the socket has not accepted", () => {
   const node = bareNode(scope);
   const [watcher, reader] = [new Peer(node), new Peer(node)];
   const fields = (): string => fieldsOf(watcher, 2, "rbp obl oll omem events");
@@ -32,7 +32,7 @@ test("replies: the largest of the last seconds, and what the socket does not tak
   expect(fields()).toStartWith("rbp=0 ");
 });
 
-test("replies written before its own, in the same pipeline", () => {
+test("CLIENT INFO counts earlier replies of the same pipeline in obl", () => {
   const peer = new Peer(bareNode(scope));
   expect(peer.chunk("PING\r\nCLIENT INFO\r\n")).toContain(" obl=7 ");
 });

@@ -11,7 +11,7 @@ const scope = fileScope();
 /** Waits two event-loop iterations, so that resumed clients can run their requests. */
 const released = (): Promise<void> => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 
-test("requests in pieces, inline ones among them, wait for the end of a pause", async () => {
+test("fragmented RESP and inline requests run after the pause ends", async () => {
   const node = bareNode(scope);
   const [operator, peer] = [new Peer(node), new Peer(node)];
   expect(operator.ask("CLIENT", "PAUSE", 100_000)).toBe("+OK\r\n");
@@ -29,7 +29,7 @@ test("requests in pieces, inline ones among them, wait for the end of a pause", 
   expect(peer.takeOutput()).toBe("+OK\r\n+OK\r\n:9\r\n$9\r\none\r\ntwo!\r\n$4\r\nxA\\y\r\n:1\r\n");
 });
 
-test("a pause of writes holds them and what follows, and no longer than others' reads", async () => {
+test("CLIENT PAUSE WRITE postpones a write and the requests behind it, but not the reads of other clients", async () => {
   const node = bareNode(scope);
   const [operator, writer, reader] = [new Peer(node), new Peer(node), new Peer(node)];
   operator.ask("SET", "n", 1);
@@ -46,7 +46,7 @@ test("a pause of writes holds them and what follows, and no longer than others' 
   expect(writer.takeOutput()).toBe(":2\r\n$1\r\n2\r\n");
 });
 
-test("a pause of years holds", async () => {
+test("a pause with a timeout of many years does not end early", async () => {
   const node = bareNode(scope);
   const [operator, writer] = [new Peer(node), new Peer(node)];
   expect(operator.ask("CLIENT", "PAUSE", 2 ** 40, "WRITE")).toBe("+OK\r\n");
@@ -57,7 +57,7 @@ test("a pause of years holds", async () => {
   expect(writer.takeOutput()).toBe("+OK\r\n");
 });
 
-test("a held client may leave, or be killed, and its requests with it", async () => {
+test("the requests of a paused client are dropped when it disconnects or is killed", async () => {
   const node = bareNode(scope);
   const [operator, leaver, killed] = [new Peer(node), new Peer(node), new Peer(node)];
   operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
@@ -70,7 +70,7 @@ test("a held client may leave, or be killed, and its requests with it", async ()
   expect(operator.ask("GET", "a")).toBe("$-1\r\n");
 });
 
-test("a client killed within another's batch leaves that batch whole", () => {
+test("killing another client in the middle of a pipeline leaves the pipeline intact", () => {
   const node = bareNode(scope);
   const [killer, victim] = [new Peer(node), new Peer(node)];
   victim.chunk("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$10\r\nhalf");
@@ -91,7 +91,7 @@ function victimId(node: ReturnType<typeof bareNode>, { remotePort }: Peer): numb
   throw new Error("no such client");
 }
 
-test("WAIT outlasts the end of a pause, and counts from when it was said", async () => {
+test("WAIT stays blocked when a pause ends", async () => {
   const node = bareNode(scope);
   const [operator, waiter] = [new Peer(node), new Peer(node)];
   expect(waiter.ask("WAIT", 1, 0)).toBe("");
@@ -100,13 +100,13 @@ test("WAIT outlasts the end of a pause, and counts from when it was said", async
   await released();
   expect(waiter.ask("PING")).toBe("");
   const client = node.clients.get(victimId(node, waiter));
-  if (client === undefined) throw new Error("the waiter is gone");
+  if (client === undefined) throw new Error("the client blocked in WAIT has disconnected");
   expect(node.blockedClients.unblock(client, "timeout")).toBe(true);
   await released();
   expect(waiter.takeOutput()).toBe(":0\r\n+PONG\r\n");
 });
 
-test("requests that wait count against client-query-buffer-limit", () => {
+test("postponed requests count towards client-query-buffer-limit", () => {
   const node = bareNode(scope, { "client-query-buffer-limit": "2mb" });
   const [operator, flooder] = [new Peer(node), new Peer(node)];
   operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
@@ -117,7 +117,7 @@ test("requests that wait count against client-query-buffer-limit", () => {
   expect(flooder.isClosed).toBe(true);
 });
 
-test("a monitor hears of requests after the reply to its own", () => {
+test("a MONITOR client receives the reply to its request before the monitor line for it", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   const [first, second, third] = peer.chunk("MONITOR\r\nPING\r\n").split("\r\n");
@@ -125,7 +125,7 @@ test("a monitor hears of requests after the reply to its own", () => {
   expect(third).toEndWith('"PING"');
 });
 
-test("many requests that wait one after the other do not have what is behind them handed on each time", async () => {
+test("a pipeline of blocking commands does not dispatch all remaining input again after each unblock", async () => {
   const node = bareNode(scope);
   const [giver, taker] = [new Peer(node), new Peer(node)];
   let handed = 0;
@@ -151,7 +151,7 @@ test("many requests that wait one after the other do not have what is behind the
   expect(handed).toBeLessThan(count * 5);
 });
 
-test("chunks that are held and taken by turns keep no place", () => {
+test("BufferedChunks does not grow when chunks are added and taken alternately", () => {
   const chunks = new BufferedChunks();
   const chunk = new Uint8Array(1);
   chunks.add(chunk);

@@ -6,7 +6,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 const scope = fileScope();
 const LONG_MS = 60_000;
 
-test("a client that takes its reply slowly is not idle, nor is one that is told something", () => {
+test("a client that reads its reply slowly or receives a push message is not closed as idle", () => {
   const node = bareNode(scope, { timeout: "10" });
   const [speaker, slow, told, stuck, silent] = Array.from({ length: 5 }, () => new Peer(node)) as [
     Peer, Peer, Peer, Peer, Peer,

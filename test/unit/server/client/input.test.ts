@@ -7,7 +7,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 
 const CHUNK = 500_000;
 
-test("a request of very many arguments outlives the argv table being made small between its chunks", () => {
+test("a request with very many arguments is parsed correctly when the argv table is trimmed between its chunks", () => {
   const memory = new Memory({ seed: [1, 2, 3, 4] });
   const arena = new RequestArena(memory);
   const decoder = new Decoder();

@@ -5,7 +5,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-test("CLIENT SETINFO shows in CLIENT LIST, and outlives RESET", () => {
+test("CLIENT SETINFO values appear in CLIENT LIST and survive RESET", () => {
   const peer = new Peer(bareNode(scope));
   expect(peer.ask("CLIENT", "INFO")).not.toContain("lib-");
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "redis-py")).toBe("+OK\r\n");
@@ -16,7 +16,7 @@ test("CLIENT SETINFO shows in CLIENT LIST, and outlives RESET", () => {
   expect(peer.ask("CLIENT", "INFO")).toContain(" lib-name= lib-ver=5.0.1\n");
 });
 
-test("CLIENT SETINFO refuses what would break the list, in Redis's words", () => {
+test("CLIENT SETINFO rejects a value with spaces and an unknown option with Redis's errors", () => {
   const peer = new Peer(bareNode(scope));
   expect(peer.ask("CLIENT", "SETINFO", "lib-name", "redis py")).toBe(
     "-ERR lib-name cannot contain spaces, newlines or special characters.\r\n",

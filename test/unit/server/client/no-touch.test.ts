@@ -21,7 +21,7 @@ beforeEach(() => {
 
 const idleOf = (key: string): string => other.ask("OBJECT", "IDLETIME", key);
 
-test("its reads leave no trace, in a pipeline and a transaction too", () => {
+test("a NO-TOUCH client does not reset the idle time of keys, even in a pipeline or a transaction", () => {
   expect(quiet.chunk("CLIENT NO-TOUCH ON\r\nGET k\r\nMULTI\r\nLRANGE list 0 -1\r\nEXEC\r\n")).toStartWith(
     "+OK\r\n",
   );
@@ -31,14 +31,14 @@ test("its reads leave no trace, in a pipeline and a transaction too", () => {
   expect([idleOf("k"), idleOf("list")]).toEqual([":0\r\n", ":100\r\n"]);
 });
 
-test("TOUCH counts, and so does what is written anew", () => {
+test("TOUCH and overwriting a key still reset the idle time", () => {
   quiet.ask("CLIENT", "NO-TOUCH", "ON");
   expect(quiet.ask("TOUCH", "k", "list")).toBe(":2\r\n");
   quiet.ask("SET", "l", "word");
   expect([idleOf("k"), idleOf("list"), idleOf("l")]).toEqual([":0\r\n", ":0\r\n", ":0\r\n"]);
 });
 
-test("what a client has waited for counts by its own word, not by the writer's", () => {
+test("serving a blocked client uses that client's NO-TOUCH setting, not the writer's", () => {
   quiet.ask("CLIENT", "NO-TOUCH", "ON");
   for (const [mode, idle] of [
     ["ON", ":100\r\n"],
@@ -53,7 +53,7 @@ test("what a client has waited for counts by its own word, not by the writer's",
   }
 });
 
-test("it shows in CLIENT LIST, and ends with OFF and with RESET", () => {
+test("NO-TOUCH appears as flag T and is cleared by OFF and by RESET", () => {
   quiet.ask("CLIENT", "NO-TOUCH", "ON");
   expect(quiet.ask("CLIENT", "INFO")).toContain(" flags=T ");
   quiet.ask("CLIENT", "NO-TOUCH", "OFF");

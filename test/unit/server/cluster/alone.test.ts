@@ -32,12 +32,12 @@ const REPLIES: readonly (readonly [request: readonly string[], reply: string])[]
   [["EVAL", "#!lua flags=no-cluster\nreturn redis.call('EXISTS', 'a', 'b')", "0"], ":2\r\n"],
 ];
 
-test("alone, requests, transactions and scripts use keys of several slots", () => {
+test("a solo node accepts cross-slot requests, transactions and scripts", () => {
   const peer = new Peer(aloneNode());
   for (const [request, reply] of REPLIES) expect(peer.ask(...request)).toBe(reply);
 });
 
-test("with cluster-solo no, and once it has slots, a node holds to the rules of a cluster", () => {
+test("a node that has slots enforces the cluster restrictions, with or without cluster-solo", () => {
   const [strict, joined] = [aloneNode({ "cluster-solo": "no" }), aloneNode()];
   for (const node of [strict, joined]) {
     const peer = new Peer(node);
@@ -49,7 +49,7 @@ test("with cluster-solo no, and once it has slots, a node holds to the rules of 
   }
 });
 
-test("a transaction that was begun alone does not run in a cluster if its keys are of several slots", () => {
+test("a cross-slot transaction queued on a solo node fails if the node gets slots before EXEC", () => {
   const node = aloneNode();
   const [across, within] = [new Peer(node), new Peer(node)];
   for (const peer of [across, within]) peer.ask("MULTI");
@@ -61,7 +61,7 @@ test("a transaction that was begun alone does not run in a cluster if its keys a
   expect(across.ask("EXISTS", "a")).toBe(":0\r\n");
 });
 
-test("who began to wait for keys of several slots is told when the node joins a cluster", () => {
+test("a client blocked on keys of several slots gets CROSSSLOT when the node gets slots", () => {
   const node = aloneNode();
   const waits = [
     ["BLPOP", "a", "b", "0"],

@@ -29,7 +29,7 @@ const readAnew = (): { text: string; isBehind: boolean } => {
   return { text: file.read(), isBehind: file.isBehind };
 };
 
-test("what was noted is read by the next process, until the file is replaced", () => {
+test("a new process reads the latest journal record until the file is replaced", () => {
   const file = new NodesFile(path, false);
   expect(file.read()).toBe("");
   file.replace("one\n");
@@ -43,7 +43,7 @@ test("what was noted is read by the next process, until the file is replaced", (
   expect(existsSync(journalOf(path))).toBe(false);
 });
 
-test("a file that says again what it once said has left its journal behind", () => {
+test("replacing the file with its previous content invalidates the journal", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   file.writeJournal("two\n");
@@ -66,7 +66,7 @@ test("a cleared journal is synced, so that a power failure cannot bring its reco
   expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
 });
 
-test("what another process left in the journal is gone once the file is replaced", () => {
+test("replacing the file invalidates a journal left by another process", () => {
   const before = new NodesFile(path, false);
   before.replace("one\n");
   before.writeJournal("two\n");
@@ -79,7 +79,7 @@ test("what another process left in the journal is gone once the file is replaced
   before.close();
 });
 
-test("a file that an operator wrote or removed counts, and not the journal", () => {
+test("the journal is ignored if an operator has edited or removed the file", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   file.writeJournal("two\n");
@@ -90,7 +90,7 @@ test("a file that an operator wrote or removed counts, and not the journal", () 
   expect(readAnew().text).toBe("");
 });
 
-test("where the journal cannot be written the file takes it", () => {
+test("the file is replaced if the journal cannot be written", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   symlinkSync("/dev/full", journalOf(path));
@@ -103,7 +103,7 @@ test("where the journal cannot be written the file takes it", () => {
   file.close();
 });
 
-test("what says nothing new is not written again", () => {
+test("unchanged text is not written again", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   file.writeJournal("one\n");
@@ -118,7 +118,7 @@ test("what says nothing new is not written again", () => {
   file.close();
 });
 
-test("what could not be saved is written when it is to be saved again", () => {
+test("text that could not be saved is written by the next attempt", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   symlinkSync("/dev/full", journalOf(path));
@@ -156,7 +156,7 @@ function inChild(code: string, wrapper: readonly string[], isDurable = false): s
   return Bun.spawnSync([...wrapper, process.execPath, "-e", script]).stdout.toString();
 }
 
-test("where neither takes any more, what was noted before still holds", () => {
+test("the previous journal record stays valid if neither the journal nor the file can be written", () => {
   const [noted, longer] = ["two\n".repeat(900), "three\n".repeat(900)];
   const code = `
     file.replace("one\\n");
@@ -168,7 +168,7 @@ test("where neither takes any more, what was noted before still holds", () => {
   expect(readAnew()).toEqual({ text: noted, isBehind: true });
 });
 
-test("what is noted after a replacement that could not be synced, and was not made, is read", () => {
+test("a journal record is read back after a replacement failed because the directory could not be synced", () => {
   const code = `
     const directory = ${JSON.stringify(directory)};
     file.replace("one\\n");
@@ -184,7 +184,7 @@ test("what is noted after a replacement that could not be synced, and was not ma
   expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
 });
 
-test("who saves briefly has a second before the file is replaced, however long ago that was done last", () => {
+test("replacing the file is due one second after the first journal write, regardless of the last replacement", () => {
   let nowMs = 100_000;
   const file = new NodesFile(path, false, () => nowMs);
   expect(file.isDue).toBe(true);
@@ -202,7 +202,7 @@ test("who saves briefly has a second before the file is replaced, however long a
   file.close();
 });
 
-test("a file that is prepared for notes says what it said, and so does one that cannot be", () => {
+test("preparing the journal leaves the saved text unchanged, even if it fails", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   file.prepare();

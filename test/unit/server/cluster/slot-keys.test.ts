@@ -18,7 +18,7 @@ function filled() {
   return { node, peer, keys, slot };
 }
 
-test("a client that caches all keys is told of each of the slot's, in steps, and the keys stay", () => {
+test("a BCAST tracking client receives an invalidation for each key of the slot, in steps, and no key is deleted", () => {
   const { node, keys, peer, slot } = filled();
   const caching = new Peer(node);
   caching.ask("HELLO", "3");
@@ -36,7 +36,7 @@ test("a client that caches all keys is told of each of the slot's, in steps, and
   expect(peer.ask("DBSIZE")).toBe(`:${MANY + 1}\r\n`);
 });
 
-test("a transaction that watches one of its keys fails; one that watches another slot's runs", () => {
+test("EXEC fails if a watched key is in the lost slot, and succeeds if it is in another slot", () => {
   const { node, slot } = filled();
   const [here, gone] = [new Peer(node), new Peer(node)];
   here.ask("WATCH", "stays");
@@ -48,7 +48,7 @@ test("a transaction that watches one of its keys fails; one that watches another
   expect(gone.ask("EXEC")).toBe("*-1\r\n");
 });
 
-test("without anybody who listens nothing is walked", () => {
+test("the slot is not scanned if no client tracks or watches keys", () => {
   const { node, slot } = filled();
   node.disownedKeys.add([slot]);
   expect(node.disownedKeys.step()).toBe(false);

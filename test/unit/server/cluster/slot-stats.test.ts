@@ -53,7 +53,7 @@ const slotOf = (node: Node, key: string): number =>
   Number(new Peer(node).ask("CLUSTER", "KEYSLOT", key).slice(1));
 
 describe("requests and replies", () => {
-  test("are counted for the slot of their key, inline ones too", () => {
+  test("are counted for the slot of their key, including inline requests", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("SET", "key", "value");
@@ -65,7 +65,7 @@ describe("requests and replies", () => {
     expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
   });
 
-  test("are counted each by itself in a pipeline, and wherever its chunks end", () => {
+  test("are counted individually in a pipeline, regardless of chunk boundaries", () => {
     const keys = Array.from({ length: 3000 }, (_, i) => `key:${i}`);
     const batch = Buffer.concat(keys.map((key) => encodeRequest(["SET", key, key])));
     const expected: Record<number, number[]> = {};
@@ -81,7 +81,7 @@ describe("requests and replies", () => {
     expect(figures(node)).toEqual(expected);
   });
 
-  test("are counted whatever runs before and after a thousand of them, where they are added up", () => {
+  test("are counted exactly around the point where a batch of about a thousand calls is summed", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     const others = [
@@ -101,7 +101,7 @@ describe("requests and replies", () => {
     }
   });
 
-  test("of a transaction are counted with MULTI and EXEC, without what each request was told", () => {
+  test("of a transaction are counted including MULTI and EXEC, but without the OK and QUEUED replies", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("MULTI");
@@ -114,7 +114,7 @@ describe("requests and replies", () => {
     });
   });
 
-  test("of a transaction that is called off are not counted", () => {
+  test("of a discarded transaction are not counted", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("MULTI");
@@ -123,7 +123,7 @@ describe("requests and replies", () => {
     expect(figures(node)).toEqual({});
   });
 
-  test("are counted once they are answered where they wait", () => {
+  test("of a blocking command are counted when the client is unblocked", () => {
     const node = clusterNode("yes");
     const [waiting, pushing] = [new Peer(node), new Peer(node)];
     waiting.ask("BLPOP", "key", 0);
@@ -133,7 +133,7 @@ describe("requests and replies", () => {
     expect(figures(node)).toEqual({ [KEY_SLOT]: [0, 31 + 35, 4 + 24] });
   });
 
-  test("are not counted where CLIENT REPLY mutes them", () => {
+  test("add no output bytes when CLIENT REPLY is OFF", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("CLIENT", "REPLY", "OFF");
@@ -141,7 +141,7 @@ describe("requests and replies", () => {
     expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 33, 0] });
   });
 
-  test("held by a pause are counted once", async () => {
+  test("postponed by CLIENT PAUSE are counted once", async () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("CLIENT", "PAUSE", 100_000, "WRITE");
@@ -153,7 +153,7 @@ describe("requests and replies", () => {
   });
 });
 
-test("messages of sharded channels are counted for each subscriber, those of others not", () => {
+test("sharded Pub/Sub messages are counted per subscriber, and regular messages are not counted", () => {
   const node = clusterNode("yes");
   const slot = slotOf(node, "channel");
   const [subscriber, publisher] = [new Peer(node), new Peer(node)];
@@ -169,7 +169,7 @@ test("messages of sharded channels are counted for each subscriber, those of oth
   expect(figures(node)).toEqual({});
 });
 
-test("what a publisher sends to itself is counted once", () => {
+test("a message delivered to its own publisher is counted once", () => {
   const node = clusterNode("yes");
   const slot = slotOf(node, "channel");
   const peer = new Peer(node);
@@ -180,8 +180,8 @@ test("what a publisher sends to itself is counted once", () => {
   expect(figures(node)).toEqual({ [slot]: [0, 42, 46] });
 });
 
-describe("time", () => {
-  test("is that of INFO commandstats, whatever calls were timed together", () => {
+describe("cpu-usec", () => {
+  test("adds up to the total in INFO commandstats, even when calls are timed in batches", () => {
     const node = clusterNode("cpu");
     const peer = new Peer(node);
     const requests = Array.from({ length: 5000 }, (_, i) => [
@@ -205,8 +205,8 @@ describe("time", () => {
   });
 });
 
-describe("what was counted", () => {
-  test("begins anew with CONFIG RESETSTAT and where a slot changes hands", () => {
+describe("statistics", () => {
+  test("are reset by CONFIG RESETSTAT and when the slot changes owner", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     for (const key of ["key", "other"]) peer.ask("SET", key, "value");
@@ -217,7 +217,7 @@ describe("what was counted", () => {
     expect(figures(node, NET)).toEqual({});
   });
 
-  test("is what the directive says, which changes at run time", () => {
+  test("follow cluster-slot-stats-enabled, which can be changed at run time", () => {
     const node = clusterNode("no");
     const peer = new Peer(node);
     const names = (): Plain => {
@@ -246,10 +246,10 @@ describe("what was counted", () => {
   });
 });
 
-describe("memory", () => {
+describe("memory-bytes", () => {
   const bytesOf = (node: Node, slot: number): number => figures(node, ["memory-bytes"])[slot]?.[0] ?? 0;
 
-  test("is that of the keys of a slot, and comes and goes with them", () => {
+  test("reports the memory of a slot's keys and returns to 0 when they are deleted", () => {
     const node = clusterNode("mem");
     const peer = new Peer(node);
     expect(figures(node, ["memory-bytes"])).toEqual({});
@@ -267,7 +267,7 @@ describe("memory", () => {
     expect(bytesOf(node, KEY_SLOT)).toBe(0);
   });
 
-  test("of many keys is told later, and at once within EXEC", async () => {
+  test("is computed asynchronously for many keys, but synchronously inside EXEC", async () => {
     const node = clusterNode("mem");
     const peer = new Peer(node);
     const keys = Array.from({ length: 30_000 }, (_, i) => encodeRequest(["SET", `{${i % 3}}${i}`, "value"]));
@@ -292,7 +292,7 @@ describe("memory", () => {
   });
 });
 
-describe("the request", () => {
+describe("CLUSTER SLOT-STATS", () => {
   const node = clusterNode("cpu net");
   const peer = new Peer(node);
   for (const [tag, count] of [
@@ -311,7 +311,7 @@ describe("the request", () => {
   const slotsOf = (...words: readonly Argument[]): number[] =>
     (parse(peer.ask("CLUSTER", "SLOT-STATS", ...words)) as unknown as Row[]).map(([slot]) => slot);
 
-  test("orders slots by a figure, and those with the same by their number", () => {
+  test("ORDERBY sorts by the metric and breaks ties by slot number", () => {
     const [first, second] = [c, d].toSorted((x, y) => x - y);
     expect(slotsOf("ORDERBY", "key-count", "LIMIT", 4)).toEqual([b, first!, second!, a]);
     expect(slotsOf("orderby", "Key-Count", "desc", "limit", 6)).toEqual([b, first!, second!, a, 0, 1]);
@@ -321,7 +321,7 @@ describe("the request", () => {
     expect(slotsOf("ORDERBY", "cpu-usec").length).toBe(16384);
   });
 
-  test("tells of slots in their order, and of those the shard has alone", () => {
+  test("lists slots in ascending order, and only those that the shard owns", () => {
     expect(slotsOf("SLOTSRANGE", 100, 102)).toEqual([100, 101, 102]);
     peer.ask("CLUSTER", "DELSLOTSRANGE", 100, 101, 200, 16383);
     expect(slotsOf("SLOTSRANGE", 99, 102)).toEqual([99, 102]);
@@ -359,17 +359,17 @@ describe("the request", () => {
     ],
     ["ORDERBY key-count ASC DESC", "ERR Multiple filters of the same type are disallowed."],
     ["ORDERBY key-count LIMIT 5 LIMIT 5", "ERR Multiple filters of the same type are disallowed."],
-  ])("%s is refused", (words, refusal) => {
+  ])("%s is rejected", (words, refusal) => {
     expect(peer.ask("CLUSTER", "SLOT-STATS", ...words.split(" "))).toBe(`-${refusal}\r\n`);
   });
 
-  test("is refused where there is no cluster", () => {
+  test("is rejected when cluster mode is disabled", () => {
     const alone = new Peer(bareNode(scope, { "cluster-slot-stats-enabled": "yes" }));
     const refusal = "-ERR This instance has cluster support disabled\r\n";
     expect(alone.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 1)).toBe(refusal);
   });
 
-  test("of a node that serves every key alone tells of every slot", () => {
+  test("reports every slot on a solo node", () => {
     const solo = bareNode(scope, { "cluster-enabled": "yes" });
     solo.cluster!.start(false);
     new Peer(solo).ask("SET", "key", "value");

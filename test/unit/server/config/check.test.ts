@@ -22,7 +22,7 @@ async function check(files: Readonly<Record<string, string>>, ...args: string[])
   return [plain.replaceAll(/(?<=\S) {2,}/g, "  "), isValid]; // Column widths depend on the path length.
 }
 
-test("what is set, what is passed over, and that a node would start", async () => {
+test("the report of a valid configuration lists the directives that are set and those that are ignored", async () => {
   const files = {
     "a.conf":
       "port 7000\nhz 10\nrequirepass 'my secret'\n\nio-threads 4\ninclude DIR/b.conf\nport 7001\ndir DIR\n",
@@ -48,7 +48,7 @@ A node would start with this.
   ]);
 });
 
-test("every fault at once, in whatever file it is", async () => {
+test("the report lists all errors, including those in included files", async () => {
   const files = {
     "a.conf":
       "dir DIR/none\nprot 7000\nunixsocket 'a\ninclude DIR/b.conf\nrename-command GTE get\nport 60000\n",
@@ -76,7 +76,7 @@ test("every fault at once, in whatever file it is", async () => {
 `);
 });
 
-test("what a sentinel has written down takes the place of what an included file says", async () => {
+test("the state saved by a sentinel overrides the sentinel lines of an included file", async () => {
   const monitor = "sentinel monitor m 127.0.0.1 6379 2\n";
   const files = { "a.conf": `${monitor}include DIR/b.conf\n`, "b.conf": monitor };
   expect((await check(files, "--sentinel"))[0]).toContain("Duplicate master name.");
@@ -84,7 +84,7 @@ test("what a sentinel has written down takes the place of what an included file 
   expect((await check(saved, "--sentinel"))[1]).toBe(true);
 });
 
-test("a sentinel's configuration", async () => {
+test("--sentinel checks the file as a sentinel configuration", async () => {
   const text = "sentinel monitor m 127.0.0.1 6379 2\nsentinel down-after-millisecond m 5\n";
   const [report, isFit] = await check({ "a.conf": text }, "--sentinel");
   expect(isFit).toBe(false);
@@ -96,20 +96,26 @@ test("a sentinel's configuration", async () => {
 `);
 });
 
-test("a file with sentinel lines is checked as a sentinel's", async () => {
+test("a file with sentinel lines is checked as a sentinel configuration", async () => {
   const text = "port 26379\nsentinel monitor m 127.0.0.1 6379 2\n";
-  expect(await check({ "a.conf": text })).toEqual([expect.stringContaining("A sentinel would start"), true]);
+  expect(await check({ "a.conf": text })).toEqual([
+    expect.stringContaining("The sentinel configuration is valid."),
+    true,
+  ]);
   const [report, isFit] = await check({ "a.conf": `${text}sentinel parallel-syncs other 1\n` });
-  expect([report, isFit]).toEqual([expect.stringContaining("1 fault: no sentinel starts"), false]);
+  expect([report, isFit]).toEqual([
+    expect.stringContaining("The sentinel configuration is invalid: 1 error."),
+    false,
+  ]);
   expect(report).toContain("No such master");
 });
 
-test("a YAML file is checked as a proxy's", async () => {
+test("a YAML file is checked as a proxy configuration", async () => {
   const file = join(tempDir(scope), "proxy.yml");
   const text = "pool:\n  listen: 127.0.0.1:22121\n  servers:\n    - 127.0.0.1:6379:1\n";
   writeFileSync(file, text);
   expect(await checkConfig([file])).toEqual({
-    report: "Pools: pool\nA proxy would start with this.\n",
+    report: "Pools: pool\nThe proxy configuration is valid.\n",
     isValid: true,
   });
   writeFileSync(file, `${text}  timout: 5\n`);
@@ -119,7 +125,7 @@ test("a YAML file is checked as a proxy's", async () => {
   });
 });
 
-test("the report shows no password of a user line", async () => {
+test("the report does not show the password of a user line", async () => {
   const [report, isFit] = await check({
     "a.conf": "requirepass s3cret\nuser default on >s3cret ~* &* +@all\n",
   });

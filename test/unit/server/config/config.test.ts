@@ -7,7 +7,7 @@ import { quote, quoteIfNeeded, splitWords } from "../../../../src/resp/words.ts"
 import { rewriteConfiguration } from "../../../../src/server/config/rewrite.ts";
 import { accept, ADDRESS_ERROR, failure, fromFile, refused, start } from "../../../support/configuration.ts";
 
-describe("words of a line", () => {
+describe("splitting a line into words", () => {
   test.each([
     ["port 8001", ["port", "8001"]],
     ["  a\tb  ", ["a", "b"]],
@@ -23,11 +23,11 @@ describe("words of a line", () => {
     expect(splitWords(line)).toEqual(words);
   });
 
-  test.each(['"open', "'open", '"a"b', "'a'b", '"end\\'])("%p does not balance", (line) => {
+  test.each(['"open', "'open", '"a"b', "'a'b", '"end\\'])("%p has unbalanced quotes", (line) => {
     expect(splitWords(line)).toBeUndefined();
   });
 
-  test("quoting is undone by reading", () => {
+  test("splitWords reverses quoting", () => {
     for (const text of ['a b"c\\d\n\r\t\b\x07\x01é', "\0\x7f\xff", "#a", "it's", "", "plain"]) {
       expect(splitWords(quote(text))).toEqual([text]);
       expect(splitWords(`x ${quoteIfNeeded(text)}`)).toEqual(["x", text]);
@@ -36,8 +36,8 @@ describe("words of a line", () => {
   });
 });
 
-describe("start", () => {
-  test("the file, standard input and the command line override each other in this order", () => {
+describe("configuration at startup", () => {
+  test("standard input overrides the file, and the command line overrides both", () => {
     const config = start(
       ["c.conf", "--port", "3", "-"],
       { "c.conf": "port 1\ntimeout 1\nmaxclients 1" },
@@ -48,7 +48,7 @@ describe("start", () => {
     expect(start([]).file).toBeUndefined();
   });
 
-  test("comments, case, aliases, units and quotes", () => {
+  test("comments, upper case, aliases, units and quotes are parsed", () => {
     const config = fromFile(
       '# note\n\n  PORT 8001\r\nslave-priority 7\nmaxmemory 1Gb\nrequirepass "a b"\nhz 600\n',
     );
@@ -59,7 +59,7 @@ describe("start", () => {
     expect(config.number("hz")).toBe(500);
   });
 
-  test("the user that redis-server writes beside its password is no news", () => {
+  test("the default user line that redis-server writes alongside requirepass is accepted", () => {
     const user = (hash: string): string => `user default on ${hash} ~* &* +@all`;
     const hash = `#${new Bun.CryptoHasher("sha256").update("a b#c").digest("hex")}`;
     const file = `requirepass "a b#c"\nport 7\n${user(hash)}\n`;
@@ -70,7 +70,7 @@ describe("start", () => {
     expect(() => fromFile(user("nopass").replace("+@all", "+get"))).toThrow("ACL users are not supported");
   });
 
-  test("values of several words on the command line", () => {
+  test("command-line values may consist of several words", () => {
     const config = start([
       "--bind",
       "127.0.0.1",
@@ -144,11 +144,11 @@ describe("start", () => {
     [['--requirepass "a b'], `>>> 'requirepass "a b'\nUnbalanced quotes in configuration line`],
     [["--save", "", " 1"], `>>> 'save "" " 1"'\nInvalid save parameters`],
     [["--replicaof", "host"], `>>> 'replicaof "host"'\nwrong number of arguments`],
-  ])("%p on the command line is refused", (args, message) => {
+  ])("%p on the command line is rejected", (args, message) => {
     expect(failure(() => start(args))).toBe(`Reading the command line\n${message}`);
   });
 
-  test("a line as one word of the command line says the same", () => {
+  test("argumentOf turns a line into one command-line argument that parses to the same words", () => {
     const { lines } = readArguments([
       "--requirepass",
       "a 'b'\xff",
@@ -163,7 +163,7 @@ describe("start", () => {
     expect(readArguments(words).lines.map((line) => line.words)).toEqual(lines.map((line) => line.words));
   });
 
-  test("names that once were directives are passed over with one value, whatever it is", () => {
+  test("obsolete directives are ignored if they have exactly one value", () => {
     const retired = ["list-max-ziplist-entries 5", "LIST-MAX-ZIPLIST-VALUE x", "lua-replicate-commands no"];
     expect(fromFile(`${retired.join("\n")}\nhz 20`).number("hz")).toBe(20);
     for (const wrong of ["list-max-ziplist-entries", "lua-replicate-commands a b"]) {
@@ -174,17 +174,17 @@ describe("start", () => {
     expect(refused(config, ["list-max-ziplist-entries", "1"])[1]).toBeUndefined();
   });
 
-  test("values are bytes, whether they are UTF-8 or not", () => {
+  test("values are byte strings and need not be valid UTF-8", () => {
     expect(fromFile('requirepass "\\xff\\xfe"').text("requirepass")).toBe("\xff\xfe");
     expect(fromFile("requirepass \xff\xfe").text("requirepass")).toBe("\xff\xfe");
     expect(start(["--masteruser", "\xc3\xa9"]).text("masteruser")).toBe("\xc3\xa9");
     expect(start(["--dir", "/\xc3\xa9"]).path("dir")).toBe("/é");
-    expect(failure(() => start(["--dir", "/\xff"]))).toEndWith("\na file name must be UTF-8");
+    expect(failure(() => start(["--dir", "/\xff"]))).toEndWith("\na file name must be valid UTF-8");
     const config = fromFile('requirepass "a\\x00\\xffb"');
     expect(rewriteConfiguration("", config)).toContain('requirepass "a\\x00\\xffb"\n');
   });
 
-  test("junk is shown with its line, no longer than needed, and steers no terminal", () => {
+  test("an error quotes the invalid line, truncated and with control characters escaped", () => {
     expect(failure(() => fromFile("hz 20\nhz 20\0"))).toBe(
       "Reading the configuration file c.conf, at line 2\n>>> 'hz 20\\x00'\nNUL byte in configuration line",
     );
@@ -195,13 +195,13 @@ describe("start", () => {
     expect(fromFile(`${" ".repeat(1_000_000)}hz 20${" ".repeat(1_000_000)}`).number("hz")).toBe(20);
   });
 
-  test("a value may begin with dashes, an empty save is no save", () => {
+  test("a value may begin with dashes, and an empty save disables save points", () => {
     expect(start(["--requirepass", "--secret--", "--port", "5"]).value("requirepass")).toBe("--secret--");
     expect(start(["--save", "--port", "5"]).number("port")).toBe(5);
     expect(start(["--save", ""]).value("save")).toEqual([]);
   });
 
-  test("lines of save points add up, and the first puts an end to the default ones", () => {
+  test("save lines accumulate, and the first one replaces the default save points", () => {
     expect(start([]).text("save")).toBe("3600 1 300 100 60 10000");
     expect(fromFile("save 60 1").text("save")).toBe("60 1");
     expect(fromFile("save 60 1\nsave 90 2 100 3", "--save", "5", "6").text("save")).toBe(
@@ -214,7 +214,7 @@ describe("start", () => {
     expect(config.text("save")).toBe("9 9");
   });
 
-  test("include, alone and by pattern", () => {
+  test("include accepts a path or a glob pattern, and reports cycles and missing files", () => {
     const files = {
       "c.conf": "include conf.d/*.conf\ninclude one.conf",
       "conf.d/a.conf": "port 4\ntimeout 9",
@@ -222,14 +222,14 @@ describe("start", () => {
     };
     const config = start(["c.conf"], files);
     expect([config.number("port"), config.number("timeout")]).toEqual([5, 9]);
-    expect(failure(() => start(["c.conf"], { "c.conf": "include c.conf" }))).toContain("include each other");
+    expect(failure(() => start(["c.conf"], { "c.conf": "include c.conf" }))).toContain("include cycle");
     expect(failure(() => fromFile("include gone"))).toBe(
       "Reading the configuration file c.conf, at line 1\n>>> 'include gone'\n" +
         "Fatal error, can't open config file 'gone': No such file or directory",
     );
   });
 
-  test("a mistyped directive is shown with its place and the nearest name", () => {
+  test("a mistyped directive is reported with its location and the closest name", () => {
     expect(failure(() => fromFile("port 1\ncluster-enable yes\n"))).toBe(
       "Reading the configuration file c.conf, at line 2\n>>> 'cluster-enable yes'\n" +
         "Bad directive or wrong number of arguments: did you mean 'cluster-enabled'?",
@@ -248,7 +248,7 @@ describe("start", () => {
     ["port 99999", "argument must be between 0 and 65535 inclusive"],
     ["maxmemory foo", "argument must be a memory value"],
     ["maxmemory 1 gb", "wrong number of arguments"],
-    ["maxmemory 5gb", "argument must be at most 4294901760: a node's keyspace ends at 4 GiB"],
+    ["maxmemory 5gb", "argument must be at most 4294901760: a node's keyspace is limited to 4 GiB"],
     ["maxmemory-clients 5x", "argument must be a memory or percent value"],
     ["maxmemory-clients 101%", "percentage argument must be less or equal to 100"],
     ["repl-backlog-size 0", "argument must be between 1 and 9223372036854775807 inclusive"],
@@ -288,38 +288,37 @@ describe("start", () => {
     ["cluster-announce-ip '10.0.0.9 x'", ADDRESS_ERROR],
     [`cluster-announce-ip ${"1".repeat(46)}`, "Addresses must be less than 46 characters"],
     ['replica-announce-ip "a\\nrole:master"', ADDRESS_ERROR],
-    ['masteruser "a\\x00"', "argument must not hold a NUL byte"],
+    ['masteruser "a\\x00"', "argument must not contain a NUL byte"],
     ["shutdown-on-sigint save nosave", "shutdown options SAVE and NOSAVE can't be used simultaneously"],
     ["replicaof 127.0.0.1", "wrong number of arguments"],
     ["replicaof 127.0.0.1 99999", "Invalid master port"],
     ["requirepass 'a", "Unbalanced quotes in configuration line"],
-    ["loadmodule x", "modules cannot be loaded here"],
+    ["loadmodule x", "modules are not supported"],
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
     [
       "user x on",
       "ACL users are not supported: only the default user exists; set its password with requirepass",
     ],
-    [
-      "syslog-enabled yes",
-      "this server does not implement 'syslog-enabled': only its default, 'no', is accepted",
-    ],
-    ["tls-cluster yes", "this server does not implement 'tls-cluster': only its default, 'no', is accepted"],
+    ["syslog-enabled yes", "slotmesh does not support 'syslog-enabled': only its default, 'no', is accepted"],
+    ["tls-cluster yes", "slotmesh does not support 'tls-cluster': only its default, 'no', is accepted"],
   ])("%s", (line, reason) => {
     expect(failure(() => fromFile(line))).toBe(
       `Reading the configuration file c.conf, at line 1\n>>> '${line}'\n${reason}`,
     );
   });
 
-  test("directives that contradict each other", () => {
+  test("contradictory directives are rejected", () => {
     expect(failure(() => fromFile("cluster-enabled yes\nreplicaof 127.0.0.1 6379"))).toBe(
       "replicaof directive not allowed in cluster mode",
     );
-    expect(failure(() => start(["--port", "60000"]))).toContain("leaves no room for the bus");
+    expect(failure(() => start(["--port", "60000"]))).toContain(
+      "the cluster bus port (60000 + 10000) would exceed 65535",
+    );
     expect(start(["--port", "60000", "--cluster-enabled", "no"]).number("port")).toBe(60000);
   });
 
-  test("every default is what its own kind reads", () => {
+  test("every directive can be read by name from a default configuration", () => {
     for (const name of Object.keys(DIRECTIVES)) {
       const [[shown]] = [[...new Config().get([name]).keys()]];
       expect(shown).toBe(name);
@@ -327,7 +326,7 @@ describe("start", () => {
   });
 });
 
-test("the nearest name is near, or none", () => {
+test("a name is suggested only if its edit distance is small", () => {
   expect(editDistance("ab", "ba")).toBe(1);
   expect(editDistance("kitten", "sitting")).toBe(3);
   expect(editDistance("", "abc")).toBe(3);
@@ -335,7 +334,7 @@ test("the nearest name is near, or none", () => {
   expect(nearest("zzz", ["port"])).toBeUndefined();
 });
 
-test("an announced address is one that nodes.conf and the bus can hold", () => {
+test("cluster-announce-ip accepts only addresses that are valid in nodes.conf and on the cluster bus", () => {
   const config = new Config();
   for (const address of ["10.0.0.1,x", "10.0.0.1 x", "a\nb", "1.2.3.4@5", "\u00e9", "x".repeat(46)]) {
     expect(refused(config, ["cluster-announce-ip", address])[1]).toMatch(
@@ -347,7 +346,7 @@ test("an announced address is one that nodes.conf and the bus can hold", () => {
     expect(config.set([["cluster-announce-ip", address]])).toBeUndefined();
 });
 
-test("--engine is no directive, stands where one may, and is a value where a value is due", () => {
+test("--engine is an option wherever a directive may appear, and a plain value where a value is expected", () => {
   for (const words of [
     ["--engine", "debug"],
     ["--engine debug"],
@@ -359,5 +358,5 @@ test("--engine is no directive, stands where one may, and is a value where a val
   expect(readArguments(["--requirepass", "--engine"]).engine).toBeUndefined();
   expect(start(["--requirepass", "--engine"]).text("requirepass")).toBe("--engine");
   for (const words of [["--engine"], ["--engine", "fast"], ["--engine", "debug", "debug"]])
-    expect(failure(() => start(words))).toContain("--engine takes one of release, debug");
+    expect(failure(() => start(words))).toContain("--engine must be one of: release, debug");
 });

@@ -37,7 +37,7 @@ describe("a file that Redis or Valkey has rewritten", () => {
     }
   });
 
-  test("Valkey's name for master-reboot-down-after-period", () => {
+  test("Valkey's name for master-reboot-down-after-period is accepted", () => {
     const text = "sentinel monitor m 127.0.0.1 7001 2\nSENTINEL primary-reboot-down-after-period m 500\n";
     const config = fromFile(text, "--sentinel");
     const rewritten = rewriteConfiguration(text, config, { sentinelLines: writeLines(readState(config)) });
@@ -81,7 +81,7 @@ test.each([
   [`user default on nopass >secret ${ALL}`, "requires a password that requirepass does not set"],
   [`requirepass SECRET\nuser default on >secret ${ALL}`, "requires a password that requirepass does not set"],
   [`requirepass secret\nuser default on ${HASH} ${ALL}\nrequirepass ""`, "requires a password"],
-])("%p is refused", (text, reason) => {
+])("%p is rejected", (text, reason) => {
   for (const flags of [[], ["--sentinel"]]) {
     const message = failure(() => fromFile(text, ...flags));
     expect(message).toContain("ACL users are not supported");

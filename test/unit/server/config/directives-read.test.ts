@@ -14,7 +14,7 @@ const SERVED_ANYHOW = new Set([
 const IS_OURS =
   /^(cluster-|repl-|replica-|min-replicas-|rdb|append|no-append|aof-|auto-aof-|save$|stop-writes-)/;
 
-test("every one of them that is built is read", () => {
+test("every supported cluster, replication and persistence directive is read by the source code", () => {
   const files = [...new Bun.Glob("src/**/*.ts").scanSync(ROOT)];
   const code = files.map((file) => readFileSync(`${ROOT}${file}`, "utf8")).join("\n");
   const reads = new Set(

@@ -29,13 +29,13 @@ test("a sentinel's announced address may be empty", () => {
   expect(readState(config).settings).toMatchObject({ announceIp: "", announcePort: 0 });
 });
 
-test("CONFIG SET refuses an empty proc-title-template, as in Redis", () => {
+test("CONFIG SET rejects an empty proc-title-template, as in Redis", () => {
   expect(refused(new Config(), ["proc-title-template", ""])[1]).toContain("template format is invalid");
 });
 
 test.each(['bind ""', "bind", "port 0"])("%p with a unix socket starts a standalone server", (line) => {
   expect(fromFile(`${line}\nunixsocket node.sock`).mode).toBe("standalone");
   expect(failure(() => fromFile(`${line}\nunixsocket node.sock\ncluster-enabled yes`))).toContain(
-    "the nodes of a cluster need a port and an address",
+    "cluster mode requires a TCP port and a bind address",
   );
 });

@@ -105,7 +105,7 @@ test("a comment in the proxy's file may contain any character", () => {
   expect(readPools(fromUnicode(POOL.replace("22121", "22121 # \u00a0note\u00a0")))).toHaveLength(1);
 });
 
-test("UTF-16 appended to a UTF-8 file is named", () => {
+test("the error for UTF-16 text appended to a UTF-8 file names the encoding", () => {
   expect(failure(() => fromFile(`port 7000\n${utf16le("hz 20\r\n")}`))).toContain("UTF-16");
 });
 

@@ -32,7 +32,7 @@ beta:
     - other:2
 `;
 
-test("a file of Twemproxy, and what goes beyond it", () => {
+test("a Twemproxy file is parsed, including slotmesh's additional settings", () => {
   const [alpha, beta] = read(TWEMPROXY);
   expect(alpha).toMatchObject({
     name: "alpha",
@@ -59,13 +59,13 @@ test("a file of Twemproxy, and what goes beyond it", () => {
   ]);
 });
 
-test("the example of the documentation", () => {
+test("the example in the documentation is parsed", () => {
   const [shop] = read(readFileSync(join(ROOT, "docs/proxy/proxy.yml"), "utf8"));
   expect(shop!.shards.map(({ name }) => name)).toEqual(["mymaster", "mymaster2", "mymaster3"]);
   expect(shop!.sentinels).toHaveLength(3);
 });
 
-test("ports and unix sockets", () => {
+test("listen and servers accept TCP addresses and Unix sockets", () => {
   const [omega] = read(`
 omega:
   listen: /tmp/gamma 0666
@@ -93,7 +93,7 @@ omega:
 const pool = (...lines: readonly string[]): string =>
   ["a:", "  listen: 127.0.0.1:1", ...lines.map((line) => `  ${line}`), "  servers:", "   - h:1:1"].join("\n");
 
-test("numbers in quotes, and those that mean as little as possible", () => {
+test("numbers may be quoted, and a server_failure_limit or backlog of 0 is read as 1", () => {
   const [a] = read(pool("timeout: '010'", 'redis_db: "5"', "server_failure_limit: 0", "backlog: 0"));
   expect(a).toMatchObject({ timeoutMs: 10, database: 5, failureLimit: 1, listen: { backlog: 1 } });
   expect(() => read(pool("timeout: '5 s'"))).toThrow("'timeout' must be");
@@ -125,55 +125,55 @@ test("a master name that looks like a number keeps its spelling", () => {
 });
 
 test.each([
-  ["", "proxy.yml: there is no pool"],
+  ["", "proxy.yml: the file defines no pool"],
   ["a: [", "proxy.yml, line 1: "],
   ["a:", "proxy.yml, line 1: the pool a has no settings"],
   [pool("hashh: md5"), "proxy.yml, line 3: unknown setting 'hashh': did you mean 'hash'?"],
   [pool("server_conections: 2"), "did you mean 'server_connections'?"],
   [pool("hash: sha9"), "proxy.yml, line 3: 'hash' must be one of one_at_a_time, "],
   [pool("hash_tag: '{'"), "proxy.yml, line 3: 'hash_tag' must be two characters"],
-  [pool("timeout: soon"), "proxy.yml, line 3: 'timeout' must be a whole number from 0 on, not 'soon'"],
+  [pool("timeout: soon"), "proxy.yml, line 3: 'timeout' must be an integer of at least 0, not 'soon'"],
   [pool("timeout: -1"), "'timeout' must be"],
-  [pool("server_connections: 0"), "'server_connections' must be a whole number from 1 on, not '0'"],
+  [pool("server_connections: 0"), "'server_connections' must be an integer of at least 1, not '0'"],
   [pool("preconnect: maybe"), "'preconnect' must be true or false, not 'maybe'"],
-  [pool('redis: "false"'), "pools of memcached are not served"],
-  [pool("redis: false"), "pools of memcached are not served"],
+  [pool('redis: "false"'), "memcached pools are not supported"],
+  [pool("redis: false"), "memcached pools are not supported"],
   [pool("cluster: [127.0.0.1:7000]"), "no 'servers'"],
   [
     "a:\n  listen: h:1\n  cluster: [h:1]\n  distribution: modula",
-    "line 4: the nodes of a 'cluster' tell all",
+    "line 4: 'distribution' cannot be combined with 'cluster'",
   ],
-  ["a:\n  listen: h:1\n  cluster: [h:1]\n  hash_tag: '[]'", "line 4: the 'hash_tag' of a cluster is '{}'"],
-  [pool("read_from: replica"), "proxy.yml, line 3: there is no 'cluster': no 'read_from'"],
+  [
+    "a:\n  listen: h:1\n  cluster: [h:1]\n  hash_tag: '[]'",
+    "line 4: 'hash_tag' must be '{}' in a pool with 'cluster'",
+  ],
+  [pool("read_from: replica"), "proxy.yml, line 3: 'read_from' requires 'cluster'"],
   [pool("sentinels: 127.0.0.1:26379"), "'sentinels' must be a list"],
   [pool("sentinel_auth: secret"), "proxy.yml, line 3: 'sentinel_auth' needs 'sentinels'"],
   [pool("sentinels: [h:1]", "sentinel_user: me"), "proxy.yml, line 4: 'sentinel_user' needs 'sentinel_auth'"],
   [pool("timeout:"), "'timeout' has no value"],
   [pool("timeout: 1", "timeout: 2"), "proxy.yml, line 4: Map keys must be unique"],
   ["a:\n  servers: [h:1:1]", "the pool a has no 'listen'"],
+  ["a:\n  listen: /tmp/socket 0888\n  servers: [h:1:1]", "line 2: '/tmp/socket 0888' must be a socket path"],
+  ["a:\n  listen: /tmp/socket 1777\n  servers: [h:1:1]", "line 2: '/tmp/socket 1777' must be a socket path"],
   [
-    "a:\n  listen: /tmp/socket 0888\n  servers: [h:1:1]",
-    "line 2: '/tmp/socket 0888' must be the path of a socket",
+    "a:\n  listen: /tmp/socket\n  workers: 2\n  servers: [h:1:1]",
+    "line 3: multiple 'workers' require a TCP port",
   ],
-  [
-    "a:\n  listen: /tmp/socket 1777\n  servers: [h:1:1]",
-    "line 2: '/tmp/socket 1777' must be the path of a socket",
-  ],
-  ["a:\n  listen: /tmp/socket\n  workers: 2\n  servers: [h:1:1]", "line 3: several 'workers' share a port"],
   [
     "a:\n  listen: h:1\n  backlog: -1\n  servers: [h:1:1]",
-    "line 3: 'backlog' must be a whole number from 0 on",
+    "line 3: 'backlog' must be an integer of at least 0",
   ],
   ["a:\n  listen: h:99999\n  servers: [h:1:1]", "line 2: 'h:99999' must be 'host:port'"],
   ["a:\n  listen: h:1", "the pool a has no 'servers'"],
   ["a:\n  listen: h:1\n  servers:\n   - h:1", "line 4: 'h:1' must be 'host:port:weight name'"],
   ["a:\n  listen: h:1\n  servers:\n   - /tmp/a", "line 4: '/tmp/a' must be '/path:weight name'"],
-  ["a:\n  listen: h:1\n  servers:\n   - h:1:0", "line 4: a weight must be from 1 to 2147483647, not 0"],
+  ["a:\n  listen: h:1\n  servers:\n   - h:1:0", "line 4: a weight must be between 1 and 2147483647, not 0"],
   [
     "a:\n  listen: h:1\n  servers: [h:1:2147483647, h:2:2147483647, h:3:2]",
-    "line 3: the weights of all servers",
+    "line 3: the sum of the server weights",
   ],
-  ["a:\n  listen: h:1\n  servers:\n   - h:1:1 x\n   - h:2:1 x", "line 5: two servers are called x"],
+  ["a:\n  listen: h:1\n  servers:\n   - h:1:1 x\n   - h:2:1 x", "line 5: duplicate server name 'x'"],
   [`${pool()}\nb:\n  listen: 127.0.0.1:1\n  servers: [h:1:1]`, "the pools a and b have the same 'listen'"],
 ])("%j: %s", (text, fault) => {
   expect(() => read(text)).toThrow(fault);

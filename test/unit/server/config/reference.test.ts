@@ -7,7 +7,7 @@ import { ROOT } from "../../../support/servers.ts";
 const plain = (text: string): readonly string[] =>
   text.replace(/-{3,}/g, "---").replace(/ +/g, " ").trim().split("\n");
 
-test("docs/configuration.md tells what the directives are: `bun run docs` writes it", () => {
+test("docs/configuration.md matches the directive table (regenerate it with `bun run docs`)", () => {
   const page = readFileSync(`${ROOT}docs/configuration.md`, "utf8");
   expect(plain(page.slice(page.indexOf("\n## ")))).toEqual(plain(directiveTables()));
 });

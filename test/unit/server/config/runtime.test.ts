@@ -7,7 +7,7 @@ import { rewriteConfiguration } from "../../../../src/server/config/rewrite.ts";
 import { accept, ADDRESS_ERROR, fromFile, refused, start } from "../../../support/configuration.ts";
 
 describe("CONFIG GET and SET", () => {
-  test("names are echoed as asked, patterns find aliases too", () => {
+  test("names are returned as the client spelled them, and patterns also match aliases", () => {
     const config = new Config();
     expect([...config.get(["HZ", "h?", "nope"])]).toEqual([["HZ", "10"]]);
     expect([...config.get(["*-priority", "replica-priority"])]).toEqual([
@@ -18,7 +18,7 @@ describe("CONFIG GET and SET", () => {
     expect([...config.get(["list-max-[^l]*"]).keys()]).toEqual(["list-max-ziplist-size"]);
   });
 
-  test("what Redis 7.0 hides, or does not know, and does nothing is found by its name alone", () => {
+  test("no-op directives that Redis 7.0 hides or lacks match only their exact name, not a pattern", () => {
     const config = new Config();
     expect([...config.get(["set-max-*", "*masterauth", "p*auth"]).keys()]).toEqual([
       "set-max-intset-entries",
@@ -32,12 +32,12 @@ describe("CONFIG GET and SET", () => {
     ]);
     accept(config, [["set-max-listpack-value", "32"]]);
     expect(config.ignoredDirectiveWarnings(["hz", "SET-max-listpack-value"])).toEqual([
-      "The directive 'set-max-listpack-value' has no effect here: '32' is passed over (small sets of strings are kept as in Redis 7.0)",
+      "The directive 'set-max-listpack-value' has no effect in slotmesh: the value '32' is ignored (as in Redis 7.0, sets have no listpack encoding)",
     ]);
     expect(config.ignoredDirectiveWarnings(["hz"])).toEqual([]);
   });
 
-  test("all pairs are set or none", () => {
+  test("CONFIG SET applies all pairs or none", () => {
     const config = new Config();
     accept(config, [
       ["hz", "20"],
@@ -51,7 +51,7 @@ describe("CONFIG GET and SET", () => {
     expect(config.number("hz")).toBe(20);
   });
 
-  test("what may not be set", () => {
+  test("unknown, immutable, protected, duplicate and unsupported directives are rejected", () => {
     const config = new Config();
     expect(refused(config, ["nope", "1"])).toEqual(["nope", undefined]);
     expect(refused(config, ["cluster-enabled", "no"])).toEqual([
@@ -61,11 +61,13 @@ describe("CONFIG GET and SET", () => {
     expect(refused(config, ["dir", "/x"])).toEqual(["dir", "can't set protected config"]);
     expect(refused(config, ["hz", "1"], ["hz", "2"])).toEqual(["hz", "duplicate parameter"]);
     config.record("enable-protected-configs", ["yes"]);
-    expect(refused(config, ["dir", "/x"])[1]).toBe("it takes effect only at the start of this server");
-    expect(refused(config, ["tls-cluster", "yes"])[1]).toStartWith("this server does not implement");
+    expect(refused(config, ["dir", "/x"])[1]).toBe(
+      "this directive can be set only at startup on this server",
+    );
+    expect(refused(config, ["tls-cluster", "yes"])[1]).toStartWith("slotmesh does not support");
   });
 
-  test("a watcher hears of each change; when one refuses, all is as before", () => {
+  test("watchers are called for each change, and all changes are rolled back if a watcher throws", () => {
     const config = new Config();
     const heard: unknown[] = [];
     config.watch("timeout", (value) => heard.push(value));
@@ -87,7 +89,7 @@ describe("CONFIG GET and SET", () => {
     expect([config.number("timeout"), config.number("port")]).toEqual([5, 14]);
   });
 
-  test("a change that does not show is told too", () => {
+  test("a watcher is called even if the change is not visible in CONFIG GET", () => {
     const config = new Config();
     accept(config, [["notify-keyspace-events", "AKn"]]);
     const heard: string[] = [];
@@ -96,7 +98,7 @@ describe("CONFIG GET and SET", () => {
     expect(heard.map((classes) => classes.includes("n"))).toEqual([true, false]);
   });
 
-  test("an announced address is any that can stand in a line, or none again", () => {
+  test("an announced address may be an IP address, a hostname or empty, but may not contain a comma", () => {
     const config = new Config();
     for (const ip of ["10.0.0.9", "fe80::1%eth0", "node_1.example-net", ""]) {
       accept(config, [
@@ -119,7 +121,7 @@ describe("CONFIG GET and SET", () => {
     expect(DIRECTIVES["notify-keyspace-events"].kind.parse([given]).text).toBe(shown);
   });
 
-  test("a class of client-output-buffer-limit not named keeps its limits", () => {
+  test("setting client-output-buffer-limit leaves the other client classes unchanged", () => {
     const config = new Config();
     accept(config, [["client-output-buffer-limit", "normal 1mb 0 60 replica 2mb 1kb 1"]]);
     expect(config.text("client-output-buffer-limit")).toBe(
@@ -143,7 +145,7 @@ describe("CONFIG REWRITE", () => {
     },
   );
 
-  test("lines change where they stand, comments stay, new ones go under the marker", () => {
+  test("existing lines are updated in place, comments are kept, and new lines follow the marker", () => {
     const old = '# mine\nport 1\n\n  slave-priority 100 \n# pass\nrequirepass "x"\nunknown thing\nport 2\n';
     const config = fromFile(old.replace("unknown thing\n", ""));
     accept(config, [
@@ -159,7 +161,7 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration(once, config)).toBe(once);
   });
 
-  test("every directive, where DEBUG asks for it, and they are what they were", () => {
+  test("a rewrite that includes defaults, as DEBUG requests it, reads back to the same values", () => {
     const config = fromFile("port 7\nmaxmemory 1gb\n");
     const whole = rewriteConfiguration("", config, { includesDefaults: true });
     expect(whole).toContain("\ntimeout 0\n");
@@ -167,7 +169,7 @@ describe("CONFIG REWRITE", () => {
     expect([...again.get(["*"])]).toEqual([...config.get(["*"])]);
   });
 
-  test("what is no default of the program that reads it again is written, even where it is one of ours", () => {
+  test("sentinel and redis-server modes write values that equal slotmesh's default but may differ from their own", () => {
     const sentinel = new Config("x", []);
     sentinel.load("protected-mode", ["yes"]);
     expect(rewriteConfiguration("", sentinel)).toContain("protected-mode yes\n");
@@ -177,7 +179,7 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration("", server)).toContain("cluster-enabled yes\n");
   });
 
-  test("what an included file sets as well stands behind it, or the next start would not see it", () => {
+  test("a directive that an included file also sets is written after the include, so that it takes precedence", () => {
     const main = "hz 20\ntimeout 1\nsave 5 5\ninclude x.conf\nmaxclients 9\n";
     const files = { "x.conf": "hz 30\nmaxclients 8\nsave 6 6\nmaxmemory 1gb" };
     const config = start(["c.conf"], { "c.conf": main, ...files });
@@ -193,7 +195,7 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration(rewritten, again)).toBe(rewritten);
   });
 
-  test("a master is written down where no nodes.conf says it", () => {
+  test("replicaof is written only outside cluster mode, where there is no nodes.conf", () => {
     const config = start(["--cluster-enabled", "no"]);
     config.recordMaster({ host: "a b", port: 7 });
     expect(config.text("replicaof")).toBe("a b 7");
@@ -205,7 +207,7 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration("", member)).not.toContain("replicaof");
   });
 
-  test("what was written reads back the same", () => {
+  test("a rewritten file reads back to the same values", () => {
     const config = new Config();
     accept(config, [
       ["client-output-buffer-limit", "pubsub 1mb 1kb 9"],

@@ -17,13 +17,13 @@ test.each([
 });
 
 test.each(["", " ", "{title}", "{nosuch}", "{title", "{TITLE}", "{constructor}", "{title} {"])(
-  "%p is no template",
+  "%p is an invalid template",
   (template) => {
     expect(validateTitleTemplate(template)).toBe("template format is invalid or contains unknown variables");
   },
 );
 
-test("a node that was called as a program of Redis's has its name and its defaults", () => {
+test("a node started as redis-server uses that name in its title, and Redis's defaults", () => {
   const config = new Config(undefined, undefined, "./redis-server");
   expect(titleOf(config)).toBe("./redis-server *:6379");
   config.load("cluster-enabled", ["yes"]);

@@ -101,7 +101,7 @@ function expectOnce(node: Node, rdb: Uint8Array): void {
     aux: none,
     shouldKeep: ({ key }) => {
       const text = Buffer.from(key).toString();
-      if (seen.has(text)) throw new Error(`${text} is in the copy twice`);
+      if (seen.has(text)) throw new Error(`${text} occurs twice in the RDB data`);
       seen.add(text);
       return false;
     },
@@ -225,7 +225,7 @@ function arrive(node: Node, key: string): number {
   return slot;
 }
 
-test("a slot that is lost and comes again while a copy is made is in it once", () => {
+test("a slot that is lost and reimported during a snapshot appears in the snapshot once", () => {
   const node = bareNode(scope);
   node.backlog.window = 1;
   const client = new Peer(node);
@@ -263,7 +263,7 @@ class Follower {
   }
 }
 
-test("a copy begun at any moment, and the log from there on, hold what the node holds", async () => {
+test("a snapshot started at any moment, plus the stream after it, reproduces the node's data", async () => {
   await seeded((random) => {
     const node = bareNode(scope);
     node.backlog.window = 1;

@@ -35,7 +35,7 @@ function ends(): { readonly source: Node; readonly target: Node; readonly follow
   return { source, target, follow };
 }
 
-test("all that is written to slots that move is done at their target", async () => {
+test("every write to a migrating slot is applied on the target", async () => {
   await seeded((random) => {
     const { source, target, follow } = ends();
     let client = new Peer(source);

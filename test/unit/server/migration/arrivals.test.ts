@@ -31,7 +31,7 @@ function feed(node: Node, rdb: Uint8Array, random: Random): void {
   expect(copy.done).toBe(true);
 }
 
-test("thirty thousand keys of all types arrive unseen, and are what they were once they are adopted", async () => {
+test("30 000 keys of all types are invisible while staged and identical to the source after the commit", async () => {
   await seeded((random) => {
     const source = bareNode(scope);
     runAll(new Peer(source), mixedKeys(30_000, random));
@@ -67,7 +67,7 @@ test.each([
   "SWAPDB 0 16",
   "ECHO slotmesh:arriving",
   "ECHO 'slotmesh:arrived 0-16383'",
-])("no client gets at what arrives: %s", (request) => {
+])("a client cannot access the staging database: %s", (request) => {
   const { node, peer } = arrived();
   peer.ask("SET", "here", "1");
   peer.chunk(`${request}\r\n`);
@@ -75,7 +75,7 @@ test.each([
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
 });
 
-test("what does not fit is refused, and not paid for with all keys that were there", () => {
+test("an import that exceeds maxmemory fails with OOM instead of evicting all existing keys", () => {
   const source = bareNode(scope);
   const sender = new Peer(source);
   for (let i = 0; i < 6000; i++) sender.ask("SET", `arriving:${i}`, "v".repeat(1000));
@@ -91,7 +91,7 @@ test("what does not fit is refused, and not paid for with all keys that were the
   expect(node.keys.size(0)).toBeGreaterThan(1000);
 });
 
-test("one huge element arrives, in whatever pieces", () =>
+test("a very large element is imported regardless of chunk boundaries", () =>
   seeded((random) => {
     const [source, node] = [bareNode(scope), bareNode(scope)];
     const element = "0123456789abcdef".repeat(250_000);
@@ -104,7 +104,7 @@ test("one huge element arrives, in whatever pieces", () =>
     expect(digests(node)).toEqual(digests(source));
   }));
 
-test("nothing that arrives expires by itself, nor is it evicted", () => {
+test("staged keys are neither expired nor evicted", () => {
   const source = bareNode(scope);
   new Peer(source).ask("SET", "short", "1", "PX", "1000000");
   const rdb = rdbOf(source);
@@ -118,7 +118,7 @@ test("nothing that arrives expires by itself, nor is it evicted", () => {
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
 });
 
-test("what has expired is there until the source says otherwise, or the slot is adopted", () => {
+test("an expired staged key remains until the source deletes it or the import is committed", () => {
   const { node, peer } = arrived();
   const stream = streamTo(node);
   const run = (...words: string[]): void =>
@@ -137,7 +137,7 @@ test("what has expired is there until the source says otherwise, or the slot is 
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
 
-test("nobody is told of what arrives", () => {
+test("writes to staged keys do not reach subscribers, monitors, blocked clients or WATCH", () => {
   const { node, peer } = arrived();
   const [listener, waiting, watching] = [new Peer(node), new Peer(node), new Peer(node)];
   peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
@@ -164,8 +164,8 @@ test("nobody is told of what arrives", () => {
   expect(watching.ask("EXEC")).toBe("*1\r\n+PONG\r\n");
 });
 
-test.each(["its own", "its master's"])(
-  "clients that asked for keys which were not there hear of them when they are %s",
+test.each(["the node itself", "its master"])(
+  "tracking, WATCH and blocked clients are notified of imported keys when %s commits the import",
   (whose) => {
     const source = bareNode(scope);
     runAll(new Peer(source), [
@@ -186,7 +186,7 @@ test.each(["its own", "its master's"])(
     node.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
     stream.onControlRecord = (text) => node.importStaging.onControlRecord(stream, text);
-    if (whose === "its own") node.importStaging.commit(ALL);
+    if (whose === "the node itself") node.importStaging.commit(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.takeOutput()).toContain("1-1");
     for (const watcher of watchers) watcher.ask("MULTI");
@@ -199,7 +199,7 @@ test.each(["its own", "its master's"])(
   },
 );
 
-test("what clients cache is gone through, and not all that has arrived", () => {
+test("invalidation after a commit iterates over the tracked keys, not over all imported keys", () => {
   const source = bareNode(scope);
   runAll(
     new Peer(source),
@@ -227,7 +227,7 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
     (i) => ["RPUSH", "long", i % 2 === 0 ? i : `element ${i} `.padEnd(i % 9999 === 1 ? 20_000 : 80, "x")],
   ],
 ])(
-  "a long %s comes in short steps, and is told in as short ones",
+  "a large %s is imported and propagated in small steps",
   (_type, element) => {
     const source = bareNode(scope, { rdbcompression: "no" });
     const sender = new Peer(source);
@@ -266,7 +266,7 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
   30_000,
 );
 
-test("what is added to a long value waits for a snapshot that is still to write it", () => {
+test("adding to a large staged value waits for a snapshot that has not written the value yet", () => {
   const source = bareNode(scope);
   runAll(
     new Peer(source),
@@ -293,7 +293,7 @@ test("what is added to a long value waits for a snapshot that is still to write 
   expect(node.rdb.digest()).toEqual(source.rdb.digest());
 });
 
-test("a damaged copy is refused, and the node lives on", () => {
+test("corrupt RDB data is rejected, and the node keeps serving", () => {
   const { node, peer } = arrived();
   const copy = node.importStaging.open(streamTo(node));
   expect(() => copy.feed(Buffer.from("REDIS0010\x63what"))).toThrow(RdbError);

@@ -12,7 +12,7 @@ const scope = fileScope();
 const TARGET = "f".repeat(40);
 const TAGS = ["a", "b", "c", "d"];
 
-test("a replica that is promoted deletes what its master had handed over, and nothing else", () => {
+test("a promoted replica deletes only the keys of slots that its master had exported", () => {
   const [master, replica] = [bareNode(scope), bareNode(scope)];
   const reader = master.backlog.open("replica")!;
   new Peer(master).ask("MSET", ...TAGS.flatMap((tag) => [tag, "1"]));
@@ -43,7 +43,7 @@ test("a replica that is promoted deletes what its master had handed over, and no
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([0, 1, 1, 1]);
 });
 
-test("while writes are held the log stays as it is", () => {
+test("nothing is propagated while writes are paused", () => {
   const master = bareNode(scope);
   master.backlog.open("replica");
   master.exportTracker.markLeaving([1, 2], TARGET);
@@ -54,7 +54,7 @@ test("while writes are held the log stays as it is", () => {
   expect(master.exportTracker.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 2`]);
 });
 
-test("a replica that gets a copy knows which slots are leaving, and forgets what it knew", () => {
+test("a full sync replaces the replica's list of leaving slots with the master's", () => {
   const [master, replica] = [bareNode(scope), bareNode(scope)];
   master.exportTracker.markLeaving([1, 2, 9], TARGET);
   replica.exportTracker.markLeaving([5], TARGET);

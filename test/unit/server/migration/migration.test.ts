@@ -43,11 +43,11 @@ async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<S
 }
 
 async function told(peer: Peer): Promise<string> {
-  await eventually(() => peer.peek() !== "", WAIT_MS, "an answer");
+  await eventually(() => peer.peek() !== "", WAIT_MS, "a reply");
   return peer.takeOutput();
 }
 
-test("reads of a key in flight are served, and so are writes of others", async () => {
+test("reads of a key in flight and writes to other keys do not wait", async () => {
   const { target, mover, other } = await inFlight(["k"]);
   expect(other.ask("GET", "k")).toBe("$5\r\nold k\r\n");
   expect(other.ask("SET", "another", 1)).toBe(OK);
@@ -57,7 +57,7 @@ test("reads of a key in flight are served, and so are writes of others", async (
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
 
-test("a snapshot begun while a key is in flight holds it, though it arrives before it is written", async () => {
+test("a snapshot started while a key is in flight contains the key, even if MIGRATE deletes it first", async () => {
   const { node, target, mover } = await inFlight(["k"]);
   const pieces: Uint8Array[] = [];
   const writer = new RdbWriter(undefined, (piece) => void pieces.push(piece.slice()));
@@ -72,7 +72,7 @@ test("a snapshot begun while a key is in flight holds it, though it arrives befo
   expect(Buffer.concat(pieces).includes("old k")).toBe(true);
 });
 
-test("a clean stop waits for a key in flight, and the key is not here any more", async () => {
+test("a graceful shutdown waits for a key in flight, which is then deleted", async () => {
   const { node, target, mover } = await inFlight(["k"]);
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
@@ -81,16 +81,16 @@ test("a clean stop waits for a key in flight, and the key is not here any more",
   expect(answers).toEqual([]);
   target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
-  await eventually(() => hasEnded, WAIT_MS, "the end");
+  await eventually(() => hasEnded, WAIT_MS, "the shutdown");
   expect(answers).toEqual([undefined]);
   expect(node.keys.size(0)).toBe(0);
 });
 
 for (const [how, said, left] of [
   ["arrives", "+OK\r\n+OK\r\n", "new"],
-  ["is refused", "+OK\r\n-BUSYKEY Target key name already exists.\r\n", "old knew"],
+  ["is rejected", "+OK\r\n-BUSYKEY Target key name already exists.\r\n", "old knew"],
 ] as const) {
-  test(`a write of a key in flight waits until it ${how}`, async () => {
+  test(`a write to a key in flight waits until the key ${how}`, async () => {
     const { target, mover, other } = await inFlight(["k"]);
     expect(other.ask("APPEND", "k", "new")).toBe("");
     expect(other.ask("PING")).toBe(""); // Queued behind the APPEND.
@@ -103,14 +103,14 @@ for (const [how, said, left] of [
 }
 
 const waiting: readonly (readonly [about: string, request: readonly string[], answer: string])[] = [
-  ["one of several keys", ["DEL", "x", "k"], ":0\r\n"],
-  ["the key written to", ["COPY", "x", "k", "REPLACE"], ":0\r\n"],
-  ["all keys", ["FLUSHALL"], OK],
-  ["its expiry", ["PEXPIRE", "k", "100000"], ":0\r\n"],
-  ["a read that writes", ["GETEX", "k", "PERSIST"], "$-1\r\n"],
+  ["one of its keys is in flight", ["DEL", "x", "k"], ":0\r\n"],
+  ["its destination is in flight", ["COPY", "x", "k", "REPLACE"], ":0\r\n"],
+  ["it deletes all keys", ["FLUSHALL"], OK],
+  ["it changes the TTL of a key in flight", ["PEXPIRE", "k", "100000"], ":0\r\n"],
+  ["it reads and modifies a key in flight", ["GETEX", "k", "PERSIST"], "$-1\r\n"],
 ];
 for (const [about, request, answer] of waiting) {
-  test(`it waits for ${about}: ${request.join(" ")}`, async () => {
+  test(`a command waits if ${about}: ${request.join(" ")}`, async () => {
     const { target, other } = await inFlight(["k"]);
     expect(other.ask(...request)).toBe("");
     target.write("+OK\r\n+OK\r\n");
@@ -118,7 +118,7 @@ for (const [about, request, answer] of waiting) {
   });
 }
 
-test("EXEC waits when one of its requests would, and not before", async () => {
+test("EXEC waits if a queued command writes a key in flight, but queuing does not wait", async () => {
   const { target, other } = await inFlight(["k"]);
   for (const request of [["MULTI"], ["INCR", "n"], ["SET", "k", "new"]]) other.ask(...request);
   expect(other.ask("EXEC")).toBe("");
@@ -132,7 +132,7 @@ test("EXEC that writes other keys does not wait", async () => {
   expect(other.ask("EXEC")).toBe("*2\r\n:1\r\n$1\r\n1\r\n");
 });
 
-test("a client that waits for a list, to move it to a key in flight, waits for both", async () => {
+test("BLMOVE to a key in flight stays blocked until the source has an element and the migration ends", async () => {
   const { target, node, mover, other } = await stage();
   other.ask("RPUSH", "k", "old");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
@@ -146,7 +146,7 @@ test("a client that waits for a list, to move it to a key in flight, waits for b
   expect(other.ask("LRANGE", "k", 0, -1)).toBe("*1\r\n$3\r\nnew\r\n");
 });
 
-test("a client that waited before the key it feeds set out is served when both keys are at rest", async () => {
+test("a BLMOVE that blocked before the MIGRATE is served once neither of its keys is in flight", async () => {
   const { target, node, mover, other } = await stage();
   const [feeder, popper, second] = [new Peer(node), new Peer(node), new Peer(node)];
   other.ask("RPUSH", "k", "old");
@@ -168,7 +168,7 @@ test("a client that waited before the key it feeds set out is served when both k
   expect(await told(popper)).toBe("*2\r\n$6\r\nsource\r\n$1\r\nb\r\n");
 });
 
-test("a second MIGRATE of the same key waits, and finds nothing", async () => {
+test("a second MIGRATE of the same key waits and then replies NOKEY", async () => {
   const { target, mover, other } = await inFlight(["k"]);
   expect(other.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS)).toBe("");
   target.write("+OK\r\n+OK\r\n");
@@ -176,7 +176,7 @@ test("a second MIGRATE of the same key waits, and finds nothing", async () => {
   expect(await told(other)).toBe("+NOKEY\r\n");
 });
 
-test("several move at once over connections of their own, which are kept and need no SELECT again", async () => {
+test("concurrent MIGRATE commands use separate connections, which are cached and reused without SELECT", async () => {
   const { target, node, mover, other } = await inFlight(["k"]);
   other.ask("SET", "j", 1);
   const [first] = target.sockets;
@@ -193,7 +193,7 @@ test("several move at once over connections of their own, which are kept and nee
   expect(target.requests).toEqual(["SELECT 0", "RESTORE k", "SELECT 0", "RESTORE j", "RESTORE i"]);
 });
 
-test("a connection that broke before any key was answered is made anew, once", async () => {
+test("MIGRATE reconnects once if the connection breaks before any key is acknowledged", async () => {
   const { target, mover, other } = await inFlight(["k"]);
   target.hangUp();
   await target.untilReceived(4);
@@ -203,10 +203,10 @@ test("a connection that broke before any key was answered is made anew, once", a
   expect(other.ask("APPEND", "k", "!")).toBe(":6\r\n");
 });
 
-test("keys answered before the connection broke are gone, the others stay", async () => {
+test("if the connection breaks, acknowledged keys are deleted and the others remain", async () => {
   const { target, mover, other } = await inFlight(["a", "b", "c"]);
   target.write("+OK\r\n+OK\r\n+OK\r\n-BUSY");
-  await eventually(() => target.sockets[0]!.bytesWritten > 15, WAIT_MS, "it was read");
+  await eventually(() => target.sockets[0]!.bytesWritten > 15, WAIT_MS, "the target has written its replies");
   target.sockets[0]!.end();
   expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
   expect(target.sockets.length).toBe(1);
@@ -214,7 +214,7 @@ test("keys answered before the connection broke are gone, the others stay", asyn
   expect(other.ask("SET", "c", "new")).toBe(OK);
 });
 
-test("a target that says nothing in time has not got the key", async () => {
+test("the key remains if the target does not reply within the timeout", async () => {
   const { target, mover, other } = await inFlight(["k"], 200);
   const atOnce = other.ask("APPEND", "k", "!"); // On a busy machine the timeout may already have expired.
   expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
@@ -222,7 +222,7 @@ test("a target that says nothing in time has not got the key", async () => {
   expect(target.sockets.length).toBe(1);
 });
 
-test("a connection whose target says more than it was asked is not used again", async () => {
+test("a connection is not reused if the target sends more replies than expected", async () => {
   const { node, target, mover, other } = await inFlight(["k"]);
   target.write("+OK\r\n+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
@@ -230,7 +230,7 @@ test("a connection whose target says more than it was asked is not used again", 
   expect(node.migration.cachedLinkCount).toBe(0);
 });
 
-test("nobody is there: the client is told, and the key stays", async () => {
+test("MIGRATE replies IOERR and keeps the key if it cannot connect", async () => {
   const { target, mover, other } = await stage();
   const { port } = target;
   other.ask("SET", "k", "old");
@@ -247,7 +247,7 @@ test("nobody is there: the client is told, and the key stays", async () => {
   expect(other.ask("APPEND", "k", "!")).toBe(":4\r\n");
 });
 
-test("a connection whose target answers before it has got all is not used again", async () => {
+test("a connection is not reused if the target replies before it has received the whole request", async () => {
   const { node, mover, other } = await stage();
   const target = await FakeTarget.start(scope, (_, connection) => {
     if (connection === 0) target.sockets[0]!.pause(); // Data beyond the socket buffers stays unsent.
@@ -296,7 +296,7 @@ const SEVERAL_STEPS: readonly (readonly [
 const FULL = "-ERR max number of clients reached\r\n";
 const IOERR = "-IOERR error or timeout reading to target instance\r\n";
 
-describe.each(SEVERAL_STEPS)("of %s none is gone when the target", (_about, fill) => {
+describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_about, fill) => {
   const answers = async (target: FakeTarget): Promise<string> => {
     const node = bareNode(scope);
     const [mover, other] = [new Peer(node), new Peer(node)];
@@ -307,16 +307,16 @@ describe.each(SEVERAL_STEPS)("of %s none is gone when the target", (_about, fill
     const answer = await told(mover);
     expect(other.ask("EXISTS", ...keys)).toBe(`:${size}\r\n`);
     expect(node.migration.inFlight.isEmpty).toBe(true);
-    await eventually(() => node.migration.cachedLinkCount === 0, WAIT_MS, "the connection is given up");
+    await eventually(() => node.migration.cachedLinkCount === 0, WAIT_MS, "the connection is closed");
     return answer;
   };
 
-  test("greets with an error and closes", async () => {
+  test("sends an error on connect and closes", async () => {
     const target = await FakeTarget.start(scope, undefined, (socket) => void socket.end(FULL));
     expect(await answers(target)).toBe(IOERR);
   });
 
-  test("greets with an error and answers all the same", async () => {
+  test("sends an error on connect but still replies to each command", async () => {
     const target = await FakeTarget.start(
       scope,
       () => "+OK\r\n",
@@ -327,18 +327,18 @@ describe.each(SEVERAL_STEPS)("of %s none is gone when the target", (_about, fill
     );
   });
 
-  test("greets with a line without end", async () => {
+  test("sends an unterminated line on connect", async () => {
     const pour = (socket: Socket): void => void socket.write("+".repeat(100_000));
     expect(await answers(await FakeTarget.start(scope, undefined, pour))).toBe(IOERR);
   });
 
-  test("hangs up at once", async () => {
+  test("disconnects immediately", async () => {
     const target = await FakeTarget.start(scope, undefined, (socket) => void socket.destroy());
     expect(await answers(target)).toBe(IOERR);
   });
 });
 
-test("a timeout longer than a timer of the runtime is one", async () => {
+test("a timeout above the runtime's maximum timer delay does not overflow", async () => {
   const { target, mover, other } = await stage();
   other.ask("SET", "k", "v");
   const warnings: Error[] = [];
@@ -352,15 +352,15 @@ test("a timeout longer than a timer of the runtime is one", async () => {
   expect(warnings).toEqual([]); // An overflow would emit a TimeoutOverflowWarning and set the timer to 1 ms.
 });
 
-test("the client may leave: what the target has is gone here all the same", async () => {
+test("an acknowledged key is deleted even if the client has disconnected", async () => {
   const { target, mover, other, node } = await inFlight(["k"]);
   mover.close();
   target.write("+OK\r\n+OK\r\n");
-  await eventually(() => node.migration.inFlight.isEmpty, WAIT_MS, "the key has landed");
+  await eventually(() => node.migration.inFlight.isEmpty, WAIT_MS, "the key is no longer in flight");
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
 
-test("a node that is made a replica gives away nothing any more", async () => {
+test("a node that becomes a replica aborts MIGRATE and keeps the key", async () => {
   const { target, mover, other, node } = await inFlight(["k"]);
   expect(other.ask("REPLICAOF", "127.0.0.1", 1)).toBe(OK);
   expect(await told(mover)).toBe(
@@ -375,7 +375,7 @@ test("a node that is made a replica gives away nothing any more", async () => {
   expect(other.ask("EXISTS", "k")).toBe(":1\r\n");
 });
 
-test("a write that waits runs when the node has become a replica, and is refused as any", async () => {
+test("a postponed write gets READONLY if the node has become a replica", async () => {
   const { other, node } = await inFlight(["k"]);
   const writer = new Peer(node);
   expect(writer.ask("SET", "k", "new")).toBe("");
@@ -383,7 +383,7 @@ test("a write that waits runs when the node has become a replica, and is refused
   expect(await told(writer)).toBe("-READONLY You can't write against a read only replica.\r\n");
 });
 
-test("inside a transaction it is refused: nothing can wait there", async () => {
+test("MIGRATE is rejected inside a transaction, which cannot block", async () => {
   const { target, other } = await stage();
   for (const request of [["SET", "k", "old"], ["MULTI"]]) other.ask(...request);
   other.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
@@ -422,7 +422,7 @@ function filled(peer: Peer, name: string, element: (n: number) => string[]): voi
 }
 
 for (const [what, fill, write, left] of big) {
-  test(`a big ${what} is sent as DUMP has it; while it is written others are served, and its own writes wait`, async () => {
+  test(`a large ${what} is sent as its DUMP payload, and only writes to that key wait meanwhile`, async () => {
     const { target, mover, other } = await stage();
     fill(other);
     const payload = dumped(other, "k");
@@ -437,7 +437,7 @@ for (const [what, fill, write, left] of big) {
   });
 }
 
-test("a big value that expires while it is written is not sent", async () => {
+test("a large value that expires while it is being encoded is not sent", async () => {
   const { target, mover, other } = await stage();
   filled(other, "ZADD", (n) => [`${n}`, `m ${n}`]);
   other.ask("PEXPIRE", "k", 1);
@@ -451,7 +451,7 @@ test("a big value that expires while it is written is not sent", async () => {
 });
 
 for (const replace of [[], ["REPLACE"]]) {
-  test(`what is left of a key's life goes with it, whatever its length${replace.map((word) => `: ${word}`)}`, async () => {
+  test(`RESTORE carries the remaining TTL of both large and small values${replace.map((word) => `: ${word}`)}`, async () => {
     const { target, mover, other } = await stage();
     filled(other, "RPUSH", (n) => [`element ${n}`]);
     other.ask("SET", "j", 1);
@@ -476,7 +476,7 @@ const COUNTS = [1, 2, 62, 63, 64, 65, 255, 256, 257, 511, 513];
 const LENGTHS = [0, 1, 44, 45, 200, 3000, 16_300, 16_384, 16_400, 40_000, 140_000];
 
 for (const count of COUNTS) {
-  test(`${count} keys of many lengths: each is sent once, in order; those refused stay, the others are gone`, async () => {
+  test(`${count} keys of various lengths are each sent once and in order, and only rejected keys remain`, async () => {
     const random = new Random(count);
     const { target, mover, other } = await stage();
     const keys = Array.from({ length: count }, (_, i) => `${"k".repeat(random.below(9))}${i}`);

@@ -41,7 +41,7 @@ function expectOnlyWhatStays(peer: Peer, slot: number): void {
   expect(peer.ask("CLUSTER", "GETKEYSINSLOT", slot, 10)).toBe("*0\r\n");
 }
 
-test("no client finds them from the moment the slot has left, here or at a replica", () => {
+test("the keys of a lost slot become invisible immediately, on the master and on a replica", () => {
   const { node, peer, slot } = filled({ "cluster-enabled": "yes" });
   const { node: replica, peer: reader } = filled({ "cluster-enabled": "yes" });
   const log = node.backlog.open("replica")!;
@@ -67,7 +67,7 @@ test("no client finds them from the moment the slot has left, here or at a repli
   expect(replica.rdb.digest()).toEqual(node.rdb.digest());
 });
 
-test("without replicas or anybody who waits they go at once", () => {
+test("the keys are deleted in one step if there are no replicas or interested clients", () => {
   const { node, peer, slot } = filled();
   node.exportTracker.onSlotsLost([slot]);
   expect(node.slotDeletions.step()).toBe(false);
@@ -75,7 +75,7 @@ test("without replicas or anybody who waits they go at once", () => {
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
 
-test("the log of other slots that leave does not keep them from going at once, as a replica's does", () => {
+test("an export of other slots does not make the deletion incremental, but a replica does", () => {
   for (const [hasReplica, left] of [
     [false, 0],
     [true, MANY - 128],
@@ -95,7 +95,7 @@ test("the log of other slots that leave does not keep them from going at once, a
   }
 });
 
-test("with replicas they go in steps, each of which is logged, and the log makes a copy the same", () => {
+test("with a replica, the keys are deleted in small steps, and replaying the stream deletes the same keys", () => {
   const { node, peer, slot } = filled();
   const reader = node.backlog.open("test")!;
   node.exportTracker.onSlotsLost([slot]);
@@ -120,7 +120,7 @@ test("with replicas they go in steps, each of which is logged, and the log makes
   expect(other.ask("EXISTS", "stays")).toBe(":1\r\n");
 });
 
-test("while writes are held nothing reaches the log: none is deleted, though all are out of sight", () => {
+test("while writes are paused, the keys are invisible, but nothing is deleted or propagated", () => {
   const { node, peer, slot } = filled();
   const reader = node.backlog.open("test")!;
   expect(peer.ask("CLIENT", "PAUSE", "100000", "WRITE")).toBe("+OK\r\n");
@@ -140,7 +140,7 @@ test("while writes are held nothing reaches the log: none is deleted, though all
   expect(told.indexOf("DEL")).toBeGreaterThan(told.indexOf("slotmesh:left"));
 });
 
-test("the last snapshot of a node holds none of them", () => {
+test("the snapshot saved at shutdown contains no keys of the lost slot", () => {
   const { node, slot } = filled();
   node.backlog.open("test");
   node.exportTracker.onSlotsLost([slot]);
@@ -152,7 +152,7 @@ test("the last snapshot of a node holds none of them", () => {
   expect(next.keys.total()).toBe(1);
 });
 
-test("one that comes back deletes what a snapshot still held of them", () => {
+test("a restarted node deletes the keys of the lost slot that its snapshot still contained", () => {
   const { node, peer, slot } = filled();
   node.backlog.open("test");
   node.exportTracker.onSlotsLost([slot]);
@@ -166,7 +166,7 @@ test("one that comes back deletes what a snapshot still held of them", () => {
   expect(next.keys.total()).toBe(1);
 });
 
-test("a node that is to be a replica leaves them to its master", () => {
+test("a node that becomes a replica stops deleting and leaves the keys to its master", () => {
   const { node, slot } = filled();
   node.exportTracker.onSlotsLost([slot]);
   node.slotDeletions.cancel();
@@ -174,7 +174,7 @@ test("a node that is to be a replica leaves them to its master", () => {
   expect(leftOf(node)).toBe(MANY);
 });
 
-test("what is left goes at once when the slot is about to be served again", () => {
+test("the remaining keys are deleted at once before the node serves the slot again", () => {
   const { node, slot } = filled();
   node.backlog.open("test");
   node.exportTracker.onSlotsLost([slot]);
@@ -190,14 +190,14 @@ test("what is left goes at once when the slot is about to be served again", () =
   expect(node.slotDeletions.step()).toBe(false);
 });
 
-test("FLUSHALL takes them along", () => {
+test("FLUSHALL also deletes the keys of the lost slot", () => {
   const { node, peer, slot } = filled();
   node.exportTracker.onSlotsLost([slot]);
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   expect(node.keys.total()).toBe(0);
 });
 
-test("none of them is told as expired: that is its new owner's affair", () => {
+test("keys of the lost slot cause no expiry events", () => {
   const { node, peer, slot } = filled();
   node.backlog.open("test");
   peer.ask("SET", "{gone}short", "v", "PX", "1000");
@@ -214,7 +214,7 @@ test("none of them is told as expired: that is its new owner's affair", () => {
   expect(listener.takeOutput()).toBe("");
 });
 
-test("clients that cache or WATCH one of them hear that it is gone", () => {
+test("deleting the keys invalidates them for tracking and WATCH clients", () => {
   const { node, slot } = filled();
   const [caching, watching] = [new Peer(node), new Peer(node)];
   caching.ask("HELLO", "3");
@@ -228,7 +228,7 @@ test("clients that cache or WATCH one of them hear that it is gone", () => {
   expect(watching.ask("EXEC")).toBe("*-1\r\n");
 });
 
-test("where there is no room to set them aside they are deleted at once", () => {
+test("the keys are deleted at once if there is no memory to move them to the staging database", () => {
   const { node, peer, slot } = filled();
   const reader = node.backlog.open("test")!;
   const caching = new Peer(node);
@@ -247,7 +247,7 @@ test("where there is no room to set them aside they are deleted at once", () => 
   expect(other.ask("DBSIZE")).toBe(":1\r\n");
 });
 
-test("they make room before a key that is served is evicted", () => {
+test("keys of the lost slot are freed before any other key is evicted", () => {
   const { node, peer, slot } = filled({ "maxmemory-policy": "allkeys-random" });
   node.backlog.open("test");
   for (let i = 0; i < 100; i++) peer.ask("SET", `served:${i}`, "v");

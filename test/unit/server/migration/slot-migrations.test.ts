@@ -19,7 +19,7 @@ const scope = fileScope();
 const ID = "a".repeat(40);
 const TARGET = "b".repeat(40);
 
-test("slots that are named again and again are refused before they are counted", () => {
+test("overlapping slot ranges are rejected before they are expanded", () => {
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   node.cluster!.start(false);
   const peer = new Peer(node);
@@ -30,7 +30,7 @@ test("slots that are named again and again are refused before they are counted",
   expect(ask(...Array.from({ length: 100_000 }, (_, i) => (i % 2) * 16383))).toBe(`-${BAD_SLOT.message}\r\n`);
 });
 
-test("what is left of slots that did not arrive is gone before they are served", () => {
+test("keys left by an aborted import are deleted before the node serves their slot", () => {
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   node.cluster!.start(false);
   node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
@@ -60,11 +60,11 @@ function besideOwner(): Node {
   return node;
 }
 
-test("slots that are imported key by key do not arrive whole as well", async () => {
+test("CLUSTER SETSLOT IMPORTING aborts an atomic import of the same slot", async () => {
   const node = besideOwner();
   const [from, peer] = [new Peer(node), new Peer(node)];
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
-  await eventually(() => from.peek() !== "", WAIT_MS, "the node answers");
+  await eventually(() => from.peek() !== "", WAIT_MS, "the node replies");
   expect(from.takeOutput()).toBe("+OK\r\n");
   const source = bareNode(scope);
   const [tag = ""] = tagsFor([0]);
@@ -75,7 +75,7 @@ test("slots that are imported key by key do not arrive whole as well", async () 
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
 });
 
-test("a node that still has keys of slots that are to come deletes them first, a few at a time", async () => {
+test("a target incrementally deletes leftover keys of the slots before it accepts an import", async () => {
   const node = besideOwner();
   node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
   const [tag = ""] = tagsFor([0]);
@@ -90,14 +90,14 @@ test("a node that still has keys of slots that are to come deletes them first, a
   node.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
   const from = new Peer(node);
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
-  await eventually(() => from.peek() !== "", WAIT_MS, "the node says something");
+  await eventually(() => from.peek() !== "", WAIT_MS, "the node sends a keepalive");
   expect(from.peek()).toMatch(/^\n+$/);
   expect(held()).toBeGreaterThan(0);
-  await eventually(() => from.peek().endsWith("+OK\r\n"), WAIT_MS, "the node agrees");
+  await eventually(() => from.peek().endsWith("+OK\r\n"), WAIT_MS, "the node accepts the import");
   expect(held()).toBe(0);
 });
 
-test("a target that is too slow for what is written ends the move, and costs no more memory than a replica may", async () => {
+test("a migration fails when a slow target exceeds the replica output buffer limit", async () => {
   const target: FakeTarget = await FakeTarget.start(scope, (_request, connection) => {
     target.sockets[connection]!.pause();
     return "+OK\r\n";
@@ -114,10 +114,10 @@ test("a target that is too slow for what is written ends the move, and costs no 
   node.cluster!.start(false);
   const peer = new Peer(node);
   peer.submit("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
-  await eventually(() => peer.peek() !== "", WAIT_MS, "the target has agreed");
+  await eventually(() => peer.peek() !== "", WAIT_MS, "the target accepts the migration");
   expect(peer.takeOutput()).toBe("+OK\r\n");
   node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // More than the socket buffers can take.
   const told = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
-  await eventually(() => told().includes("failed"), WAIT_MS, "the move has failed");
-  expect(told()).toContain("client-output-buffer-limit replica");
+  await eventually(() => told().includes("failed"), WAIT_MS, "the migration fails");
+  expect(told()).toContain("the replica class of client-output-buffer-limit");
 });

@@ -66,7 +66,7 @@ function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
     for (let before = socket.sentBytes; before < byteCount; before = socket.sentBytes) {
       await new Promise((resolve) => setImmediate(resolve));
       turns.push(socket.sentBytes - before);
-      if (turns.length > 1000) throw new Error("it does not go on");
+      if (turns.length > 1000) throw new Error("the transfer has stalled");
     }
     return turns;
   };
@@ -75,7 +75,7 @@ function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
 
 const block = (length: number, seed: number): Buffer => Buffer.alloc(length, String(seed));
 
-test("a socket that takes all it is given is given a part in each turn", async () => {
+test("a socket without backpressure gets a limited number of bytes per event-loop iteration", async () => {
   const blocks = Array.from({ length: 97 }, (_, i) => block(100_000 + i, i));
   const whole = Buffer.concat(blocks);
   const { socket, sent, outcomes } = stage([...blocks]);
@@ -87,7 +87,7 @@ test("a socket that takes all it is given is given a part in each turn", async (
   expect(outcomes).toEqual([{ acknowledged: [true], error: undefined }]);
 });
 
-test("of one long block no more is given than can be copied when it is not taken", async () => {
+test("a large block is written one piece at a time under backpressure", async () => {
   const whole = block(5_000_000, 7);
   const { socket, sent } = stage([whole], Object.assign(new Socket(), { takes: false }));
   expect(socket.sentBytes).toBe(PIECE_BYTES);
@@ -99,7 +99,7 @@ test("of one long block no more is given than can be copied when it is not taken
   expect(Buffer.concat(socket.pieces).equals(whole)).toBe(true);
 });
 
-test("one that is answered while it rests sends nothing more", async () => {
+test("a transfer sends nothing more after an error reply arrives between iterations", async () => {
   const { socket, sent, outcomes } = stage([block(3_000_000, 1), block(3_000_000, 2)]);
   socket.user?.received(Buffer.from("-ERR no\r\n"));
   expect(outcomes.length).toBe(1);

@@ -54,40 +54,40 @@ async function serving(directives: Readonly<Record<string, string>> = {}): Promi
   return { node, client, report };
 }
 
-const BY_ITSELF = "Request: none, the node was at work of its own";
+const BY_ITSELF = "Request: none, no client command was running";
 
-describe("a trap in what a node does by itself ends it", () => {
+describe("an engine trap crashes the node", () => {
   const trap = ({ memory }: Node): never => memory.fault(FAULT_UNREACHABLE);
 
-  test("the sweep for expired keys", async () => {
+  test("during active expiry", async () => {
     const { node, report } = await serving();
     node.keys.expireCycle = () => trap(node);
     expect(await report()).toContain(BY_ITSELF);
   });
 
-  test("memory given back in steps", async () => {
+  test("during incremental freeing", async () => {
     const { node, report } = await serving();
     node.keys.release = () => trap(node);
     expect(await report()).toContain(BY_ITSELF);
   });
 
-  test("memory given back to the system", async () => {
+  test("while memory is returned to the operating system", async () => {
     const { node, report } = await serving();
     node.cron.idleMemory.step = () => trap(node);
     expect(await report()).toContain("at assembly/keyspace/fault/fault");
   });
 
-  test("a snapshot in the background, whose file is never put in place", async () => {
+  test("during BGSAVE, without leaving an RDB file", async () => {
     const { node, client, report } = await serving();
     await client.ok("SET", "k", "v");
     node.rdb.beginSlot = () => trap(node);
     client.ask("BGSAVE").catch(() => {});
     expect(await report()).toContain(BY_ITSELF);
     expect(readdirSync(node.directory)).toEqual(["node.log"]);
-    await eventually(() => filesOpenIn(node.directory) === 0, 5000, "it is closed, on another thread");
+    await eventually(() => filesOpenIn(node.directory) === 0, 5000, "a background thread closes the file");
   });
 
-  test("the copy for a replica", async () => {
+  test("during a full sync to a replica", async () => {
     const { node, client, report } = await serving();
     await client.ok("SET", "k", "v");
     node.rdb.beginSlot = () => trap(node);
@@ -95,29 +95,29 @@ describe("a trap in what a node does by itself ends it", () => {
     expect(await report()).toContain(BY_ITSELF);
   });
 
-  test("the stream of its master", async () => {
+  test("while it applies the replication stream", async () => {
     const master = await serving();
     const { node, report } = await serving({ replicaof: `127.0.0.1 ${master.node.port}` });
     await eventually(
       () => node.replication.isReplicating && !node.replication.isMasterLinkDown,
       5000,
-      "it follows",
+      "the link to the master is up",
     );
-    await eventually(() => !node.replication.isLoading, 5000, "it is in step");
+    await eventually(() => !node.replication.isLoading, 5000, "the replica has finished loading");
     await master.client.ok("SET", "k", "v");
     node.keys.rename = () => trap(node);
     await master.client.ok("RENAME", "k", "k2");
-    expect(await report()).toContain("of our master");
+    expect(await report()).toContain("from the master");
   });
 
-  test("the end of a client's wait", async () => {
+  test("when a blocked client times out", async () => {
     const { node, client, report } = await serving();
     node.blockedClients.unblockWithReply = () => trap(node);
     client.ask("BLPOP", "none", 0.01).catch(() => {});
     expect(await report()).toContain(BY_ITSELF);
   });
 
-  test("a connection that is accepted, and one that ends", async () => {
+  test("when a connection is accepted or closed", async () => {
     const one = await serving();
     one.node.clients.accept = () => trap(one.node);
     (await Client.open(one.node.port)).close();
@@ -129,19 +129,19 @@ describe("a trap in what a node does by itself ends it", () => {
   });
 });
 
-test("what a damaged keyspace cannot tell is left out of the report", async () => {
+test("the crash report marks a section as unavailable if collecting it throws", async () => {
   const { node } = await serving();
   node.clients.all = () => {
     throw new Error("damaged");
   };
   await eventually(() => node.domain.hasEnded, 5000, "the node crashes");
   const log = readFileSync(`${node.directory}/node.log`, "utf8");
-  expect(log).toContain("Request: cannot be told, Error: damaged");
+  expect(log).toContain("Request: unavailable, Error: damaged");
   expect(log).toContain("END OF THE CRASH REPORT");
 });
 
-describe("a domain of faults", () => {
-  test("runs nothing once it has failed, and tells once", async () => {
+describe("FaultDomain", () => {
+  test("reports only the first failure and runs no callbacks afterwards", async () => {
     const told: unknown[] = [];
     const ran: string[] = [];
     const domain = new FaultDomain((cause) => told.push(cause));
@@ -169,7 +169,7 @@ describe("a domain of faults", () => {
     expect(ran).toEqual(["before"]);
   });
 
-  test("ends all it holds open, whatever one of them does", () => {
+  test("aborts all resources that it owns, even if one abort throws", () => {
     const ended: string[] = [];
     const domain = new FaultDomain(() => {});
     domain.own({ abort: () => ended.push("one") });
@@ -186,15 +186,15 @@ describe("a domain of faults", () => {
     expect(ended).toEqual(["one", "other"]);
   });
 
-  test("ends at once what begins after it has failed", () => {
+  test("immediately aborts a resource that is added after the failure", () => {
     const ended: string[] = [];
-    const domain = new FaultDomain(() => domain.own({ abort: () => ended.push("while it is told") }));
+    const domain = new FaultDomain(() => domain.own({ abort: () => ended.push("in the failure handler") }));
     domain.fail("why");
     domain.own({ abort: () => ended.push("later") });
-    expect(ended).toEqual(["while it is told", "later"]);
+    expect(ended).toEqual(["in the failure handler", "later"]);
   });
 
-  test("goes with what a callback begins, and not with what is beside it", async () => {
+  test("is inherited by nested callbacks and does not leak to other code", async () => {
     const told: string[] = [];
     const domain = new FaultDomain((cause) => told.push(String(cause)));
     const inner = (): void => {
@@ -204,7 +204,7 @@ describe("a domain of faults", () => {
       soon(() => after(0, () => soon(inner)));
     });
     expect(FaultDomain.current).toBeUndefined();
-    await eventually(() => told.length > 0, 2000, "the fault arrives");
+    await eventually(() => told.length > 0, 2000, "the error is reported");
     expect(told).toEqual(["Error: deep"]);
     expect(FaultDomain.current).toBeUndefined();
   });

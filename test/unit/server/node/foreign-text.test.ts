@@ -10,7 +10,7 @@ import { freePort } from "../../../support/ports.ts";
 
 const scope = fileScope();
 
-test("REPLCONF takes ports and addresses, and nothing else for them", () => {
+test("REPLCONF accepts only valid ports and addresses", () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
   replica.ask("PSYNC", "?", -1);
@@ -38,7 +38,7 @@ test("REPLCONF takes ports and addresses, and nothing else for them", () => {
   }
 });
 
-test("INFO keeps a value on its line", () => {
+test("INFO replaces line breaks in a value", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   expect(peer.ask("REPLICAOF", "host\r\nrole:master", 1)).toBe("+OK\r\n");
@@ -100,7 +100,7 @@ test("an exception in a scrape gives HTTP 500, and the node keeps serving", asyn
   );
 });
 
-test("the log shows UTF-8 once, and escapes line separators and text direction controls", () => {
+test("the log does not double-encode UTF-8, and escapes line separators and text direction controls", () => {
   const node = bareNode(scope, { "enable-debug-command": "yes" });
   const peer = new Peer(node);
   const text = Buffer.from("é€\u2028\u202e\u009b\n");
@@ -113,7 +113,7 @@ test("the log shows UTF-8 once, and escapes line separators and text direction c
   expect(log).toContain("# é€\\u2028\\u202e\\u009b\\x0a\n");
 });
 
-test("the log keeps what it quotes on its line", () => {
+test("the log escapes line breaks and terminal control characters in quoted text", () => {
   const node = bareNode(scope);
   const replica = new Peer(node);
   replica.ask("PSYNC", `id\r\n1:M forged \x1b[2J`, 5);
@@ -123,7 +123,7 @@ test("the log keeps what it quotes on its line", () => {
     expect(line).toMatch(/^\d+:[MS] \d\d \w{3} \d{4} [\d:.]+ [*#.-] /);
 });
 
-test("a replica has acknowledged what there is, whatever it says", () => {
+test("REPLCONF ACK ignores offsets that are invalid or beyond the end of the stream", () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
   replica.ask("PSYNC", "?", -1);

@@ -11,7 +11,7 @@ function counters(peer: Peer, ...names: readonly string[]): number[] {
   return names.map((name) => Number(new RegExp(`^${name}:(\\d+)\r$`, "m").exec(text)?.[1]));
 }
 
-test("look-ups, and keys found expired", () => {
+test("keyspace hits, misses and expired keys are counted", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   const names = ["keyspace_hits", "keyspace_misses", "expired_keys"];
@@ -29,7 +29,7 @@ test("look-ups, and keys found expired", () => {
   expect(counters(peer, ...names)).toEqual([0, 0, 0]);
 });
 
-test("chunks received and batches of replies sent", () => {
+test("each received chunk counts as one read, and each batch of replies as one write", () => {
   const peer = new Peer(bareNode(scope));
   const names = ["total_reads_processed", "total_writes_processed"];
   expect(counters(peer, ...names)).toEqual([1, 0]);
@@ -37,14 +37,22 @@ test("chunks received and batches of replies sent", () => {
   expect(counters(peer, ...names)).toEqual([3, 2]);
 });
 
-test("bytes for replicas: their copy and every change after it", async () => {
+test("total_net_repl_output_bytes counts the RDB transfer and the replication stream", async () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
   const sent = (): number => counters(peer, "total_net_repl_output_bytes")[0] ?? 0;
   expect(sent()).toBe(0);
   let copy = replica.ask("PSYNC", "?", -1);
-  await eventually(() => (copy += replica.takeOutput()).includes("REDIS0010"), 5000, "the copy is sent");
-  await eventually(() => node.replication.master.replicas[0]?.phase === "online", 5000, "the copy is whole");
+  await eventually(
+    () => (copy += replica.takeOutput()).includes("REDIS0010"),
+    5000,
+    "the RDB transfer starts",
+  );
+  await eventually(
+    () => node.replication.master.replicas[0]?.phase === "online",
+    5000,
+    "the replica is online",
+  );
   const before = sent();
   expect(before).toBeGreaterThan(100);
   peer.ask("SET", "a", "1");
@@ -53,7 +61,7 @@ test("bytes for replicas: their copy and every change after it", async () => {
   expect(sent()).toBe(before + change.length);
 });
 
-test("what a replica that lags keeps of the backlog is told as its memory", () => {
+test("backlog memory retained by a lagging replica is reported as mem_clients_slaves", () => {
   const node = bareNode(scope, { "repl-diskless-sync-delay": "0", "repl-backlog-size": "1mb" });
   const [peer, replica] = [new Peer(node), new Peer(node)];
   const bytesOf = (name: string): number =>
@@ -67,7 +75,7 @@ test("what a replica that lags keeps of the backlog is told as its memory", () =
   expect(bytesOf("mem_replication_backlog")).toBe(1_048_576);
 });
 
-test("what a client has sent of a request is counted once, and what waits for it is not the keyspace's", () => {
+test("a partial request counts once in used_memory, and unsent replies count in mem_not_counted_for_evict", () => {
   const node = bareNode(scope);
   const [peer, slow] = [new Peer(node), new Peer(node)];
   const bytesOf = (name: string): number =>

@@ -70,13 +70,13 @@ async function starting(
   const started = node.start();
   started.catch(() => {}); // Prevents an unhandled rejection. Tests check the promise later.
   scope.defer(() => node.stop());
-  await eventually(() => steps > 1, 5000, "the node serves");
+  await eventually(() => steps > 1, 5000, "the node is loading");
   const client = await Client.open(port);
   scope.defer(() => client.close());
   return { node, port, started, client, path, goOn: () => (persistence.continueLoading = step) };
 }
 
-test("commands that need no data work, all others are told", async () => {
+test("commands that need no data work, and all others get LOADING", async () => {
   const { client, started, goOn } = await starting(dumpOf(ONE_KEY), { "enable-protected-configs": "yes" });
   const needData = ["PING", "GET key", "SET key new", "CLUSTER NODES", "SAVE", "PSYNC ? -1", "REPLICAOF a 1"];
   for (const request of needData) expect(await client.ask(...request.split(" "))).toStartWith(LOADING);
@@ -99,7 +99,7 @@ test("commands that need no data work, all others are told", async () => {
   expect(await client.ask("INFO", "persistence")).toMatch(/^loading:0\r$/m);
 });
 
-test("an append-only file is no other", async () => {
+test("commands also get LOADING while an AOF is loaded", async () => {
   const { client, started, goOn } = await starting(encodeRequest(["SET", "key", "value"]), {
     appendonly: "yes",
   });
@@ -110,7 +110,7 @@ test("an append-only file is no other", async () => {
   expect(await client.ask("GET", "key")).toBe("value");
 });
 
-test("nothing by itself: no key expires, none is evicted, no save point is due", async () => {
+test("expiry, eviction and automatic saves do not run during loading", async () => {
   const dueAtMs = Date.now() + 100_000; // The key has not expired yet when it is loaded.
   const expires = [252, ...new Uint8Array(new BigInt64Array([BigInt(dueAtMs)]).buffer)];
   const { node, started, goOn, path } = await starting(dumpOf([...expires, ...ONE_KEY]), { maxmemory: "1" });
@@ -126,7 +126,7 @@ test("nothing by itself: no key expires, none is evicted, no save point is due",
   expect(readFileSync(path)).toEqual(before);
 });
 
-test("DEBUG neither saves half of the data nor puts others in their place", async () => {
+test("DEBUG subcommands that save or replace the data get LOADING", async () => {
   const { client, started, goOn, path } = await starting(dumpOf(ONE_KEY), { "enable-debug-command": "yes" });
   for (const request of ["RELOAD", "RELOAD NOSAVE", "LOADAOF", "POPULATE 1"])
     expect(await client.ask("DEBUG", ...request.split(" "))).toStartWith(LOADING);
@@ -137,7 +137,7 @@ test("DEBUG neither saves half of the data nor puts others in their place", asyn
   expect(await client.ask("DBSIZE")).toBe(1);
 });
 
-test("SHUTDOWN leaves the file as it is, and the start says so", async () => {
+test("SHUTDOWN during loading leaves the file unchanged and fails the startup", async () => {
   const { client, started, path } = await starting(dumpOf(ONE_KEY));
   client.write("SHUTDOWN SAVE\r\n");
   await expect(started).rejects.toThrow(StartError);
@@ -145,7 +145,7 @@ test("SHUTDOWN leaves the file as it is, and the start says so", async () => {
   expect(readFileSync(path)).toEqual(Buffer.from(dumpOf(ONE_KEY)));
 });
 
-test("damage that shows late stops the start, and whoever waits is let go", async () => {
+test("a truncated file fails the startup and closes client connections", async () => {
   const { client, started, goOn } = await starting(dumpOf(ONE_KEY).subarray(0, -9));
   expect(await client.ask("GET", "key")).toStartWith(LOADING);
   goOn();
@@ -153,14 +153,14 @@ test("damage that shows late stops the start, and whoever waits is let go", asyn
   await client.closed;
 });
 
-test("a defect meanwhile ends the start", async () => {
+test("a crash during loading fails the startup", async () => {
   const { node, client, started } = await starting(dumpOf(ONE_KEY));
   node.cron.idleMemory.step = () => node.memory.fault(FAULT_UNREACHABLE);
   await expect(started).rejects.toThrow("crashed");
   await client.closed;
 });
 
-test("a replica asks its master when its own data is there", async () => {
+test("a replica connects to its master only after it has loaded its own data", async () => {
   const master = await starting(dumpOf(ONE_KEY));
   master.goOn();
   await master.started;
@@ -169,6 +169,6 @@ test("a replica asks its master when its own data is there", async () => {
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connect", -1]);
   goOn();
   await started;
-  await eventually(async () => (await client.ask("GET", "key")) === "value", 5000, "the copy is there");
+  await eventually(async () => (await client.ask("GET", "key")) === "value", 5000, "the full sync completes");
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connected", expect.any(Number)]);
 });

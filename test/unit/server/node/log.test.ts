@@ -9,14 +9,14 @@ import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 
-test("the moment of a line", () => {
+test("a line contains a timestamp with milliseconds", () => {
   const path = `${tempDir(scope)}/node.log`;
   const log = new Log(path, () => new Date(2026, 1, 3, 4, 5, 6, 7).getTime());
   log.notice("first");
   expect(readFileSync(path, "utf8")).toEndWith(":M 03 Feb 2026 04:05:06.007 * first\n");
 });
 
-test("lines for programs to read", () => {
+test("lines can be written as logfmt or JSON", () => {
   const path = `${tempDir(scope)}/node.log`;
   const log = new Log(path, () => Date.UTC(2026, 1, 3, 4, 5, 6, 7));
   const written = (): string =>

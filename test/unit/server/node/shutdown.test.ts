@@ -28,7 +28,7 @@ function savedKeys(node: Node): number {
   return next.keys.total();
 }
 
-test("all is in the file, and nobody is served meanwhile", async () => {
+test("the final save contains all keys, and writes are not served while it runs", async () => {
   const { node, peer } = withKeys();
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
@@ -37,38 +37,38 @@ test("all is in the file, and nobody is served meanwhile", async () => {
   expect(answers).toEqual([]);
   expect(node.shutdown.isInProgress).toBe(true);
   expect(peer.ask("SET", "late", "x")).toBe("");
-  await eventually(() => hasEnded, 10_000, "the end");
+  await eventually(() => hasEnded, 10_000, "the shutdown");
   expect(answers).toEqual([undefined]);
   expect(peer.takeOutput()).toBe("");
   expect(savedKeys(node)).toBe(KEYS);
 });
 
-test("a save under way is given up for one that has all", async () => {
+test("a running BGSAVE is replaced by a save that includes the latest writes", async () => {
   const { node, peer } = withKeys();
   expect(peer.ask("BGSAVE")).toBe("+Background saving started\r\n");
   expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n");
   let hasEnded = false;
   node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => expect(refusal).toBeUndefined());
-  await eventually(() => hasEnded, 10_000, "the end");
+  await eventually(() => hasEnded, 10_000, "the shutdown");
   expect(savedKeys(node)).toBe(KEYS + 1);
 });
 
-test("SHUTDOWN ABORT during the save lets the node go on", async () => {
+test("SHUTDOWN ABORT during the save lets the node resume", async () => {
   const { node, peer } = withKeys();
   const answers: (string | undefined)[] = [];
   node.onShutdown = () => expect.unreachable();
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(peer.ask("SET", "late", "x")).toBe("");
   expect(node.shutdown.abort()).toBe(true);
-  await eventually(() => peer.peek() !== "", 5000, "the write that was held");
+  await eventually(() => peer.peek() !== "", 5000, "the reply to the paused write");
   expect(peer.takeOutput()).toBe("+OK\r\n");
   expect(answers).toEqual([expect.any(String)]);
-  await eventually(() => !node.persistence.isSaving, 10_000, "the save is over");
+  await eventually(() => !node.persistence.isSaving, 10_000, "the save finishes");
   expect(existsSync(node.persistence.path)).toBe(true);
 });
 
-test("a save that fails is said, unless the end is forced", async () => {
+test("a failed save aborts the shutdown with an error, unless FORCE is given", async () => {
   const { node, peer } = withKeys();
   peer.ask("CONFIG", "SET", "save", "3600 1");
   mkdirSync(`${node.persistence.path}/in its place`, { recursive: true });
@@ -76,10 +76,10 @@ test("a save that fails is said, unless the end is forced", async () => {
   let hasEnded = false;
   node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
-  await eventually(() => answers.length > 0, 10_000, "the refusal");
+  await eventually(() => answers.length > 0, 10_000, "the error");
   expect(answers).toEqual(["Errors trying to SHUTDOWN. Check logs."]);
   expect(hasEnded).toBe(false);
   expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n"); // Writes are accepted: this was not a failed BGSAVE.
   node.shutdown.request({ ...SAVE, force: true }, (refusal) => answers.push(refusal));
-  await eventually(() => hasEnded, 10_000, "the end");
+  await eventually(() => hasEnded, 10_000, "the shutdown");
 });

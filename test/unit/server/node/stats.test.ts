@@ -5,7 +5,7 @@ import { Slowlog, type SlowlogArgs } from "../../../../src/server/request/slowlo
 import { Stats } from "../../../../src/server/node/stats.ts";
 
 describe("histogram", () => {
-  test("keeps two digits of every time", () => {
+  test("records durations with two significant digits", () => {
     for (const ns of [1, 127, 128, 255, 256, 257, 1000, 3007, 65_535, 65_536, 208_895, 999_999_999]) {
       const histogram = new Histogram();
       histogram.record(ns);
@@ -15,7 +15,7 @@ describe("histogram", () => {
     }
   });
 
-  test("buckets are those redis-server shows", () => {
+  test("uses the same buckets as redis-server", () => {
     const histogram = new Histogram();
     for (const us of [3, 208]) histogram.record(us * 1000);
     expect([histogram.percentile(50), histogram.percentile(99)]).toEqual([3007, 208_895]);
@@ -25,7 +25,7 @@ describe("histogram", () => {
     ]);
   });
 
-  test("percentiles follow the counts; times beyond a second are a second", () => {
+  test("weights percentiles by count and caps durations at one second", () => {
     const histogram = new Histogram();
     histogram.record(100, 98);
     histogram.record(200);
@@ -39,7 +39,7 @@ describe("histogram", () => {
 });
 
 describe("stats", () => {
-  test("calls, failures and refusals are told apart, errors counted by code", () => {
+  test("calls, failures and rejections are counted separately, and errors by code", () => {
     const stats = new Stats(3);
     stats.recordCall(1, 30, 3);
     stats.recordCall(1, 10);
@@ -60,7 +60,7 @@ describe("stats", () => {
     expect(stats.latency[2]).toBeUndefined();
   });
 
-  test("rates are means over the last samples", () => {
+  test("rates are averages over the latest samples", () => {
     const stats = new Stats(1);
     stats.sample(1000);
     for (let i = 1; i <= 16; i++) {
@@ -72,14 +72,14 @@ describe("stats", () => {
     expect(stats.rate("commands")).toBe(50);
   });
 
-  test("codes made up without end are counted in all only", () => {
+  test("error codes beyond the first 128 are counted only in the total", () => {
     const stats = new Stats(1);
     for (let i = 0; i < 1000; i++) stats.recordErrorReply(`E${i} text`);
     expect(stats.errors.size).toBe(128);
     expect(stats.totals.errorReplies).toBe(1000);
   });
 
-  test("a reset forgets all but memory in use", () => {
+  test("a reset clears the counters and sets the peak memory to the current usage", () => {
     const stats = new Stats(1);
     stats.recordCall(0, 5);
     stats.recordErrorReply("ERR x");
@@ -100,7 +100,7 @@ describe("slow log", () => {
   const shown = (log: Slowlog): string[][] =>
     log.newest(100).map(({ args }) => args.map((arg) => Buffer.from(arg).toString()));
 
-  test("newest first, no more than the limit, numbered on", () => {
+  test("lists the newest entries first, respects the limit and keeps its IDs increasing after a reset", () => {
     const log = new Slowlog();
     log.limit = 2;
     for (const name of ["a", "b", "c"]) log.add(request(name), 1.9, 5999, "ip:1", "me");
@@ -118,7 +118,7 @@ describe("slow log", () => {
     expect(log.length).toBe(0);
   });
 
-  test("what concerns it", () => {
+  test("the threshold is inclusive, 0 logs everything and -1 logs nothing", () => {
     const log = new Slowlog();
     expect([log.isSlow(9999), log.isSlow(10_000)]).toEqual([false, true]);
     log.thresholdUs = 0;
@@ -127,7 +127,7 @@ describe("slow log", () => {
     expect(log.isSlow(1e9)).toBe(false);
   });
 
-  test("long requests are cut, secrets not kept", () => {
+  test("long requests are truncated and secrets are redacted", () => {
     const log = new Slowlog();
     log.add(request(...Array.from({ length: 32 }, () => "x")), 1, 0, "", "");
     log.add(request(...Array.from({ length: 40 }, () => "x")), 1, 0, "", "");
@@ -140,7 +140,7 @@ describe("slow log", () => {
   });
 });
 
-test("bytes for people", () => {
+test("humanBytes formats sizes with units", () => {
   expect([0, 1023, 1024, 965_704, 25_276_502_016].map(humanBytes)).toEqual([
     "0B",
     "1023B",
