@@ -1,4 +1,5 @@
-// No write that was acknowledged is lost with cluster-write-acks: a few failovers of each kind; test/long has two hundred.
+// Checks that a failover loses no acknowledged write with `cluster-write-acks`. Runs two failovers per kind
+// of fault; test/long runs many more.
 import { expect, test } from "bun:test";
 import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";

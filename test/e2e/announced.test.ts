@@ -1,5 +1,5 @@
-// Addresses a node announces in place of its own: peers and clients are told them, and its own again once they are taken
-// back, over restarts too.
+// Tests the `cluster-announce-*` directives. Peers and clients see the announced address, and see the real
+// address again once the directive is cleared, at runtime or by a restart.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,10 @@ import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from 
 
 const scope = fileScope();
 
-/** Where a node is, as SLOTS, SHARDS and NODES of whoever is asked say it. */
+/**
+ * Returns a node's address as reported by CLUSTER NODES, CLUSTER SLOTS and CLUSTER SHARDS on `client`'s
+ * server.
+ */
 async function places(client: Client, id: string): Promise<string[]> {
   const nodes = await client.text("CLUSTER", "NODES");
   const line = nodes.split("\n").find((each) => each.startsWith(id)) ?? "";
@@ -52,7 +55,7 @@ test.each([
     );
   const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
   await agree("127.0.0.1");
-  // The bus port stays as it is: a peer that links to another one would lose us.
+  // Do not announce another bus port: the peer would connect to it and lose its link to this node.
   await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
   await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
   await agree("127.0.0.9", 7, server.port + 10_000, ",nine.example");
@@ -73,7 +76,7 @@ test("an address announced at one start and not at the next is forgotten", async
   await first.stop("SIGTERM");
   const second = await startSlotmesh(scope, {}, { dir: first.dir, port: first.port });
   const client = await second.connect();
-  expect((await places(client, id))[1]).toBe(`:${second.port}`); // nobody has reached it yet
+  expect((await places(client, id))[1]).toBe(`:${second.port}`); // the IP is unknown until a peer connects
   const peer = await (await startSlotmesh(scope)).connect();
   await meet(second, peer);
   const isTold = async (): Promise<boolean> =>

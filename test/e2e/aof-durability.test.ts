@@ -1,4 +1,5 @@
-// The AOF reproduces every acknowledged write while it gets a new first base: after a full sync, and when it is enabled.
+// Checks that the AOF keeps every acknowledged write while its first base file is being created, which
+// happens after a full sync and when `appendonly` is turned on.
 import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// The append-only file in real processes that are killed while clients write: what was acknowledged is there again.
+// Tests the AOF with real processes that are killed while clients write. Every acknowledged write must
+// survive the restart.
 import { expect, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -23,7 +24,7 @@ const scope = fileScope();
 test(
   "killed amid writes",
   () => seeded((random) => killUnderLoad(scope, { policies: ["always", "everysec"], rounds: 4, random })),
-  180_000, // a disk that others use takes its time
+  180_000, // fsync can be slow on a shared disk
 );
 
 test("a master of a cluster that is killed, and back within the node timeout, serves all it acknowledged", async () => {
@@ -49,7 +50,7 @@ test("a master of a cluster that is killed, and back within the node timeout, se
   ]);
   await untilReplicating([replica!.port]);
 
-  const KEY = "{06S}count"; // of slot 0
+  const KEY = "{06S}count"; // hashes to slot 0
   const client = await master!.connect();
   let acknowledged = 0;
   const killed = (async () => {
@@ -64,7 +65,7 @@ test("a master of a cluster that is killed, and back within the node timeout, se
   const ports = servers.map((server) => server.port);
   await untilOk(ports);
   const found = Number(await again.ask("GET", KEY));
-  expect([acknowledged, acknowledged + 1]).toContain(found); // one more may have been written and not answered
+  expect([acknowledged, acknowledged + 1]).toContain(found); // the last INCR may have been written but not acknowledged
   expect((await untilAgreed(ports)).find((node) => node.id === id)!.flags).toContain("master");
   const copied = async (): Promise<boolean> => {
     const reads = await replica!.connect();

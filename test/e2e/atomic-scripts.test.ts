@@ -46,7 +46,7 @@ async function restart(server: Server, flags: Flags): Promise<Client> {
   return (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
 }
 
-/** Lua that publishes a message. A test that receives it knows that the script has come this far. */
+/** Lua code that publishes a message, so that a subscriber can detect when the script reaches this point. */
 const SIGNAL = "redis.call('publish', 'progress', 'here')";
 
 async function subscribe(server: Server): Promise<Client> {
@@ -160,7 +160,7 @@ describe("a replica", () => {
       ["CLIENT", "KILL", "TYPE", "replica"],
       ["SET", "long", "x".repeat(200_000)],
     ]);
-    await client.ask("WAIT", 1, 1200); // time for the replica to connect again
+    await client.ask("WAIT", 1, 1200); // gives the replica time to reconnect
     expect(await script.finish()).toBe("$7\r\nold old");
     await untilCaughtUp(client, replica);
     expect(await replica.ask("DEBUG", "DIGEST")).toBe(await client.ask("DEBUG", "DIGEST"));
@@ -203,7 +203,10 @@ test("a script waits for MIGRATE, even for keys that it does not declare", async
 describe("in a cluster", () => {
   const FLAGS = { "repl-diskless-sync-delay": 0, "cluster-node-timeout": 15_000 };
 
-  /** The first node owns the slot of the keys; the others own one slot each, or none. */
+  /**
+   * Starts a cluster of masters. Each entry adds a node that owns that one slot, or no slot if undefined. The
+   * first node owns all other slots, including the slot of `KEYS`.
+   */
   async function startMasters(slotsOfOthers: readonly (number | undefined)[]): Promise<Server[]> {
     const servers = await Promise.all([0, ...slotsOfOthers].map(() => startSlotmesh(scope, FLAGS)));
     const [first, ...others] = await Promise.all(servers.map((server) => server.connect()));
@@ -220,11 +223,14 @@ describe("in a cluster", () => {
     return servers;
   }
 
-  /** Lua that loops until a CLUSTER subcommand's reply contains a text. */
+  /** Returns Lua code that loops until the reply of a CLUSTER subcommand contains `text`. */
   const untilSeen = (subcommand: string, text: string): string =>
     `while not redis.call('cluster', '${subcommand}'):find('${text}', 1, true) do for i = 1, 100000 do end end`;
 
-  /** Makes the node suspect a dead peer soon. It is sent with the script, so the cluster is up when the script starts. */
+  /**
+   * Lowers the node timeout so that a dead peer is detected quickly. It is sent together with the script, so
+   * the cluster is still up when the script starts.
+   */
   const before = [["CONFIG", "SET", "cluster-node-timeout", 500]];
   const UNTIL_DOWN = `${GATE} ${untilSeen("info", "cluster_state:fail")}`;
 

@@ -1,5 +1,5 @@
-// What a client may do to a node that others use: send without end, take nothing, claim what does not come. Each attack
-// ends with a node that serves.
+// Tests misbehaving clients: clients that send endless input, never read, or declare oversized requests.
+// After each test, the node must still serve other clients.
 import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { fileScope } from "../support/cleanup.ts";
@@ -10,7 +10,10 @@ import { encodeRequest } from "../support/resp.ts";
 import { type Server, startRedis, startSubject } from "../support/servers.ts";
 
 const MIB = 1024 * 1024;
-/** What the kernels of both ends may hold of a stream nobody reads, and what is borne with before the close. */
+/**
+ * Upper bound on the bytes that a client can send before it is disconnected: the kernel's socket buffers at
+ * both ends, plus the input that the server discards before it closes.
+ */
 const BORNE_BYTES = 24 * MIB;
 
 describe("attacks", () => {
@@ -31,7 +34,7 @@ describe("attacks", () => {
     isOver: boolean;
   }
 
-  /** Says something, and then sends without end whatever it is told. */
+  /** Sends `first`, waits for a reply, then sends `bytes` repeatedly until the connection closes. */
   function flood(port: number, first: string, bytes: Uint8Array): Flood {
     const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
     scope.defer(() => void socket.destroy());
@@ -45,7 +48,7 @@ describe("attacks", () => {
     socket.on("drain", send);
     socket.once("connect", () => {
       socket.write(first);
-      // What is told must have been heard before the flood has it cut off.
+      // Wait for the reply first: the flood resets the connection, which could discard an unread reply.
       const begin = (): void => (self.heard === "" ? void setTimeout(begin, 1) : send());
       begin();
     });

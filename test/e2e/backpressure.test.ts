@@ -15,7 +15,7 @@ const scope = fileScope();
 const MIB = 1024 * 1024;
 /** Far more than the kernel buffers for one loopback connection. */
 const QUEUED_BYTES = 24 * MIB;
-/** A connection delivers its input in pieces of this size, and queues longer output without splitting it. */
+/** A connection delivers its input in chunks of this size, and queues longer output without splitting it. */
 const PIECE_BYTES = 16_384;
 
 /** The number comes first: FNV-1a sends keys that differ only at the end to the same shard. */
@@ -91,7 +91,7 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     // Many small replies raise the number of requests that the proxy keeps in flight for this client.
     await client.pipeline(indexes(2000).map((i) => ["GET", keyOf(i)]));
     for (const shard of shards) shard.child.kill("SIGSTOP");
-    // Each request fills one piece exactly, so the proxy forwards it straight from the chunk that it received.
+    // Each request fills exactly one chunk, so the proxy forwards it directly from the receive buffer.
     const length = 2 * PIECE_BYTES - encodeRequest(["SET", keyOf(0), valueOf(0, PIECE_BYTES)]).length;
     const count = QUEUED_BYTES / PIECE_BYTES;
     for (let from = 0; from < count; from += 4) {

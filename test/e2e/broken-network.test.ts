@@ -1,4 +1,5 @@
-// A cluster whose test breaks the network between its nodes: they do what they do when a real network fails.
+// Tests network fault injection in an embedded cluster: `partition`, `delay`, `drop` and `heal`. The nodes
+// must react as they would to a real network failure.
 import { afterEach, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -38,7 +39,7 @@ test("a master cut off is replaced by the others' side, and follows its heir onc
   await master.kill();
   await master.restart();
   await eventually(async () => (await stateOf(master)) === "fail", LIMIT_MS, "it is cut off as before");
-  expect(master.role).toBe("master"); // it has not heard of it
+  expect(master.role).toBe("master"); // it has not learned about the failover
   cluster.heal();
   await cluster.until("ok");
   expect(master.masterPort).toBe(replica.port);
@@ -67,7 +68,7 @@ test(
     await untilWritten("before");
     await cluster.until("ok");
     const voters = cluster.nodes.filter((node) => node.role === "master" && node !== master);
-    cluster.delay(candidate, voters, 3_600_000); // it cannot win
+    cluster.delay(candidate, voters, 3_600_000); // the candidate cannot win the election
     await ask(candidate, "CLUSTER", "FAILOVER");
     await eventually(holds("nodes.conf", `rivals ${candidate.id}`), LIMIT_MS, "the sibling has promised");
     await Promise.all([candidate.kill(), sibling.kill()]);
@@ -109,7 +110,7 @@ test("what a master sends is late for as long as the network says, and all is th
   expect(performance.now() - startedAtMs).toBeGreaterThanOrEqual(299);
   cluster.delay(cluster.nodes, cluster.nodes, 3_600_000);
   const value = "x".repeat(1_000_000);
-  for (let i = 0; i < 30; i++) await client.ok("SET", `key:${i}`, value); // more than the system's buffers hold
+  for (let i = 0; i < 30; i++) await client.ok("SET", `key:${i}`, value); // more than the kernel's socket buffers can take
   expect(await client.ask("WAIT", "1", "100")).toBe(0);
   expect(await ask(replica, "DBSIZE")).toBe(1);
   cluster.heal();

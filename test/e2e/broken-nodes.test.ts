@@ -1,4 +1,5 @@
-// Nodes of an embedded cluster that are killed, stopped, started again or made to stand still: what clients and the others see.
+// Tests fault injection for embedded nodes (`kill`, `stop`, `restart`, `pause`, `failOn`, `slowOn`), as
+// observed by clients and by the other nodes.
 import { afterEach, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
@@ -28,13 +29,13 @@ async function started<T extends { stop(): unknown }>(starting: Promise<T>): Pro
 function clientOf({ host, ports }: EmbeddedCluster): Cluster {
   const nodes = ports.map((port) => ({ host, port }));
   const redisOptions = { maxRetriesPerRequest: null };
-  const client = new Cluster(nodes, { redisOptions, maxRedirections: 1000 }); // as many as a failover takes
-  client.on("error", () => {}); // when nodes end
+  const client = new Cluster(nodes, { redisOptions, maxRedirections: 1000 }); // enough retries to outlast a failover
+  client.on("error", () => {}); // connection errors are expected when nodes stop
   running.push({ stop: () => client.disconnect() });
   return client;
 }
 
-/** The replica of a master that is gone, once it has its place. */
+/** Waits until a node other than `lost` owns the key, and returns that node. */
 async function heirOf(cluster: EmbeddedCluster, key: string, lost: ClusterMember): Promise<ClusterMember> {
   const owner = (): ClusterMember | undefined => {
     try {
@@ -48,7 +49,7 @@ async function heirOf(cluster: EmbeddedCluster, key: string, lost: ClusterMember
   return cluster.ownerOf(key);
 }
 
-/** Waits until a client's last request is one of this command. */
+/** Waits until CLIENT LIST shows a client whose last command is `command`. */
 async function untilAsked(node: BreakableNode, command: string): Promise<void> {
   const isThere = async (): Promise<boolean> =>
     String(await ask(node, "CLIENT", "LIST")).includes(`cmd=${command}`);
@@ -92,7 +93,7 @@ test("a killed node has what was on its disk, a stopped one all that it was told
   await eventually(isUp, LIMIT_MS, "it serves");
   expect(await ask(node!, "GET", "key")).toBe("saved");
   await ask(node!, "SET", "key", "told");
-  await node!.restart(); // it is stopped first
+  await node!.restart(); // shuts down cleanly first, which saves
   await eventually(isUp, LIMIT_MS, "it serves");
   expect(await ask(node!, "GET", "key")).toBe("told");
 }, 60_000);
@@ -117,7 +118,7 @@ test("a master that stands still is replaced, and follows its heir when it goes 
   master.pause();
   const answer = late.ask("SET", "key", "lost");
   expect(await heirOf(cluster, "key", master)).toBe(replica);
-  expect(master.role).toBe("master"); // it knows of nothing yet
+  expect(master.role).toBe("master"); // it has not learned about the failover yet
   await ask(replica, "SET", "key", "after");
   master.resume();
   await eventually(() => master.masterPort === replica.port, LIMIT_MS, "it follows its heir");
@@ -136,7 +137,7 @@ describe("a server", () => {
     server.pause();
     server.pause();
     const asked = Array.from({ length: 1000 }, () => before.ask("INCR", "count"));
-    const during = await Client.open(server.port); // the system accepts
+    const during = await Client.open(server.port); // the kernel still accepts connections
     const other = during.ask("PING");
     const isAnswered = Promise.race([...asked, other]).then(() => true);
     expect(await Promise.race([isAnswered, Bun.sleep(100)])).toBeUndefined();
@@ -217,7 +218,7 @@ describe("answers a test wants", () => {
     const startedAtMs = performance.now();
     const replies = Promise.all([1, 2, 3].map(() => slow.ask("INCR", "count")));
     expect(await Promise.race([replies, other.ask("INCR", "another")])).toBe(1);
-    await other.ok("CLIENT", "PAUSE", "1", "ALL"); // its end lets go of whoever waits
+    await other.ok("CLIENT", "PAUSE", "1", "ALL"); // the end of this pause must not release the delayed request
     expect(await replies).toEqual([1, 2, 3]);
     expect(performance.now() - startedAtMs).toBeGreaterThanOrEqual(398);
     expect(await slow.ask("INCR", "count")).toBe(4);

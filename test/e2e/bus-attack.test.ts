@@ -1,5 +1,5 @@
-// A node whose bus port is sent what real packets become by chance or malice, whole, in pieces and byte by byte: it
-// serves on, holds no more memory than before, and its nodes.conf loads again.
+// Fuzzes a node's cluster bus port with mutated copies of recorded packets, sent whole, in fragments and byte
+// by byte. The node must keep serving, its memory must stay bounded, and its nodes.conf must still load.
 import { connect, type Socket } from "node:net";
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -16,10 +16,13 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 const PACKETS = 800;
 const packets = recordedPackets();
-/** What a process may grow by: its own garbage included. */
+/** Maximum growth of the node's RSS, including uncollected garbage. */
 const GROWTH_BYTES = 150e6;
 
-/** A node that has met the senders of the recording; nobody is at their addresses. */
+/**
+ * Starts a node whose nodes.conf lists the senders of the recorded packets. Nothing listens at their
+ * addresses.
+ */
 async function startAcquainted(): Promise<Server> {
   const dir = tempDir(scope);
   const ids = [...new Set(packets.map((packet) => packet.toString("latin1", 40, 80)))];
@@ -90,7 +93,7 @@ test("strangers that claim much, or send it, or send a byte at a time", async ()
   const server = await startAcquainted();
   const client = await server.connect();
   const before = await residentBytes(client);
-  const stranger = Buffer.from(packets.find((packet) => packet.readUInt16BE(12) === 4)!); // a publication
+  const stranger = Buffer.from(packets.find((packet) => packet.readUInt16BE(12) === 4)!); // a PUBLISH packet
   stranger.fill("0", 40, 80);
 
   const claims: Socket[] = [];
@@ -106,7 +109,7 @@ test("strangers that claim much, or send it, or send a byte at a time", async ()
     "all are closed",
   );
 
-  // Just what a stranger may send, never whole.
+  // Declare the largest packet that an unknown peer may send, and never complete it.
   stranger.writeUInt32BE(1 << 20, 4);
   for (let i = 0; i < 10; i++) (await open(server)).write(Buffer.concat([stranger, Buffer.alloc(900_000)]));
   const slow = await open(server);

@@ -1,4 +1,5 @@
-// Nodes that share a cluster-bus-secret are a cluster like any other; those who do not know it get no word in.
+// Tests `cluster-bus-secret`. Nodes that share the secret form a normal cluster, and nodes without it cannot
+// join.
 import { afterEach, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +27,7 @@ async function serve(config: Record<string, string> = {}): Promise<EmbeddedServe
 const refusedAt = async (port: number): Promise<number> =>
   Number((await clusterInfo(port))["total_cluster_links_refused"] ?? 0);
 
-/** Waits until all others have answered a PING of each of these nodes since that moment. */
+/** Waits until each of these nodes has received a PONG from every peer at or after `sinceMs`. */
 async function untilAnswered(ports: readonly number[], sinceMs: number): Promise<void> {
   const areAnswered = async (): Promise<boolean> => {
     const views = await Promise.all(ports.map((port) => nodesOf(port)));
@@ -103,6 +104,7 @@ test("a secret is replaced node by node, and none refuses another meanwhile", as
   const [first] = cluster.ports;
   expect(await redisCli(["-p", first!, "config", "get", SECRET])).toBe(`${SECRET}\nnew\n`);
   expect(await redisCli(["-p", first!, "config", "set", SECRET, "a b c"])).toContain("no more");
-  // Connections that end as they begin, because both ends make one, are none that were refused.
+  // Check the log, not the counter of refused links: a connection also closes during its handshake when both
+  // nodes connect to each other at the same time.
   for (const node of cluster.nodes) expect(warnings(node, "it does not know this node's")).toBe(0);
 }, 60_000);

@@ -1,4 +1,4 @@
-// `slotmesh chaos`: faults on purpose in a cluster that `slotmesh cluster` runs.
+// Tests `slotmesh chaos`, which injects faults into a cluster started by `slotmesh cluster`.
 import { beforeAll, expect, test } from "bun:test";
 import { existsSync, mkdirSync, rmdirSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
@@ -13,7 +13,9 @@ import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
 const READY_MS = 30_000;
-/** Sockets and files of clusters that are killed stay: they go with this. */
+/**
+ * A killed cluster leaves its control socket and files behind. A private TMPDIR removes them after the tests.
+ */
 const env = { TMPDIR: tempDir(scope) };
 
 async function startCluster(...flags: readonly (string | number)[]): Promise<Child> {
@@ -89,7 +91,7 @@ test("restart reports that a master has lost its keys, and keeps them with --kee
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
 
   const { dir } = Object.fromEntries([(await redisCli(["-p", port, "config", "get", "dir"])).split("\n")]);
-  mkdirSync(`${dir}/dump.rdb`); // also fails if the snapshot was left behind
+  mkdirSync(`${dir}/dump.rdb`); // makes the save fail; mkdirSync itself throws if the previous restart left its RDB file behind
   const failed = await restart("--keep-data");
   expect(failed).toMatchObject({ code: 1, output: expect.stringContaining("could not save") });
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
@@ -191,7 +193,7 @@ test("faults at random end with whoever reads of them", async () => {
   const command = [...slotmesh(TESTED_RUNTIME), "chaos", "--port", String(ports[0]), "--for", "3600"].join(
     " ",
   );
-  const { output } = await run(["sh", "-c", `${command} | head -1`], { env }); // returns when both have ended
+  const { output } = await run(["sh", "-c", `${command} | head -1`], { env }); // returns when both processes have exited
   expect(output).toStartWith("--seed ");
   await chaos("heal");
 });

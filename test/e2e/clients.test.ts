@@ -1,4 +1,4 @@
-// Client libraries as people use them, unmodified, against a cluster of three.
+// Runs unmodified client libraries against a cluster of three masters and against a single node.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { Cluster } from "ioredis";
 import { BasicPooledClientSideCache, createCluster } from "redis";

@@ -1,4 +1,5 @@
-// Cluster mode is on by default, unlike in Redis. Errors that result from this name `cluster-enabled no`.
+// Cluster mode is on by default, unlike in Redis. Errors caused by this default must suggest `cluster-enabled
+// no`.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";

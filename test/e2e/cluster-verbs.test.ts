@@ -1,5 +1,7 @@
-// Every verb of redis-cli --cluster, told to a cluster of redis-servers and to one of ours side by side: it must say
-// the same of both, word for word, and leave both in the same state with all their keys.
+// Runs every `redis-cli --cluster` subcommand against a Redis cluster and a slotmesh cluster side by side.
+// The output must be identical, and both clusters must end in the same state with all their keys.
+//
+// In the command lines, `@a` stands for the address of node a, and `#a` for its node ID.
 import { copyFileSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "bun:test";
@@ -27,7 +29,7 @@ const PROCEED = "Do you want to proceed with the proposed reshard plan (yes/no)?
 describe("a cluster of three masters and two nodes to spare", () => {
   const scope = fileScope();
   const twins = new Twins(scope);
-  /** What was written into each of the two. */
+  /** The expected contents of the two clusters. */
   let written: readonly [ClusterContents, ClusterContents];
 
   const expectWhole = async (): Promise<void> => {
@@ -234,7 +236,8 @@ describe("a cluster of three masters and two nodes to spare", () => {
       await fillStandalone(twin, "own", "imported");
       await fillStandalone(twin, "redis", "moved");
       const single = await twin.server("single").connect();
-      // It ends clearly later than the value it is to replace: how long each took to arrive must not matter.
+      // This TTL is clearly longer than that of the key it replaces, so that transfer times cannot affect the
+      // comparison.
       await single.ok("SET", "imported:text", "another value", "EX", 1005);
     });
     const size = (name: string): Promise<[unknown, unknown]> =>
@@ -252,7 +255,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     expect((await twins.changes(written, MASTERS)).toSorted()).toEqual([...news, ...news].toSorted());
     written = await twins.both((twin) => twin.readContents(MASTERS));
 
-    // What is there already stays, unless it is to be replaced.
+    // An existing key is overwritten only with --cluster-replace.
     expect(await twins.same("import @a --cluster-from @single")).toContain(
       "BUSYKEY Target key name already exists.",
     );

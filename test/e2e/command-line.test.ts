@@ -1,4 +1,4 @@
-// What the command line tells of itself: help, what it makes of a mistyped word, and completion as real shells do it.
+// Tests the command-line interface: help, suggestions for mistyped words, and completion in real shells.
 import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -91,13 +91,13 @@ describe("slotmesh cluster tells that it is ready", () => {
   const ESCAPE = "\u001B[";
 
   test("in colour on a terminal, unless NO_COLOR is set", async () => {
-    // In no other environment: CI among its variables, for one, would mean no colours.
+    // Start from an empty environment: variables such as CI turn colours off.
     const terminal = ["env", "-i", `PATH=${process.env["PATH"]}`, "TERM=xterm"];
     for (const [more, isPlain] of [
       [[], false],
       [["NO_COLOR=1"], true],
     ] as const) {
-      // A terminal that ends takes the cluster with it.
+      // Closing the terminal also stops the cluster.
       const words = (await command()).join(" ");
       const child = spawn(scope, [...terminal, ...more, "script", "-qfc", words, "/dev/null"]);
       await child.waitForOutput("ctrl-C stops all nodes", 30_000);
@@ -123,12 +123,12 @@ describe("slotmesh cluster tells that it is ready", () => {
   });
 });
 
-/** Each prints what its shell offers behind `slotmesh server --maxmemory-p` and `slotmesh reb`. */
+/** Scripts that print each shell's completions for `slotmesh server --maxmemory-p` and `slotmesh reb`. */
 const TRIES = {
   bash: `
     try() { COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _slotmesh; echo "\${COMPREPLY[@]}"; }
     source "$1"; try slotmesh server --maxmemory-p; try slotmesh reb`,
-  // A shell at a terminal of its own, as completion works nowhere else.
+  // zsh completes only in an interactive shell, so run one in a pseudo-terminal.
   zsh: `
     zmodload zsh/zpty
     zpty shell 'zsh -f -i'
@@ -149,7 +149,7 @@ describe("completion", () => {
     test.skipIf(Bun.which(shell) === null)(`in ${shell}, of commands and directives`, async () => {
       const file = join(tempDir(scope), "completion");
       writeFileSync(file, (await slotmesh("completion", shell)).stdout);
-      const name = shell === "fish" ? [] : [shell]; // $0
+      const name = shell === "fish" ? [] : [shell]; // bash and zsh take the first argument as $0
       const { output } = await run([shell, "-c", script, ...name, file]);
       expect(output).toContain("--maxmemory-policy");
       expect(output).toContain("rebalance");

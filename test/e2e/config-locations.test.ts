@@ -1,4 +1,5 @@
-// Configuration files that cannot be replaced (read-only directory, single-file mount), and a sentinel's relative scripts.
+// Tests configuration files that cannot be replaced by a rename (in a read-only directory, or bind-mounted),
+// and relative script paths in a sentinel's configuration.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { chmodSync, existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,13 +18,13 @@ const SLOTMESH = slotmesh(TESTED_RUNTIME);
 const BIND = { bind: "127.0.0.1" };
 const monitor = async (): Promise<string> => `sentinel monitor m 127.0.0.1 ${await freePort()} 2\n`;
 
-/** Root ignores permissions until it drops this capability. */
+/** Command prefix that drops CAP_DAC_OVERRIDE, with which root ignores file permissions. */
 const UNPRIVILEGED =
   process.getuid?.() === 0
     ? ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override", "--"]
     : [];
 
-/** Runs a command in a mount namespace of its own, in which the file is a mount point. */
+/** Returns a command prefix that creates a mount namespace in which `file` is a mount point. */
 const mounting = (file: string): readonly string[] => [
   "unshare",
   "-rm",
@@ -108,7 +109,7 @@ describe("a sentinel that is started outside its dir", () => {
     writeFileSync(join(dir, name), '#!/bin/sh\necho "$1 $(pwd -P)" >> events\n', { mode: 0o755 });
   }
 
-  // `true` is also a program on PATH.
+  // `true` is also a program on PATH, which must not be searched.
   test.each(["./notify.sh", "true"])("runs the script %s from dir and in dir", async (script) => {
     const data = tempDir(scope);
     writeScript(data, script);

@@ -1,4 +1,5 @@
-// A fault of our own: what the log says, what the process leaves, what peers, the supervisor and a host process see.
+// Tests crashes caused by an internal error: the bug report in the log, the files left behind, and the effect
+// on replicas, on the `slotmesh cluster` supervisor and on a process that embeds the node.
 import { afterEach, describe, expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -15,7 +16,7 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 const CODE = 70;
 
-/** Says a request whose reply never comes. */
+/** Crashes the node with DEBUG PANIC or DEBUG SEGFAULT. The node sends no reply. */
 async function crash(port: number, how: "PANIC" | "SEGFAULT" = "PANIC"): Promise<void> {
   await redisCli(["-p", port, "debug", how], { mayFail: true });
 }
@@ -189,7 +190,7 @@ describe("slotmesh cluster", () => {
         squatter.once("error", reject);
         squatter.listen(port + 10_000, "127.0.0.1", resolve);
       });
-    process.kill(child.pid, "SIGSTOP"); // or the node might be back before its port is taken
+    process.kill(child.pid, "SIGSTOP"); // pause the supervisor, or it might restart the node before the port is taken
     await crash(port);
     await eventually(
       async () =>
@@ -223,7 +224,7 @@ describe("slotmesh cluster", () => {
       client.close();
       return false;
     };
-    await eventually(isGivenUp, 40_000, "it is given up"); // as soon as it answers it crashes
+    await eventually(isGivenUp, 40_000, "it is given up"); // each poll crashes the node as soon as it is up
     const { code, output } = await child.exited;
     expect(output.match(/ended by an engine trap/g)?.length).toBeGreaterThan(3);
     expect(output).toContain("code 70, more than 3 times in 10 s. No node is left.");
@@ -268,7 +269,7 @@ describe("nodes in the process of their user", () => {
     await expect(Client.open(server.port + 10_000)).rejects.toThrow();
     await server.stop();
     expect(existsSync(`${dir}/dump.rdb`)).toBe(false);
-    const again = await startServer({ dir, port: server.port }); // ports and lock are free
+    const again = await startServer({ dir, port: server.port }); // the ports and the lock are free
     await again.stop();
   });
 

@@ -1,4 +1,5 @@
-// `daemonize yes`: servers that go on when whoever started them has ended, and slotmesh called by the names of Redis's programs.
+// Tests `daemonize yes`, supervision by systemd and upstart, and running slotmesh under the names
+// `redis-server` and `redis-sentinel`.
 import { beforeAll, describe, expect, test } from "bun:test";
 import {
   closeSync,
@@ -27,7 +28,7 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 const env = daemonEnvironment(scope);
 
-/** The executable: it starts twice as fast as the sources. */
+/** The compiled executable, which starts twice as fast as the sources. */
 const program = join(tempDir(scope), "slotmesh");
 beforeAll(async () => {
   const { code, output } = await run([process.execPath, `${ROOT}src/bundle.ts`, "--executable", program]);
@@ -39,7 +40,7 @@ interface Place {
   readonly port: number;
 }
 
-/** A directory with a redis.conf of a daemon. */
+/** Creates a directory with a redis.conf that has a free port, `daemonize yes` and the given lines. */
 async function place(...lines: readonly string[]): Promise<Place> {
   const [dir, port] = [tempDir(scope), await freePort()];
   writeFileSync(join(dir, "redis.conf"), [`port ${port}`, "daemonize yes", ...lines, ""].join("\n"));
@@ -49,7 +50,7 @@ async function place(...lines: readonly string[]): Promise<Place> {
 const start = ({ dir }: Place, ...args: readonly string[]): Promise<ExitResult> =>
   run([program, "server", "redis.conf", ...args], { cwd: dir, env });
 
-/** Parent and title of a process. */
+/** Returns the parent PID and the title of a process. */
 async function seen(pid: string | undefined): Promise<string> {
   const { stdout } = await run(["ps", "-o", "ppid=,args=", "-p", String(pid)]);
   return stdout.trim();
@@ -106,7 +107,7 @@ test("under each runtime it serves when the command ends, and stays", async () =
     expect(await seen(pid)).toBe(`1 slotmesh:${port}`);
     expect(file).toBe(join(dir, "redis.conf"));
     await redisCli(["-p", port, "config", "set", "proc-title-template", `mine {title} ${"x".repeat(5000)}`]);
-    expect(await seen(pid)).toStartWith("1 mine slotmesh x"); // as much as there is room for
+    expect(await seen(pid)).toStartWith("1 mine slotmesh x"); // the title is truncated to the available space
     await redisCli(["-p", port, "shutdown"]);
     await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 5000, "its pid file is gone");
     expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("Ready to accept connections");
@@ -168,14 +169,17 @@ describe("a daemon that cannot serve", () => {
 });
 
 describe("before it serves", () => {
-  /** Begins a start, and returns when the daemon waits for the configuration that `feed` gives it. */
+  /**
+   * Starts a daemon whose configuration includes a FIFO. Returns while the daemon is blocked reading the
+   * FIFO; `feed` writes to it.
+   */
   async function begin(): Promise<Place & { child: Child; feed(text: string): void }> {
     const where = await place("include more.conf");
     const fifo = join(where.dir, "more.conf");
     await run(["mkfifo", fifo]);
     const child = spawn(scope, [program, "server", "redis.conf"], { cwd: where.dir, env });
     const reader = async (who: string): Promise<(text: string) => void> => {
-      const open = (): number => openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK); // throws while nobody reads
+      const open = (): number => openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK); // throws until the FIFO has a reader
       const writer = await eventually(open, 10_000, `${who} reads`);
       return (text) => {
         writeSync(writer, text);
@@ -223,7 +227,7 @@ describe("a service manager", () => {
     expect(await socket.next()).toBe("STATUS=Loading the data");
     expect(await socket.next()).toBe("READY=1\nSTATUS=Ready to accept connections");
     const { process_id: pid, process_supervised: by } = await info(where.port, "server");
-    expect([pid, by]).toEqual([String(child.pid), "systemd"]); // daemonize is passed over
+    expect([pid, by]).toEqual([String(child.pid), "systemd"]); // daemonize is ignored
     child.kill("SIGTERM");
     expect(await socket.next()).toBe("STOPPING=1");
     expect((await child.exited).code).toBe(0);

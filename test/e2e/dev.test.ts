@@ -1,4 +1,4 @@
-// `bun run dev` starts its node anew when a source changes, and ends with it.
+// Tests `bun run dev`, which restarts its node when a source file changes and stops the node when it exits.
 import { appendFileSync, cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "bun:test";
@@ -14,7 +14,7 @@ const READY = /pid (\d+)[^]*Ready to accept connections/;
 
 test("a node is started anew when a source changes", async () => {
   const copy = tempDir(scope);
-  // Without the lock file nothing is installed or compiled: what is copied is all there.
+  // The lock file is left out, so that nothing is installed or compiled in the copy.
   for (const part of ["src", "assembly", "build", "package.json"]) {
     cpSync(join(ROOT, part), join(copy, part), { recursive: true });
   }

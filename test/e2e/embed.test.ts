@@ -1,4 +1,5 @@
-// The library inside the caller's process: ready means ready, and nothing stays behind.
+// Tests `startServer` and `startCluster`, which run nodes in the caller's process. The nodes must be ready
+// when the promise resolves, and must leave nothing behind when they stop.
 import { afterEach, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { startCluster, startServer, StartError, type EmbeddedCluster } from "../../src/embed/index.ts";
@@ -86,7 +87,7 @@ describe("startServer", () => {
   });
 });
 
-/** Everything a user may rely on at the moment the promise resolves: no waiting in here. */
+/** Checks everything that is guaranteed as soon as `startCluster` resolves. Must not wait or retry. */
 async function expectReady(cluster: EmbeddedCluster, masters: number, replicas: number): Promise<void> {
   expect(cluster.ports.length).toBe(masters * (1 + replicas));
   expect(cluster.nodes.map(({ port }) => port)).toEqual([...cluster.ports]);
@@ -126,7 +127,7 @@ describe("startCluster", () => {
   test("three masters with a replica each: replicas hold what masters took", async () => {
     const cluster = await started(startCluster({ masters: 3, replicas: 1 }));
     await expectReady(cluster, 3, 1);
-    // Nothing was written yet, and still every node knows of every replica that it serves.
+    // Even before the first write, every node must list every replica as available.
     for (const port of cluster.ports) {
       const slots = await redisCli(["-p", port, "cluster", "slots"]);
       for (const { id } of cluster.nodes) expect(slots).toContain(id);

@@ -1,4 +1,4 @@
-// A program that was part of a cluster ends when its node has.
+// Checks that a program can exit after it stops an embedded node that has joined a cluster.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { freePort } from "../support/ports.ts";
@@ -7,7 +7,10 @@ import { ROOT, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-/** Links to other nodes that have lasted are made anew at once when they are lost: not so after the end. */
+/**
+ * The script waits before it stops the node, because a long-lived bus link is reconnected immediately when it
+ * closes. That must not happen after `stop()`, or the new socket would keep the process alive.
+ */
 const SCRIPT = `
 import { startServer } from "${ROOT}src/embed/index.ts";
 import { Client } from "${ROOT}test/support/client.ts";

@@ -1,4 +1,5 @@
-// prometheus-redis-exporter, as Debian has it, asks ours: it must find all that it finds in redis-server.
+// Runs Debian's prometheus-redis-exporter against slotmesh and redis-server. It must export the same metrics
+// for both.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -22,7 +23,7 @@ const DATA = [
   ["GET"],
 ] as const;
 
-/** What is exported of a server that holds DATA, by name and labels. */
+/** Loads `DATA` into the server and returns the exported metric values, keyed by name and labels. */
 async function exported(server: Server): Promise<Map<string, string>> {
   const client = await server.connect();
   for (const request of DATA) await client.reply(...request);
@@ -59,7 +60,7 @@ test.skipIf(!isInstalled)(
     expect(names(ours)).toEqual(names(theirs));
     expect(ours.get("redis_up")).toBe("1");
     expect(ours.get('redis_exporter_last_scrape_error{err=""}')).toBe("0");
-    // What it asks by XINFO, MEMORY USAGE and the commands that count elements.
+    // Compare the values that come from XINFO and from the commands that count a key's elements.
     const ofKeys = (told: Map<string, string>): string[] =>
       [...told]
         .filter(([name]) => /stream|redis_key_size/.test(name) && !/idle|cmd=/.test(name))

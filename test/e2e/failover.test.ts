@@ -1,4 +1,5 @@
-// Masters that hand over, masters that are killed, nodes that come and go: no key is lost, and all agree in the end.
+// Tests manual failover, automatic failover, failover on shutdown, and adding and removing a node. No key may
+// be lost, and all nodes must agree on the final configuration.
 import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -69,7 +70,7 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
     const heir = former.find(({ id }) => id === victim!.master)!;
     await servers.find(({ port }) => port === victim!.port)!.stop("SIGKILL");
     const left = ports.filter((port) => port !== victim!.port);
-    // Not before: a busy machine would have others replaced.
+    // Lower the timeout only now: on a busy machine, a short timeout would fail over healthy masters.
     for (const port of left) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 1500]);
     await eventually(async () => (await lineOf(left[0]!, heir.id))?.flags.includes("master"), LIMIT_MS);
     await untilOk(left);
@@ -118,7 +119,7 @@ test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
     await client.ok("CONFIG", "SET", "auto-failover-on-shutdown", "yes");
     void client.ask("SHUTDOWN").catch(() => {});
     await master.child.exited;
-    // Its peers would wait for the node timeout.
+    // Check immediately: an automatic failover would have to wait for the node timeout.
     expect(isReplica(await lineOf(heir.port, heir.id))).toBe(false);
     await expectKeys(heir.port);
   },
@@ -143,7 +144,7 @@ test.each<[string, (replica: Server) => Promise<unknown>]>([
   const masterId = await client.text("CLUSTER", "MYID");
   for (const { port } of replicas) await redisCli(["-p", port, "cluster", "replicate", masterId]);
   await untilReplicating(replicas.map(({ port }) => port));
-  // Once the master has heard that both have all there is, it asks them in the order of their ids.
+  // Once the master knows that both replicas have caught up, it tries them in the order of their node IDs.
   await client.ok("SET", "key", "value");
   await client.ok("CONFIG", "SET", "repl-ping-replica-period", 3600);
   await eventually(async () => {
@@ -167,7 +168,8 @@ test("a master that was stopped and replaced acknowledges nothing it had not run
   const master = nodes.find(({ id }) => id === heir.master)!;
   const sleeper = servers.find(({ port }) => port === master.port)!;
   const [busy, ...others] = await Promise.all(Array.from({ length: 9 }, () => sleeper.connect()));
-  // The first of several requests that it finds together keeps it busy, and there it is stopped.
+  // Queue all requests while the master is paused, so that it reads them in one event-loop iteration. The
+  // first request keeps it busy in DEBUG SLEEP, where it is paused again.
   sleeper.child.kill("SIGSTOP");
   void busy!.pipeline([["SAVE"], ["DEBUG", "SLEEP", 3]]).catch(() => {});
   const waiting = others.map((client) => client.pipeline(KEYS.map((key) => ["SET", key, "too late"])));
@@ -192,7 +194,8 @@ test("a replica moved to a master that stops before it was copied does not take 
   expect(await redisCli(["-p", moved!.port, "cluster", "replicate", master.id])).toBe("OK\n");
   await serverOf(moved!).child.waitForOutput(/unable to failover: it has not heard its master/);
   serverOf(master).child.kill("SIGCONT");
-  // Once it has its copy it may take over all the same: the others have yet to hear that its master is back.
+  // After its full sync, the replica may still be promoted, because the other nodes may not know yet that the
+  // master is back. Accept either direction of replication.
   const follows = async ({ port }: NodeLine): Promise<boolean> =>
     (await info(port, "replication"))["master_link_status"] === "up";
   await eventually(async () => (await follows(moved!)) || (await follows(master)), 20_000);

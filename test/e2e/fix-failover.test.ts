@@ -1,5 +1,6 @@
-// A replica of either end takes over in the middle of a move. It knows nothing of the open slot, so the move is half done
-// whatever was done before; `redis-cli --cluster fix` mends it as with redis-server, and nothing is lost.
+// Tests a failover of the source or the target during a key-by-key slot migration. The promoted replica does
+// not know the slot's MIGRATING or IMPORTING state, so the migration is always left incomplete. `redis-cli
+// --cluster fix` must repair it as it does with Redis, and no key may be lost.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { nodesOf, untilOk, untilReplicating } from "../support/cluster.ts";
@@ -31,7 +32,7 @@ import { spawn } from "../support/process.ts";
 
 const NODE_TIMEOUT_MS = 2000;
 const TAKEOVER_MS = 20_000;
-/** Asked and told to mend: neither its master nor its replica changes. */
+/** The node that redis-cli connects to. Its shard never fails over. */
 const ENTRY = "C";
 const AGREED = "[OK] All nodes agree about slots configuration.";
 const UNREACHABLE = "--cluster-fix-with-unreachable-masters";
@@ -55,12 +56,15 @@ beforeAll(async () => {
   tags = await slotsOfTags(stages[0]!.node("A").client, 20_000);
 }, 120_000);
 
-/** No replica takes over of its own accord but the one that is to: on a busy machine others' masters are taken for dead too. */
+/**
+ * Allows or forbids automatic failover of a replica. Only the replica under test is allowed, because healthy
+ * masters can time out on a busy machine.
+ */
 async function letTakeOver({ client }: FixtureNode, may: boolean): Promise<void> {
   await client.ok("CONFIG", "SET", "cluster-replica-no-failover", may ? "no" : "yes");
 }
 
-/** A master and its replica, whichever of the two is which now. */
+/** Returns the current master and replica of a shard. */
 async function pairOf(
   stage: FixtureCluster,
   name: "A" | "B",
@@ -70,7 +74,7 @@ async function pairOf(
   return masters.includes(upper) ? { master: upper, replica: lower } : { master: lower, replica: upper };
 }
 
-/** Whether all nodes that run take a node for a master that owns slots. */
+/** Returns true if every running node sees `promoted` as a master that owns slots. */
 async function isTakenOver(stage: FixtureCluster, heir: FixtureNode): Promise<boolean> {
   const views = await Promise.all(
     stage.running.map(async ({ port }) => {
@@ -83,7 +87,7 @@ async function isTakenOver(stage: FixtureCluster, heir: FixtureNode): Promise<bo
 
 type How = "is asked to" | "must, its master killed";
 
-/** The replica of a node takes over. @returns the node that was master */
+/** Fails over a shard to its replica, and returns the former master. */
 async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promise<FixtureNode> {
   const { master, replica } = await pairOf(stage, name);
   await untilReplicating([replica.port]);
@@ -98,7 +102,7 @@ async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promi
   return master;
 }
 
-/** A killed node comes back, and is a replica of the one that took its place. */
+/** Restarts the node if it was killed, and waits until it replicates from the promoted replica. */
 async function comeBack(stage: FixtureCluster, node: FixtureNode): Promise<void> {
   if (node.isRunning) return;
   await node.start();
@@ -108,10 +112,10 @@ async function comeBack(stage: FixtureCluster, node: FixtureNode): Promise<void>
 }
 
 interface End {
-  /** The fix as far as it goes while a master is away; undefined = none is. */
+  /** Result of a plain `fix` while the former master is down. Undefined if no node is down. */
   readonly refused: CliSummary | undefined;
   readonly mended: Outcome;
-  /** The same once the dead node is back. */
+  /** Where the keys are after the killed node has rejoined. */
   readonly keys: Readonly<Record<string, string>>;
   readonly slot: SlotViews;
 }
@@ -129,7 +133,7 @@ async function endOf(
   await scene.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
   const former = await takeOver(stage, end, how);
-  if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // no node waits for the fix
+  if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // slotmesh recovers without the fix
   const refused = former.isRunning ? undefined : summarize(await stage.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: mended, hadGossipRace } = await checkAndFix(scene, ENTRY, { options, outcome: "fixed" });
@@ -140,8 +144,11 @@ async function endOf(
 }
 
 /**
- * A redis-server that imports a slot does not believe the heir of the source: until the slot is fixed it takes a dead node
- * for the owner. One of ours goes on with the heir, so that all nodes agree, and the cluster is well, before the fix too.
+ * Converts Redis's result to the result expected from slotmesh after a failover of the source.
+ *
+ * A redis-server that is importing a slot ignores the promoted replica's claim to that slot, and lists the
+ * old master as the owner until the slot is fixed. slotmesh accepts the new owner, so its nodes agree and the
+ * cluster is up even before the fix.
  */
 function agreeing(end: End): End {
   const agree = ({ code, lines }: CliSummary): CliSummary => ({
@@ -167,7 +174,7 @@ const ENDS = [
 
 describe("part of the keys moved, and a replica takes over", () => {
   test.each(ENDS)("of the %s, which (%s) %s", async (_, end, how) => {
-    // No slots that redis-cli takes first, for they move below.
+    // Avoid the lowest slots: redis-cli takes those first, and the reshard tests below move them.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
     const place = ENDS.findIndex((each) => each[1] === end && each[2] === how);
     const ends = await retryOnGossipRace(late.slice(place * ATTEMPTS), (tag) =>
@@ -181,9 +188,9 @@ describe("part of the keys moved, and a replica takes over", () => {
   });
 });
 
-// --- While redis-cli moves slots ------------------------------------------------------------------------------
+// --- Failover during redis-cli --cluster reshard -----------------------------------------------------------
 
-/** So many slots move, each with so many keys. */
+/** Number of slots that each reshard moves. */
 const MOVING_SLOTS = 24;
 const KEYS_PER_TAG = 60;
 
@@ -192,7 +199,7 @@ async function keysAt(node: FixtureNode, slots: readonly number[]): Promise<numb
   return replies.reduce((sum, { value }) => sum + (value.kind === "integer" ? Number(value.text) : 0), 0);
 }
 
-/** The first slots a node owns, which are the first redis-cli takes from it, with a hash tag of each that has one. */
+/** Returns a node's lowest slots, which redis-cli moves first, and the known hash tags that map to them. */
 async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: string[] }> {
   const own = (await nodesOf(node.port)).find(({ id }) => id === node.id)!;
   const slots = own.slots
@@ -215,7 +222,8 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
     await source.client.pipeline([...wanted].map(([key, value]) => ["SET", key, value]));
     expect(await source.client.ask("WAIT", 1, 5000)).toBe(1);
 
-    // What fix told the masters their replicas hear with the next heartbeats, and redis-cli moves nothing until they agree.
+    // Replicas learn the result of the previous fix from later heartbeats, and redis-cli refuses to reshard
+    // until all nodes agree.
     const isFine = async (): Promise<boolean> => (await stage.cli("check", ENTRY)).code === 0;
     await eventually(isFine, 20_000, "all nodes agree");
     const writer = new Writer(stage, moving.tags);
@@ -229,7 +237,8 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
       return (await keysAt(target, moving.slots)) > quarter;
     };
     await eventually(hasMoved, 40_000, "a quarter has moved");
-    // What the target alone has when it is killed is lost, as with Redis: no key is in its hands alone.
+    // As in Redis, keys that the target has not replicated are lost when it is killed. Pause redis-cli until
+    // the target's replica has caught up.
     const hold = how !== "is asked to" && end === "B";
     if (hold) {
       mover.kill("SIGSTOP");
@@ -265,7 +274,7 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
   });
 });
 
-/** What of these keys is nowhere, in two places, or has another value than it should. */
+/** Returns the expected keys that are missing, exist on more than one master, or have a wrong value. */
 async function compare(
   stage: FixtureCluster,
   slots: readonly number[],

@@ -1,4 +1,5 @@
-// Half-done moves of slots, of every kind: `redis-cli --cluster fix` comes to the same end as with redis-server.
+// Tests `redis-cli --cluster fix` on each kind of interrupted slot migration. The result must be the same as
+// with redis-server.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { describeFixCases } from "../support/cluster-fix/compare.ts";

@@ -1,4 +1,5 @@
-// Text from servers and operators reaches terminals, logs and other Sentinels as text, encoded once.
+// Checks that text from servers and operators is escaped or encoded exactly once on its way to terminals,
+// logs and other Sentinels.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -10,7 +11,10 @@ import { MAIN, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 
-/** Sets the window title, clears the screen and switches to red; the last is the one-character form of `ESC [`. */
+/**
+ * Terminal escape sequences that set the window title, clear the screen and switch to red. The last character
+ * is the one-character form of `ESC [`.
+ */
 const ESCAPES = "\x1b]0;title\x07\x1b[2J\x1b[31m\u009b";
 const SHOWN = "\\x1b]0;title\\x07\\x1b[2J\\x1b[31m\\u009b";
 // oxlint-disable-next-line no-control-regex
@@ -19,7 +23,10 @@ const CONTROL = /[\0-\x09\x0b-\x1f\x7f-\x9f]/;
 const slotmesh = (...words: (string | number)[]): string[] => [process.execPath, MAIN, ...words.map(String)];
 const bulk = (text: string): string => `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
 
-/** A master whose id contains escape sequences, and which answers all but CLUSTER NODES and CLUSTER INFO with an error. */
+/**
+ * Starts a fake master whose node ID contains escape sequences. It replies with an error to every command
+ * except CLUSTER NODES and CLUSTER INFO.
+ */
 async function startNoisyMaster(): Promise<FakeTarget> {
   const target: FakeTarget = await FakeTarget.start(scope, (request) => {
     const line = `id${ESCAPES} 127.0.0.1:${target.port}@1 myself,master - 0 0 1 connected 0-16383\n`;

@@ -1,4 +1,5 @@
-// slotmesh from its sources, with the README's commands: installed from a git URL, and run in a fresh clone.
+// Runs the README's commands for using slotmesh from source: installing from a git URL, and running in a
+// fresh clone.
 import { beforeAll, expect, test } from "bun:test";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";

@@ -1,5 +1,5 @@
-// A node whose disk takes nothing: nodes.conf cannot be saved. It lives on, says so, promises nothing, and goes on as
-// before once there is room.
+// Tests a node that cannot save nodes.conf. The node must keep serving, log the error, reject configuration
+// changes, and recover when the file can be written again.
 import { expect, test } from "bun:test";
 import { mkdirSync, readFileSync, rmdirSync, symlinkSync } from "node:fs";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
@@ -11,7 +11,7 @@ import { startSlotmesh, type Server } from "../support/servers.ts";
 const scope = fileScope();
 const NEW_FILE = (server: Server): string => `${server.dir}/nodes.conf.tmp-${server.child.pid}`;
 
-/** Nothing is left to be written of itself. */
+/** Starts a master that owns all slots, and waits until no write to nodes.conf is pending. */
 async function startMaster(): Promise<Server> {
   const server = await startSlotmesh(scope, { "cluster-enabled": "yes" });
   const client = await server.connect();
@@ -25,7 +25,7 @@ test("nothing can be saved for a while", async () => {
   const client = await server.connect();
   const file = `${server.dir}/nodes.conf`;
   const saved = readFileSync(file, "utf8");
-  mkdirSync(NEW_FILE(server)); // nobody can write a file of that name
+  mkdirSync(NEW_FILE(server)); // a directory at this path makes every write of the temporary file fail
 
   const before = await client.text("CLUSTER", "INFO");
   const error = "ERR error saving the cluster node config: ";
@@ -50,7 +50,7 @@ test("nothing can be saved for a while", async () => {
 test("a passing failure passes by itself", async () => {
   const server = await startMaster();
   const client = await server.connect();
-  symlinkSync("/dev/full", NEW_FILE(server)); // the next file written has no room; the one after it has
+  symlinkSync("/dev/full", NEW_FILE(server)); // only the next write fails with ENOSPC
   const reply = String(await client.ask("CLUSTER", "BUMPEPOCH"));
   expect(reply).toContain("ERR error saving the cluster node config: No space left on device");
   const status = async (): Promise<boolean> =>

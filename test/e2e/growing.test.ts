@@ -1,5 +1,6 @@
-// A cluster that grows by a master and shrinks again under load: two clusters tell the story side by side, and both must
-// come to the same at every step. test/long moves as many slots in mixed clusters as here in those of a kind.
+// Adds a master to a cluster under load and removes it again. Two clusters run the scenario side by side and
+// must match after every step. Mixed Redis and slotmesh clusters move fewer slots here; test/long runs them
+// at full size.
 import { describeGrowingCluster, MIXED, PURE } from "../support/growing-tests.ts";
 
 describeGrowingCluster(4000, PURE);

@@ -1,4 +1,5 @@
-// The objects that the library returns: detached methods, and what spreading, serializing and printing show.
+// Tests the handles that the library returns: their methods work when detached, and spreading, serializing or
+// printing a handle shows only public state.
 import { expect, test } from "bun:test";
 import { relative } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";

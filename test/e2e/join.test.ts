@@ -1,4 +1,5 @@
-// The join recipe against real redis-servers: what it asks for, and when it calls a cluster ready, must hold there too.
+// Runs `join`, which forms a cluster from running nodes, against real redis-servers. Its commands and its
+// readiness check must work with Redis too.
 import { afterEach, expect, test } from "bun:test";
 import { CommandLink } from "../../src/launch/command-link.ts";
 import { join } from "../../src/launch/join.ts";
@@ -20,7 +21,7 @@ async function startNodes(count: number): Promise<Server[]> {
     "cluster-enabled": "yes",
     "cluster-node-timeout": 2000,
     "repl-diskless-sync-delay": 0,
-    "repl-ping-replica-period": 1, // a replica without an offset is in nobody's CLUSTER SLOTS
+    "repl-ping-replica-period": 1, // CLUSTER SLOTS omits a replica whose replication offset is 0
   };
   return await Promise.all(Array.from({ length: count }, () => startRedis(scope, flags)));
 }

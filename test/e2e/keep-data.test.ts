@@ -1,4 +1,5 @@
-// `restart({ keepData: true })` of embedded nodes, which have no persistence in a temporary directory.
+// Tests `restart({ keepData: true })` on embedded nodes. Persistence is off by default when a node runs in a
+// temporary directory.
 import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { type ClusterMember, startCluster, startSentinels, startServer } from "../../src/embed/index.ts";
@@ -13,7 +14,7 @@ test("a shard keeps its keys with keepData, and loses them without", async () =>
   await master.restart({ keepData: true });
   await cluster.until("ok");
   expect([await ask(master, "DBSIZE"), await ask(replica, "DBSIZE")]).toEqual([100, 100]);
-  await master.restart(); // must not load the snapshot of the restart before
+  await master.restart(); // must not load the RDB file of the previous restart
   await cluster.until("ok");
   expect([await ask(master, "DBSIZE"), await ask(replica, "DBSIZE")]).toEqual([0, 0]);
 });

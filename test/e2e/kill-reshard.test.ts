@@ -1,4 +1,5 @@
-// kill -9 in the middle of a reshard, at a few moments drawn by seed; test/long has more of them, and redis-server's.
+// Kills the source and the target with SIGKILL at random points of a reshard. test/long tries more points,
+// and also runs the scenario against redis-server.
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Reshards } from "../support/kill-reshard.ts";

@@ -1,4 +1,5 @@
-// Nodes killed and stopped in the middle of moves of whole slots, once each way; test/long has many moments, and replicas.
+// Kills or pauses the source or the target during atomic slot migrations, with four sample faults. test/long
+// covers more faults and timings.
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { seeded } from "../support/random.ts";
