@@ -14,6 +14,10 @@ function failOver(blow: Fault): Promise<void> {
   });
 }
 
-test("masters that are killed take no acknowledged write with them", () => failOver("killed"), LIMIT_MS);
+test("no acknowledged write is lost when masters are killed", () => failOver("killed"), LIMIT_MS);
 
-test.skipIf(!canBreakNetwork)("nor do masters that are cut off", () => failOver("cut off"), LIMIT_MS);
+test.skipIf(!canBreakNetwork)(
+  "no acknowledged write is lost when masters are partitioned",
+  () => failOver("cut off"),
+  LIMIT_MS,
+);

@@ -31,42 +31,53 @@ async function meet(server: Server, peer: Client): Promise<void> {
 test.each([
   ["ours", startSlotmesh],
   ["redis-server", startRedis],
-] as const)("an announced address goes when it is taken back; a peer of %s", async (_kind, startPeer) => {
-  const server = await startSlotmesh(scope);
-  await ownAllSlots(server);
-  const client = await server.connect();
-  const id = await client.text("CLUSTER", "MYID");
-  const peer = await (await startPeer(scope, { "cluster-enabled": "yes" })).connect();
-  await meet(server, peer);
-  const agree = (
-    ip: string,
-    port = server.port,
-    busPort = server.port + 10_000,
-    name = "",
-  ): Promise<unknown> =>
-    eventually(
-      async () => {
-        const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
-        const told = [await places(client, id), await places(peer, id)];
-        return told.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
-      },
-      20_000,
-      `both say ${ip}:${port}`,
+] as const)(
+  "clearing the announced address restores the real one, with a %s peer",
+  async (_kind, startPeer) => {
+    const server = await startSlotmesh(scope);
+    await ownAllSlots(server);
+    const client = await server.connect();
+    const id = await client.text("CLUSTER", "MYID");
+    const peer = await (await startPeer(scope, { "cluster-enabled": "yes" })).connect();
+    await meet(server, peer);
+    const agree = (
+      ip: string,
+      port = server.port,
+      busPort = server.port + 10_000,
+      name = "",
+    ): Promise<unknown> =>
+      eventually(
+        async () => {
+          const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
+          const told = [await places(client, id), await places(peer, id)];
+          return told.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
+        },
+        20_000,
+        `both nodes report ${ip}:${port}`,
+      );
+    const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
+    await agree("127.0.0.1");
+    // Do not announce another bus port: the peer would connect to it and lose its link to this node.
+    await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
+    await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
+    await agree("127.0.0.9", 7, server.port + 10_000, ",nine.example");
+    await eventually(
+      () => file().includes("127.0.0.9:7@"),
+      5000,
+      "nodes.conf contains the announced address",
     );
-  const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
-  await agree("127.0.0.1");
-  // Do not announce another bus port: the peer would connect to it and lose its link to this node.
-  await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
-  await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
-  await agree("127.0.0.9", 7, server.port + 10_000, ",nine.example");
-  await eventually(() => file().includes("127.0.0.9:7@"), 5000, "nodes.conf has it");
-  await client.ok("CONFIG", "SET", "cluster-announce-ip", "", "cluster-announce-port", 0);
-  await client.ok("CONFIG", "SET", "cluster-announce-hostname", "");
-  await agree("127.0.0.1");
-  await eventually(() => !/127\.0\.0\.9|nine/.test(file()), 5000, "nodes.conf has it no more");
-});
+    await client.ok("CONFIG", "SET", "cluster-announce-ip", "", "cluster-announce-port", 0);
+    await client.ok("CONFIG", "SET", "cluster-announce-hostname", "");
+    await agree("127.0.0.1");
+    await eventually(
+      () => !/127\.0\.0\.9|nine/.test(file()),
+      5000,
+      "nodes.conf no longer contains the announced address",
+    );
+  },
+);
 
-test("an address announced at one start and not at the next is forgotten", async () => {
+test("a restart without cluster-announce-ip drops the announced address", async () => {
   const flags: Flags = { "cluster-announce-ip": "203.0.113.9" };
   const first = await startSlotmesh(scope, flags);
   await ownAllSlots(first);
@@ -81,10 +92,10 @@ test("an address announced at one start and not at the next is forgotten", async
   await meet(second, peer);
   const isTold = async (): Promise<boolean> =>
     (await places(client, id)).every((each) => each.startsWith(`127.0.0.1:${second.port}`));
-  await eventually(isTold, 15_000, "the peer has told it its address");
+  await eventually(isTold, 15_000, "the node has learned its address from the peer");
 });
 
-test("what nodes.conf and INFO could not hold is refused, and the file stays readable", async () => {
+test("CONFIG SET rejects addresses that would corrupt nodes.conf or INFO", async () => {
   const server = await startSlotmesh(scope);
   const client = await server.connect();
   for (const name of ["cluster-announce-ip", "replica-announce-ip"]) {
@@ -102,7 +113,7 @@ test("what nodes.conf and INFO could not hold is refused, and the file stays rea
   expect(await again.text("CLUSTER", "MYID")).toBe(id);
 });
 
-test("nodes meet by host name", async () => {
+test("CLUSTER MEET accepts a host name", async () => {
   const flags = { "cluster-enabled": "yes" };
   const [server, peer] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const client = await server.connect();
@@ -112,5 +123,5 @@ test("nodes meet by host name", async () => {
   const other = await peer.connect();
   const haveMet = async (): Promise<boolean> =>
     (await other.text("CLUSTER", "NODES")).split("\n").length === 3;
-  await eventually(haveMet, 10_000, "the two have met");
+  await eventually(haveMet, 10_000, "the two nodes know each other");
 });

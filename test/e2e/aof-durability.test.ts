@@ -76,7 +76,7 @@ test("with aof-use-rdb-preamble no, the received RDB is rewritten as commands", 
   expect(Number(await (await killAndRestart(replica)).ask("DBSIZE"))).toBe(KEYS);
 });
 
-test("writes wait for the first base, and reads do not", async () => {
+test("writes wait for the first base file, and reads do not", async () => {
   const server = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" });
   const client = await populated(server);
   await client.ok("CONFIG", "SET", "appendonly", "yes");
@@ -118,7 +118,7 @@ test.each([
   },
 );
 
-test("writes are refused while the first base cannot be written", async () => {
+test("writes are rejected while the first base file cannot be written", async () => {
   const server = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" });
   const client = await populated(server);
   await client.ok("CONFIG", "SET", "appendonly", "yes");
@@ -135,7 +135,7 @@ test("writes are refused while the first base cannot be written", async () => {
   expect(Number(await (await killAndRestart(server)).ask("DBSIZE"))).toBe(KEYS + 1);
 });
 
-test("a replica acknowledges nothing until its first base is on disk", async () => {
+test("a replica acknowledges nothing until its first base file is on disk", async () => {
   const master = await startRedis(scope, STANDALONE);
   const writer = await populated(master);
   const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" };

@@ -22,12 +22,12 @@ import { smallDisk } from "../support/small-disk.ts";
 const scope = fileScope();
 
 test(
-  "killed amid writes",
+  "a server that is killed during writes keeps every acknowledged write",
   () => seeded((random) => killUnderLoad(scope, { policies: ["always", "everysec"], rounds: 4, random })),
   180_000, // fsync can be slow on a shared disk
 );
 
-test("a master of a cluster that is killed, and back within the node timeout, serves all it acknowledged", async () => {
+test("a killed cluster master that restarts within the node timeout keeps every acknowledged write", async () => {
   const flags: Flags = {
     "cluster-enabled": "yes",
     "cluster-node-timeout": 60_000,
@@ -56,7 +56,7 @@ test("a master of a cluster that is killed, and back within the node timeout, se
   const killed = (async () => {
     for (;;) acknowledged = Number(await client.ask("INCR", KEY));
   })().catch((error: unknown) => expect(error).toBeInstanceOf(Closed));
-  await eventually(() => acknowledged >= 200, 20_000, "it is amid writes");
+  await eventually(() => acknowledged >= 200, 20_000, "200 writes are acknowledged");
   await master!.stop("SIGKILL");
   await killed;
 
@@ -72,10 +72,10 @@ test("a master of a cluster that is killed, and back within the node timeout, se
     await reads.ok("READONLY");
     return Number(await reads.ask("GET", KEY)) === found;
   };
-  await eventually(copied, 20_000, "its replica has the same");
+  await eventually(copied, 20_000, "the replica has the same value");
 }, 60_000);
 
-test("a full disk: writes are refused, go on when there is room again, and none that was acknowledged is lost", async () => {
+test("writes fail while the disk is full and resume when space is freed, and no acknowledged write is lost", async () => {
   const dir = await smallDisk(scope, 3);
   if (dir === undefined) return;
   const ballast = join(dir, "ballast");
@@ -94,7 +94,7 @@ test("a full disk: writes are refused, go on when there is room again, and none 
   expect(reply).toContain("-MISCONF Errors writing to the AOF file: No space left on device");
   expect(await client.ask("SHUTDOWN")).toBe("-ERR Errors trying to SHUTDOWN. Check logs.");
   rmSync(ballast);
-  await eventually(async () => (await write()) === "OK", 5000, "there is room again");
+  await eventually(async () => (await write()) === "OK", 5000, "writes succeed again");
   await server.stop("SIGKILL");
   const again = await (await startSlotmesh(scope, flags, { dir })).connect();
   expect(await again.ask("DBSIZE")).toBe(acknowledged);

@@ -56,20 +56,20 @@ async function subscribe(server: Server): Promise<Client> {
 }
 
 describe("the AOF", () => {
-  test("contains nothing of a script that a crash interrupts", async () => {
+  test("contains no writes of a script that a crash interrupts", async () => {
     const [server] = await startWithKeys(DURABLE);
     await startLongScript(server, twoWrites(GATE), { keys: KEYS });
     expect(await values(await restart(server, DURABLE))).toEqual(OLD);
   });
 
-  test("contains all of a script that was acknowledged", async () => {
+  test("contains all writes of a script that was acknowledged", async () => {
     const [server] = await startWithKeys(DURABLE);
     const script = await startLongScript(server, twoWrites(GATE), { keys: KEYS });
     expect(await script.finish()).toBe(":1");
     expect(await values(await restart(server, DURABLE))).toEqual(NEW);
   });
 
-  test("is not rewritten from the middle of a script", async () => {
+  test("is not rewritten in the middle of a script", async () => {
     const [server] = await startWithKeys(DURABLE);
     const subscriber = await subscribe(server);
     const before = [["MULTI"], ["BGREWRITEAOF"], ["EXEC"]]; // schedules the rewrite
@@ -78,7 +78,7 @@ describe("the AOF", () => {
     expect(await values(await restart(server, DURABLE))).toEqual(OLD);
   });
 
-  test("gets no first base from the middle of a script at SHUTDOWN NOSAVE", async () => {
+  test("does not get its first base file in the middle of a script on SHUTDOWN NOSAVE", async () => {
     const [server, client] = await startWithKeys(STANDALONE);
     await client.ok("SAVE");
     const before = [
@@ -94,7 +94,7 @@ describe("the AOF", () => {
     expect(await values(await restart(server, DURABLE))).toEqual(OLD);
   });
 
-  test("gets one transaction when redis.set_repl excludes replicas from a part", async () => {
+  test("gets one transaction when redis.set_repl excludes some writes from replication", async () => {
     const [server, client] = await startWithKeys(DURABLE);
     await client.ask("EVAL", twoWrites("redis.set_repl(redis.REPL_AOF)"), 2, ...KEYS);
     const aof = await Bun.file(`${server.dir}/appendonlydir/appendonly.aof.1.incr.aof`).text();
@@ -104,7 +104,7 @@ describe("the AOF", () => {
 });
 
 describe("a replica", () => {
-  test("receives a long script as one transaction, with the choice of redis.set_repl", async () => {
+  test("receives a long script as one transaction, without the writes that redis.set_repl excludes", async () => {
     const [server] = await startWithKeys(STANDALONE);
     const stream = await listenToStream(scope, server);
     const excluded = `redis.set_repl(redis.REPL_NONE) ${GATE} redis.call('set', 'local', 1) redis.set_repl(redis.REPL_ALL)`;
@@ -114,7 +114,7 @@ describe("a replica", () => {
     expect(received).toBe(Buffer.concat(unit.map(encodeRequest)).toString());
   });
 
-  test("has nothing of a script whose master is killed", async () => {
+  test("has no writes of a script that was running when its master was killed", async () => {
     const [master] = await startWithKeys(STANDALONE);
     const replica = await attachReplica(await startSlotmesh(scope, STANDALONE), master);
     await startLongScript(master, twoWrites(GATE), { keys: KEYS });
@@ -126,7 +126,7 @@ describe("a replica", () => {
     expect(await values(replica)).toEqual(OLD);
   });
 
-  test("gets no full sync from the middle of a script", async () => {
+  test("does not receive a snapshot taken in the middle of a script", async () => {
     const [master, client] = await startWithKeys({ ...STANDALONE, "repl-diskless-sync-delay": 1000 });
     const [replica, subscriber] = [
       await (await startSlotmesh(scope, STANDALONE)).connect(),
@@ -145,7 +145,7 @@ describe("a replica", () => {
   });
 
   test.each([
-    ["the stream", {}],
+    ["the replication stream", {}],
     ["a full sync", { "repl-backlog-size": 16_384 }],
   ])("applies %s only after its own long script has ended", async (_, flags) => {
     const [master, client] = await startWithKeys({ ...STANDALONE, ...flags });
@@ -166,7 +166,7 @@ describe("a replica", () => {
     expect(await replica.ask("DEBUG", "DIGEST")).toBe(await client.ask("DEBUG", "DIGEST"));
   });
 
-  test("does not expire its own keys under its long script", async () => {
+  test("does not expire its own keys while its long script runs", async () => {
     const [master] = await startWithKeys(STANDALONE);
     const server = await startSlotmesh(scope, { ...STANDALONE, "replica-read-only": "no" });
     await attachReplica(server, master);
@@ -245,7 +245,7 @@ describe("in a cluster", () => {
     expect(await values(client)).toEqual(NEW);
   });
 
-  test("a script that has not written is refused its first write once the cluster is down", async () => {
+  test("a script's first write is rejected once the cluster is down", async () => {
     const [server, other] = await startMasters([0]);
     const script = await startLongScript(server!, `${UNTIL_DOWN} ${twoWrites("")}`, { keys: KEYS, before });
     await other!.stop("SIGKILL");
@@ -295,7 +295,7 @@ describe("in a cluster", () => {
     expect(await target.ask("GET", "{b}n")).toBe("2");
   });
 
-  test("a master that is replaced under a script does not acknowledge it, and drops its writes", async () => {
+  test("a master that is demoted during a script does not acknowledge the script, and discards its writes", async () => {
     const [master, server] = await startMasters([undefined]);
     const [client, replica] = [await master!.connect(), await server!.connect()];
     await replica.ok("CLUSTER", "REPLICATE", await client.text("CLUSTER", "MYID"));

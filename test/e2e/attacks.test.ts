@@ -16,7 +16,7 @@ const MIB = 1024 * 1024;
  */
 const BORNE_BYTES = 24 * MIB;
 
-describe("attacks", () => {
+describe("misbehaving clients", () => {
   const scope = fileScope();
   let server: Server;
 
@@ -60,25 +60,25 @@ describe("attacks", () => {
     ["QUIT", "QUIT\r\n", "+OK\r\n"],
   ];
 
-  test.each(ENDS)("who floods after %s is cut off", async (_, first, told) => {
+  test.each(ENDS)("a client that keeps sending after %s is disconnected", async (_, first, told) => {
     server = await startSubject(scope);
     const self = flood(server.port, first, new Uint8Array(65_536));
-    await eventually(() => self.isOver, 10_000, "it is closed");
+    await eventually(() => self.isOver, 10_000, "the connection is closed");
     expect(self.heard).toBe(told);
     expect(self.sentBytes).toBeLessThan(BORNE_BYTES);
   });
 
-  test("who floods and is killed is cut off", async () => {
+  test("CLIENT KILL disconnects a client that keeps sending", async () => {
     server = await startSubject(scope);
     const operator = await server.connect();
     const self = flood(server.port, "CLIENT ID\r\n", Buffer.from("PING\r\n".repeat(1000)));
     self.socket.on("data", () => (self.heard = self.heard.slice(0, 20)));
-    await eventually(() => self.sentBytes > 100_000, 10_000, "it floods");
+    await eventually(() => self.sentBytes > 100_000, 10_000, "the client has sent 100 KB");
     await operator.ask("CLIENT", "KILL", "ID", self.heard.slice(1).split("\r\n")[0]!);
-    await eventually(() => self.isOver, 10_000, "it is closed");
+    await eventually(() => self.isOver, 10_000, "the connection is closed");
   });
 
-  test("an error reaches a peer that has sent a hundred kilobytes behind it, as from redis-server", async () => {
+  test("a protocol error reaches a client that has sent another 100 KB, as in Redis", async () => {
     server = await startSubject(scope);
     const judge = await startRedis(scope);
     const said = async (port: number): Promise<string> => {
@@ -96,7 +96,7 @@ describe("attacks", () => {
     expect(await said(judge.port)).toBe(await said(server.port));
   });
 
-  test("a subscriber that takes nothing is cut off, and its memory comes back", async () => {
+  test("a subscriber that does not read is disconnected at its output buffer limit", async () => {
     server = await startSubject(scope, { "client-output-buffer-limit": "pubsub 4mb 0 0" });
     const glutton = await server.connect();
     glutton.write(encodeRequest(["SUBSCRIBE", "c"]));
@@ -111,12 +111,12 @@ describe("attacks", () => {
         return (await publisher.ask("PUBLISH", "c", "x")) === 0;
       },
       20_000,
-      "nobody is subscribed any more",
+      "the subscriber is disconnected",
     );
     expect(Number((await info(server.port, "clients"))["connected_clients"])).toBeLessThan(4);
   });
 
-  test("a password not given: large and many are refused, as by redis-server", async () => {
+  test("oversized requests from unauthenticated clients are rejected, as in Redis", async () => {
     server = await startSubject(scope, { requirepass: "pw" }, { password: "pw" });
     const judge = await startRedis(scope, { requirepass: "pw" }, { password: "pw" });
     const attempts = [
@@ -140,7 +140,7 @@ describe("attacks", () => {
     }
   });
 
-  test("a limit set while clients are connected holds for them too, as in redis-server", async () => {
+  test("CONFIG SET applies request size limits to existing connections, as in Redis", async () => {
     server = await startSubject(scope);
     const judge = await startRedis(scope);
     const answers = await Promise.all(

@@ -26,19 +26,27 @@ async function started(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
 const stateOf = async ({ port }: ClusterMember): Promise<string | undefined> =>
   (await clusterInfo(port))["cluster_state"];
 
-test("a master cut off is replaced by the others' side, and follows its heir once the network is whole", async () => {
+test("a partitioned master is failed over, and becomes a replica after heal()", async () => {
   const cluster = await started();
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
   await ask(master, "SET", "key", "before");
   cluster.partition([master]);
-  await eventually(async () => (await stateOf(master)) === "fail", LIMIT_MS, "it is alone and knows");
+  await eventually(
+    async () => (await stateOf(master)) === "fail",
+    LIMIT_MS,
+    "the isolated master reports cluster_state:fail",
+  );
   expect(await ask(master, "GET", "key")).toStartWith("-CLUSTERDOWN");
   await cluster.until("failed over");
   expect(await ask(replica, "SET", "key", "after")).toBe("OK");
   await master.kill();
   await master.restart();
-  await eventually(async () => (await stateOf(master)) === "fail", LIMIT_MS, "it is cut off as before");
+  await eventually(
+    async () => (await stateOf(master)) === "fail",
+    LIMIT_MS,
+    "the restarted master is still isolated",
+  );
   expect(master.role).toBe("master"); // it has not learned about the failover
   cluster.heal();
   await cluster.until("ok");
@@ -50,7 +58,7 @@ test("a master cut off is replaced by the others' side, and follows its heir onc
 });
 
 test(
-  "with cluster-write-acks a replica waits for its sibling's word on an election, restarts included",
+  "with cluster-write-acks, a replica stays fenced until its sibling's election is decided, across restarts",
   async () => {
     const config = { "cluster-node-timeout": 1000, "cluster-write-acks": 1 };
     const cluster = await started({ replicas: 2, config });
@@ -63,18 +71,26 @@ test(
       eventually(
         async () => (await ask(master, "SET", "key", value).catch(String)) === "OK",
         LIMIT_MS,
-        "it is written",
+        "the write succeeds",
       );
     await untilWritten("before");
     await cluster.until("ok");
     const voters = cluster.nodes.filter((node) => node.role === "master" && node !== master);
     cluster.delay(candidate, voters, 3_600_000); // the candidate cannot win the election
     await ask(candidate, "CLUSTER", "FAILOVER");
-    await eventually(holds("nodes.conf", `rivals ${candidate.id}`), LIMIT_MS, "the sibling has promised");
+    await eventually(
+      holds("nodes.conf", `rivals ${candidate.id}`),
+      LIMIT_MS,
+      "the sibling has saved its fence",
+    );
     await Promise.all([candidate.kill(), sibling.kill()]);
     cluster.delay(candidate, voters, 0);
     await sibling.restart();
-    await eventually(holds("node.log", `${candidate.id} may have taken over`), LIMIT_MS, "it remembers");
+    await eventually(
+      holds("node.log", `${candidate.id} may have taken over`),
+      LIMIT_MS,
+      "the sibling is still fenced after the restart",
+    );
     await candidate.restart();
     await untilWritten("after");
     await cluster.until("ok");
@@ -84,21 +100,25 @@ test(
   3 * LIMIT_MS,
 );
 
-test("in the smaller part nobody is elected, and it serves again once the network is whole", async () => {
+test("no replica is promoted without a majority, and the cluster recovers after heal()", async () => {
   const cluster = await started();
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
   const others = cluster.nodes.filter((node) => node !== master && node !== replica);
   cluster.partition([master, others[0]!], others.slice(1), [replica]);
   for (const node of cluster.nodes)
-    await eventually(async () => (await stateOf(node)) === "fail", LIMIT_MS, "no part has a majority");
+    await eventually(
+      async () => (await stateOf(node)) === "fail",
+      LIMIT_MS,
+      "every node reports cluster_state:fail",
+    );
   cluster.heal();
   await cluster.until("ok");
   expect(cluster.ownerOf("key")).toBe(master);
   expect(cluster.replicaOf("key")).toBe(replica);
 });
 
-test("what a master sends is late for as long as the network says, and all is there once that is whole", async () => {
+test("delay() postpones replication, and heal() delivers all data without a full sync", async () => {
   const cluster = await started({ masters: 1, config: {} });
   const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
   const client = await Client.open(master.port);
@@ -120,7 +140,7 @@ test("what a master sends is late for as long as the network says, and all is th
   client.close();
 });
 
-test("what is lost comes later, as TCP sends it again", async () => {
+test("drop() delays data instead of losing it, like TCP retransmission", async () => {
   const cluster = await started({ masters: 1, config: {} });
   const client = await Client.open(cluster.ownerOf("key").port);
   cluster.drop(1 - 1e-6);
@@ -131,14 +151,14 @@ test("what is lost comes later, as TCP sends it again", async () => {
   client.close();
 });
 
-test("clients are cut off where that is asked for: neither do their requests arrive nor answers", async () => {
+test('partition(["clients"]) blocks both requests and replies until heal()', async () => {
   const cluster = await started({ masters: 1, replicas: 0, config: {} });
   const [node] = cluster.nodes;
   const client = await Client.open(node!.port);
   const answer = client.ask("BLPOP", "list", "1");
   const isWaiting = async (): Promise<boolean> =>
     (await info(node!.port, "clients"))["blocked_clients"] === "1";
-  await eventually(isWaiting, LIMIT_MS, "the request has arrived");
+  await eventually(isWaiting, LIMIT_MS, "the client is blocked");
   cluster.partition(["clients"]);
   const answers = Promise.all([answer, client.ask("PING"), ask(node!, "PING")]);
   const silence = Bun.sleep(1500).then(() => "silence");
@@ -148,14 +168,14 @@ test("clients are cut off where that is asked for: neither do their requests arr
   client.close();
 });
 
-test("says what cannot be", async () => {
+test("partition(), delay() and drop() reject invalid arguments", async () => {
   const cluster = await started({ masters: 2, replicas: 0 });
   const [node] = cluster.nodes;
   const { nodes } = await started({ masters: 1, replicas: 0 });
-  expect(() => cluster.partition([node!], [node!])).toThrow("in one group");
-  expect(() => cluster.partition(nodes)).toThrow(`port ${nodes[0]!.port} is no node of this cluster`);
+  expect(() => cluster.partition([node!], [node!])).toThrow("in only one group");
+  expect(() => cluster.partition(nodes)).toThrow(`port ${nodes[0]!.port} is not a node of this cluster`);
   expect(() => cluster.delay(node!, node!, -1)).toThrow("not -1");
   expect(() => cluster.drop(1)).toThrow("not 1");
 });
 
-testUnderOtherRuntimes("it breaks and heals as well", "broken-network.mjs");
+testUnderOtherRuntimes("network faults can be injected and healed", "broken-network.mjs");

@@ -45,7 +45,7 @@ async function heirOf(cluster: EmbeddedCluster, key: string, lost: ClusterMember
     }
   };
   const isReplaced = (): boolean => ![undefined, lost].includes(owner());
-  await eventually(isReplaced, LIMIT_MS, `port ${lost.port} is replaced`);
+  await eventually(isReplaced, LIMIT_MS, `the master on port ${lost.port} is replaced`);
   return cluster.ownerOf(key);
 }
 
@@ -53,17 +53,17 @@ async function heirOf(cluster: EmbeddedCluster, key: string, lost: ClusterMember
 async function untilAsked(node: BreakableNode, command: string): Promise<void> {
   const isThere = async (): Promise<boolean> =>
     String(await ask(node, "CLIENT", "LIST")).includes(`cmd=${command}`);
-  await eventually(isThere, LIMIT_MS, `${command} has arrived`);
+  await eventually(isThere, LIMIT_MS, `the node has received ${command}`);
 }
 
-test("a killed master is replaced, clients go on, and it comes back as a replica", async () => {
+test("a killed master is failed over, clients continue, and it rejoins as a replica", async () => {
   const cluster = await started(startCluster({ config }));
   const client = clientOf(cluster);
   await client.set("key", "before");
   const master = cluster.ownerOf("key");
   const watcher = await Client.open(master.port);
   const replica = cluster.replicaOf("key")!;
-  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, LIMIT_MS, "the replica has it");
+  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, LIMIT_MS, "the replica has the key");
   const { id } = master;
   await master.kill();
   await watcher.untilClosed();
@@ -71,13 +71,17 @@ test("a killed master is replaced, clients go on, and it comes back as a replica
   await client.set("key", "after");
   expect(await heirOf(cluster, "key", master)).toBe(replica);
   await master.restart();
-  await eventually(() => master.masterPort === replica.port, LIMIT_MS, "it follows its heir");
+  await eventually(
+    () => master.masterPort === replica.port,
+    LIMIT_MS,
+    "the former master replicates from the promoted replica",
+  );
   expect(master.id).toBe(id);
   await untilAgreed([...cluster.ports]);
   expect(await client.get("key")).toBe("after");
 }, 60_000);
 
-test("a killed node has what was on its disk, a stopped one all that it was told", async () => {
+test("a killed node keeps only its saved data, and a stopped node keeps all writes", async () => {
   const cluster = await started(
     startCluster({ masters: 1, replicas: 0, config: { ...config, save: [3600, 1] } }),
   );
@@ -90,15 +94,15 @@ test("a killed node has what was on its disk, a stopped one all that it was told
   await node!.kill();
   await node!.restart();
   expect([node!.id, node!.slots]).toEqual([id, slots]);
-  await eventually(isUp, LIMIT_MS, "it serves");
+  await eventually(isUp, LIMIT_MS, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("saved");
   await ask(node!, "SET", "key", "told");
   await node!.restart(); // shuts down cleanly first, which saves
-  await eventually(isUp, LIMIT_MS, "it serves");
+  await eventually(isUp, LIMIT_MS, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("told");
 }, 60_000);
 
-test("a killed server has all that it answered, where its append-only file is on", async () => {
+test("a killed server with appendonly keeps every acknowledged write", async () => {
   const server = await started(startServer({ config: { appendonly: true } }));
   for (let count = 1; count <= 10; count++) {
     expect(await ask(server, "INCR", "count")).toBe(count);
@@ -107,13 +111,13 @@ test("a killed server has all that it answered, where its append-only file is on
   }
 }, 60_000);
 
-test("a master that stands still is replaced, and follows its heir when it goes on", async () => {
+test("a paused master is failed over, and becomes a replica when it resumes", async () => {
   const cluster = await started(startCluster({ config }));
   const client = clientOf(cluster);
   await client.set("key", "before");
   const master = cluster.ownerOf("key");
   const replica = cluster.replicaOf("key")!;
-  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, LIMIT_MS, "the replica has it");
+  await eventually(async () => (await ask(replica, "DBSIZE")) === 1, LIMIT_MS, "the replica has the key");
   const late = await Client.open(master.port);
   master.pause();
   const answer = late.ask("SET", "key", "lost");
@@ -121,7 +125,11 @@ test("a master that stands still is replaced, and follows its heir when it goes 
   expect(master.role).toBe("master"); // it has not learned about the failover yet
   await ask(replica, "SET", "key", "after");
   master.resume();
-  await eventually(() => master.masterPort === replica.port, LIMIT_MS, "it follows its heir");
+  await eventually(
+    () => master.masterPort === replica.port,
+    LIMIT_MS,
+    "the former master replicates from the promoted replica",
+  );
   await answer;
   late.close();
   await untilAgreed([...cluster.ports]);
@@ -130,7 +138,7 @@ test("a master that stands still is replaced, and follows its heir when it goes 
 }, 60_000);
 
 describe("a server", () => {
-  test("that stood still answers all that was asked meanwhile, in order", async () => {
+  test("that resumes replies in order to all requests sent during the pause", async () => {
     const server = await started(startServer());
     const before = await Client.open(server.port);
     await before.ok("SET", "soon gone", "1", "PX", "50");
@@ -150,15 +158,15 @@ describe("a server", () => {
     during.close();
   });
 
-  test("that cannot save its data ends all the same, and says so", async () => {
+  test("that cannot save its data still stops, and restart() rejects", async () => {
     const server = await started(startServer({ config: { save: [3600, 1] } }));
     mkdirSync(`${server.dir}/dump.rdb`);
     await ask(server, "SET", "key", "value");
-    await expect(server.restart()).rejects.toThrow(`the data of ${server.dir} could not be saved`);
+    await expect(server.restart()).rejects.toThrow(`the data in ${server.dir} could not be saved`);
     await expect(Client.open(server.port)).rejects.toThrow();
   });
 
-  test("that cannot start again because its port is taken does so once it is free", async () => {
+  test("whose port is taken fails to restart, and restarts once the port is free", async () => {
     const server = await started(startServer());
     await server.kill();
     const other = await started(startServer({ port: server.port }));
@@ -168,13 +176,13 @@ describe("a server", () => {
     expect(await ask(server, "PING")).toBe("PONG");
   });
 
-  test("ends and starts in any order, twice too", async () => {
+  test("accepts kill, pause, resume, stop and restart in any order, and repeatedly", async () => {
     const server = await startServer({ config: { save: [3600, 1] } });
     const { dir, port } = server;
     server.pause();
     await server.kill();
     await server.kill();
-    expect(() => server.pause()).toThrow(`the node on port ${port} does not run`);
+    expect(() => server.pause()).toThrow(`the node on port ${port} is not running`);
     server.resume();
     await Promise.all([server.restart(), server.restart()]);
     expect(await ask(server, "PING")).toBe("PONG");
@@ -187,8 +195,8 @@ describe("a server", () => {
   });
 });
 
-describe("answers a test wants", () => {
-  test("an error goes to so many requests of that command and key, and to no others", async () => {
+describe("failOn and slowOn", () => {
+  test("failOn fails only requests that match the command and key, up to `times`", async () => {
     const server = await started(startServer());
     const client = await Client.open(server.port);
     await client.ok("MSET", "user:1", "a", "other", "b");
@@ -201,7 +209,7 @@ describe("answers a test wants", () => {
     expect(await client.ask("GET", "user:1")).toBe(`-${error}`);
     expect(await client.ask("GET", "user:1")).toBe("a");
     for (const key of ["user:1", "other"]) expect(await client.ask("DEL", key)).toBe(`-${error}`);
-    expect(() => server.failOn({ command: "gte", error })).toThrow("there is no command 'gte'");
+    expect(() => server.failOn({ command: "gte", error })).toThrow("unknown command 'gte'");
     expect(() => server.failOn({ command: "get", error, times: 0 })).toThrow("not 0");
     expect(() => server.slowOn({ command: "get", ms: -1 })).toThrow("not -1");
     server.failOn({ command: "config", error });
@@ -211,7 +219,7 @@ describe("answers a test wants", () => {
     client.close();
   });
 
-  test("a slow request holds those behind it, and nobody else's", async () => {
+  test("slowOn delays the client's later requests too, but not other clients", async () => {
     const server = await started(startServer());
     const [slow, other] = await Promise.all([Client.open(server.port), Client.open(server.port)]);
     server.slowOn({ command: "incr", key: "count", ms: 200, times: 2 });
@@ -226,7 +234,7 @@ describe("answers a test wants", () => {
     other.close();
   });
 
-  test("a request that has waited does not wait again when something else has held it since", async () => {
+  test("a delayed request is not delayed again after CLIENT PAUSE has postponed it", async () => {
     const server = await started(startServer());
     const [slow, other] = await Promise.all([Client.open(server.port), Client.open(server.port)]);
     server.slowOn({ command: "incr", ms: HOUR_MS });
@@ -240,7 +248,7 @@ describe("answers a test wants", () => {
     other.close();
   });
 
-  test("none are left when the cluster is reset, and no request that waits", async () => {
+  test("reset() removes all injected faults and releases delayed requests", async () => {
     const cluster = await started(startCluster({ masters: 1, replicas: 0 }));
     const [node] = cluster.nodes;
     node!.failOn({ command: "get", error: "ERR no" });
@@ -257,7 +265,7 @@ describe("answers a test wants", () => {
   });
 });
 
-test("what a node that stands still cannot do is refused at once", async () => {
+test("failover() and fill() reject immediately on a paused node", async () => {
   const cluster = await started(startCluster({ masters: 1 }));
   const [master, replica] = cluster.nodes as [ClusterMember, ClusterMember];
   replica.pause();
@@ -266,7 +274,7 @@ test("what a node that stands still cannot do is refused at once", async () => {
   await expect(cluster.fill(1)).rejects.toThrow(`port ${master.port} is paused: resume it first`);
 });
 
-test("a server that is killed at any moment of its start can be started again", async () => {
+test("a server that is killed at any point during startup can be restarted", async () => {
   const server = await started(startServer());
   for (let turns = 0, isLate = false; !isLate; turns++) {
     const start = server.restart().then(() => (isLate = true));
@@ -281,7 +289,7 @@ test("a server that is killed at any moment of its start can be started again", 
   expect(await ask(server, "PING")).toBe("PONG");
 });
 
-test("sentinels replace a killed master, one of them killed too, and all is well when both are back", async () => {
+test("sentinels fail over a killed master while one sentinel is down, and both rejoin after a restart", async () => {
   const set = await started(startSentinels());
   const [master] = set.masters;
   const [sentinel] = set.sentinels;
@@ -299,14 +307,14 @@ test("sentinels replace a killed master, one of them killed too, and all is well
   expect(await ask(replica!, "GET", "key")).toBe("after");
   await Promise.all([sentinel!.restart(), master!.restart()]);
   const follows = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
-  await eventually(follows, LIMIT_MS, "it has its heir's data");
+  await eventually(follows, LIMIT_MS, "the former master has the promoted replica's data");
   const address = ["127.0.0.1", String(replica!.port)];
   const knows = async (): Promise<boolean> =>
     Bun.deepEquals(await ask(sentinel!, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", master!.name), address);
-  await eventually(knows, LIMIT_MS, "it knows the new master");
+  await eventually(knows, LIMIT_MS, "the restarted sentinel knows the new master");
 }, 60_000);
 
-test("nodes are gone for good with their cluster", async () => {
+test("nodes cannot be restarted after their cluster is disposed", async () => {
   let nodes: readonly ClusterMember[];
   {
     await using cluster = await startCluster({ masters: 2, replicas: 0 });
@@ -319,10 +327,12 @@ test("nodes are gone for good with their cluster", async () => {
     await node.stop();
     await node.kill();
     node.resume();
-    await expect(node.restart()).rejects.toThrow(`the node on port ${node.port} has ended for good`);
+    await expect(node.restart()).rejects.toThrow(
+      `the node on port ${node.port} has been stopped permanently`,
+    );
     await expect(Client.open(node.port)).rejects.toThrow();
     expect(existsSync(node.dir)).toBe(false);
   }
 });
 
-testUnderOtherRuntimes("they break as well", "broken-nodes.mjs");
+testUnderOtherRuntimes("node faults can be injected", "broken-nodes.mjs");

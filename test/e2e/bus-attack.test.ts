@@ -76,7 +76,7 @@ async function attack(server: Server, random: Random): Promise<void> {
   socket.destroy();
 }
 
-test("changed packets, in pieces of any size", async () => {
+test("a node survives mutated packets, in fragments of any size", async () => {
   const server = await startAcquainted();
   const client = await server.connect();
   const before = await residentBytes(client);
@@ -89,7 +89,7 @@ test("changed packets, in pieces of any size", async () => {
   });
 });
 
-test("strangers that claim much, or send it, or send a byte at a time", async () => {
+test("a node survives unknown peers that declare huge packets, send partial ones, or send one byte at a time", async () => {
   const server = await startAcquainted();
   const client = await server.connect();
   const before = await residentBytes(client);
@@ -106,7 +106,7 @@ test("strangers that claim much, or send it, or send a byte at a time", async ()
   await eventually(
     () => claims.every((socket) => socket.destroyed || socket.readyState !== "open"),
     10_000,
-    "all are closed",
+    "all connections are closed",
   );
 
   // Declare the largest packet that an unknown peer may send, and never complete it.
@@ -115,7 +115,7 @@ test("strangers that claim much, or send it, or send a byte at a time", async ()
   const slow = await open(server);
   const ping = packets[0]!;
   for (const byte of ping) slow.write(Uint8Array.of(byte));
-  await eventually(() => slow.bytesRead > 0, 10_000, "the PONG to a PING that came byte by byte");
+  await eventually(() => slow.bytesRead > 0, 10_000, "the node replies to a PING that was sent byte by byte");
   expect((await residentBytes(client)) - before).toBeLessThan(GROWTH_BYTES);
   expect(String(await client.ask("PING"))).toBe("PONG");
   await expectLoads(server);

@@ -35,13 +35,13 @@ async function untilAnswered(ports: readonly number[], sinceMs: number): Promise
       nodes.every(({ port, pongAtMs }) => port === ports[i] || pongAtMs >= sinceMs),
     );
   };
-  await eventually(areAnswered, 20_000, "all answer under the new secret");
+  await eventually(areAnswered, 20_000, "all peers reply after the secret has changed");
 }
 
 const warnings = ({ dir }: { readonly dir: string }, text: string): number =>
   readFileSync(join(dir, "node.log"), "utf8").split(text).length - 1;
 
-test("redis-cli makes a cluster of nodes that know the secret", async () => {
+test("redis-cli creates a cluster from nodes that share a secret", async () => {
   const servers = await startNodes(scope, { ours: 3 }, { [SECRET]: "s3cret" });
   expect(await createWithCli(servers, 0)).toContain("[OK] All 16384 slots covered.");
   const ports = servers.map(({ port }) => port);
@@ -50,7 +50,7 @@ test("redis-cli makes a cluster of nodes that know the secret", async () => {
   expect(await Promise.all(ports.map(refusedAt))).toEqual([0, 0, 0]);
 }, 60_000);
 
-test("whoever does not know it cannot join, whoever begins, and the log says so once", async () => {
+test("a node without the secret cannot join, whichever side sends MEET, and each reason is logged once", async () => {
   const cluster = await startCluster({
     masters: 3,
     replicas: 0,
@@ -65,24 +65,26 @@ test("whoever does not know it cannot join, whoever begins, and the log says so 
   for (const { port } of [plain, other, redis]) {
     const before = await refusedAt(member);
     await redisCli(["-p", port, "cluster", "meet", "127.0.0.1", member]);
-    await eventually(async () => (await refusedAt(member)) > before, 10_000, "the stranger is refused");
+    await eventually(async () => (await refusedAt(member)) > before, 10_000, "the link is refused");
     const then = await refusedAt(member);
     await redisCli(["-p", member, "cluster", "meet", "127.0.0.1", port]);
-    await eventually(async () => (await refusedAt(member)) > then + 3, 10_000, "it is tried again");
+    await eventually(async () => (await refusedAt(member)) > then + 3, 10_000, "several retries are refused");
   }
   const isAlone = async (): Promise<boolean> => (await clusterInfo(member))["cluster_known_nodes"] === "3";
-  await eventually(isAlone, 20_000, "the handshakes come to nothing");
+  await eventually(isAlone, 20_000, "the handshakes time out");
   await untilAgreed(cluster.ports);
   for (const { port } of [plain, other, redis]) {
-    expect(warnings(first!, `127.0.0.1:${port}: it hung up when asked to prove`)).toBe(1);
+    expect(warnings(first!, `127.0.0.1:${port}: the peer closed the connection during authentication`)).toBe(
+      1,
+    );
     expect((await clusterInfo(port))["cluster_slots_assigned"]).toBe("0");
   }
-  expect(warnings(first!, "it does not sign what it says: a redis-server, or")).toBe(1);
-  expect(warnings(first!, "it does not know this node's cluster-bus-secret")).toBe(1);
-  expect(warnings(plain, "its cluster-bus-secret is missing here")).toBe(1);
+  expect(warnings(first!, "the peer does not sign its messages: it is a redis-server or")).toBe(1);
+  expect(warnings(first!, "the peer does not know this node's cluster-bus-secret")).toBe(1);
+  expect(warnings(plain, "the peer uses a cluster-bus-secret, but none is configured on this node")).toBe(1);
 }, 90_000);
 
-test("a cluster that runs is given a secret at once", async () => {
+test("a secret can be set on all nodes of a running cluster at once", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 0 });
   running.push(cluster);
   const changedAtMs = Date.now();
@@ -91,7 +93,7 @@ test("a cluster that runs is given a secret at once", async () => {
   await untilAnswered(cluster.ports, changedAtMs);
 }, 60_000);
 
-test("a secret is replaced node by node, and none refuses another meanwhile", async () => {
+test("a secret can be rotated node by node without any refused link", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 0, config: { [SECRET]: "old" } });
   running.push(cluster);
   for (const secrets of ["new old", "new"]) {
@@ -103,8 +105,8 @@ test("a secret is replaced node by node, and none refuses another meanwhile", as
   }
   const [first] = cluster.ports;
   expect(await redisCli(["-p", first!, "config", "get", SECRET])).toBe(`${SECRET}\nnew\n`);
-  expect(await redisCli(["-p", first!, "config", "set", SECRET, "a b c"])).toContain("no more");
+  expect(await redisCli(["-p", first!, "config", "set", SECRET, "a b c"])).toContain("at most two secrets");
   // Check the log, not the counter of refused links: a connection also closes during its handshake when both
   // nodes connect to each other at the same time.
-  for (const node of cluster.nodes) expect(warnings(node, "it does not know this node's")).toBe(0);
+  for (const node of cluster.nodes) expect(warnings(node, "the peer does not know this node's")).toBe(0);
 }, 60_000);

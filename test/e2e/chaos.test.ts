@@ -55,7 +55,7 @@ beforeAll(async () => {
   await startCluster("--port", first, "--cluster-node-timeout", 1000);
 });
 
-test("a killed master is replaced and stays down; it comes back as a replica", async () => {
+test("a killed master is failed over, stays down, and rejoins as a replica after restart", async () => {
   const [master, , , replica] = ports as [number, number, number, number];
   await chaos("kill", master);
   await eventually(async () => (await roleOf(replica)) === "master", READY_MS);
@@ -67,7 +67,7 @@ test("a killed master is replaced and stays down; it comes back as a replica", a
   await untilAgreed(ports);
 });
 
-test("a node that was stopped has ended, and one that is restarted is the same node in a new process", async () => {
+test("stop shuts a node down, and restart runs the same node in a new process", async () => {
   const port = ports[4]!;
   const before = { process: await processOf(port), id: (await nodesOf(port))[0]?.id };
   await chaos("stop", port);
@@ -87,7 +87,7 @@ test("restart reports that a master has lost its keys, and keeps them with --kee
     attempt("--port", port, "restart", ...flags, port);
   await redisCli(["-p", port, "set", "key", "value"]);
   const kept = await restart("--keep-data");
-  expect(kept.output).toMatch(/^\d+ runs as process \d+, with its keys\n$/);
+  expect(kept.output).toMatch(/^\d+ was restarted as process \d+, with its keys\n$/);
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
 
   const { dir } = Object.fromEntries([(await redisCli(["-p", port, "config", "get", "dir"])).split("\n")]);
@@ -104,7 +104,7 @@ test("restart reports that a master has lost its keys, and keeps them with --kee
   await cluster.stop();
 });
 
-test("a paused node answers nothing until it is resumed", async () => {
+test("a paused node does not reply until it is resumed", async () => {
   const port = ports[5]!;
   const client = await Client.open(port);
   await chaos("pause", port);
@@ -115,7 +115,7 @@ test("a paused node answers nothing until it is resumed", async () => {
   });
   const isMissed = async (): Promise<boolean> =>
     (await nodesOf(ports[1]!)).some((node) => node.port === port && node.flags.includes("fail"));
-  await eventually(isMissed, READY_MS, "the others miss it");
+  await eventually(isMissed, READY_MS, "another node marks the paused node as FAIL");
   expect(isAnswered).toBe(false);
   expect(await attempt("--port", ports[0]!, "failover", port)).toMatchObject({
     code: 1,
@@ -126,7 +126,7 @@ test("a paused node answers nothing until it is resumed", async () => {
   client.close();
 });
 
-test("a replica takes over at a word, and has its master's keys", async () => {
+test("failover promotes a replica, and given a master names the replica to use", async () => {
   await chaos("heal");
   const replica = (await nodesOf(ports[0]!)).find(({ flags }) => flags.includes("slave"))!.port;
   await chaos("failover", replica);
@@ -142,22 +142,22 @@ test("a replica takes over at a word, and has its master's keys", async () => {
   expect((await info(Number(master), "replication"))["master_port"]).toBe(String(replica));
 });
 
-test("all is whole after heal, and no key is lost with a killed master", async () => {
+test("heal restores a healthy cluster, and no key of a killed master is lost", async () => {
   await chaos("heal");
   const keys = Array.from({ length: 30 }, (_, i) => `key${i}`);
   for (const key of keys) expect(await redisCli(["-c", "-p", ports[0]!, "set", key, key])).toBe("OK\n");
   const masters = (await nodesOf(ports[0]!)).filter(({ flags }) => flags.includes("master"));
   await chaos("kill", masters[0]!.port);
   await chaos("pause", masters[1]!.port);
-  expect(await chaos("heal")).toContain("the cluster is whole");
+  expect(await chaos("heal")).toContain("the cluster is healthy");
   expect((await untilAgreed(ports, 0)).length).toBe(6);
   for (const key of keys) expect(await redisCli(["-c", "-p", ports[0]!, "get", key])).toBe(`${key}\n`);
 });
 
-test("faults at random are those of their seed, and leave the cluster whole", async () => {
+test("random faults are reproducible with --seed, and leave the cluster healthy", async () => {
   const faults = async (seed: number): Promise<readonly string[]> => {
     const output = await chaos("--for", 3, "--seed", seed);
-    expect(output.trimEnd()).toEndWith("the cluster is whole");
+    expect(output.trimEnd()).toEndWith("the cluster is healthy");
     return output.match(/^.+(?=, for )/gm) ?? [];
   };
   const first = await faults(7);
@@ -167,13 +167,13 @@ test("faults at random are those of their seed, and leave the cluster whole", as
   await untilAgreed(ports);
 });
 
-test("what cannot be done is refused, with what may have been meant", async () => {
+test("invalid arguments are rejected with a hint", async () => {
   const [first] = ports as [number];
   const refusals = [
     [["puase", first], "did you mean 'pause'?"],
-    [["drop", "0.1", first], "among all nodes"],
-    [["delay", "all", "all", 5, 5], "who sends"],
-    [["heal", first], "heal undoes all faults"],
+    [["drop", "0.1", first], "specify a loss rate"],
+    [["delay", "all", "all", 5, 5], "specify senders"],
+    [["heal", first], "heal takes no arguments"],
     [["--sede", 3, "heal"], "did you mean '--seed'?"],
   ] as const;
   for (const [words, why] of refusals)
@@ -189,7 +189,7 @@ test("what cannot be done is refused, with what may have been meant", async () =
   });
 });
 
-test("faults at random end with whoever reads of them", async () => {
+test("random faults stop when standard output is closed", async () => {
   const command = [...slotmesh(TESTED_RUNTIME), "chaos", "--port", String(ports[0]), "--for", "3600"].join(
     " ",
   );
@@ -198,7 +198,7 @@ test("faults at random end with whoever reads of them", async () => {
   await chaos("heal");
 });
 
-test("a directory that others can enter is refused by its name", async () => {
+test("a socket directory that other users can access is rejected, and the error names it", async () => {
   const TMPDIR = tempDir(scope);
   const shared = `${TMPDIR}/slotmesh-${process.getuid!()}`;
   mkdirSync(shared, { mode: 0o755 });
@@ -206,17 +206,17 @@ test("a directory that others can enter is refused by its name", async () => {
   expect({ code, output }).toEqual({ code: 1, output: expect.stringContaining(`${shared}: `) });
 });
 
-test("a node that stands still ends as the others do when their supervisor is killed", async () => {
+test("paused nodes exit when their supervisor is killed", async () => {
   const port = await freePortRun(2);
   const cluster = await startCluster("--masters", 1, "--replicas", 1, "--port", port);
   const processes = await Promise.all([port, port + 1].map(processOf));
   expect(await attempt("--port", port, "pause", "all")).toMatchObject({ code: 0 });
   await cluster.stop("SIGKILL");
   const areGone = (): boolean => processes.every((pid) => !existsSync(`/proc/${pid}`));
-  await eventually(areGone, READY_MS, "both are gone");
+  await eventually(areGone, READY_MS, "both processes have exited");
 });
 
-test("each of two clusters is told apart, and a socket that a killed one left is in nobody's way", async () => {
+test("--port selects one of two clusters, and the stale socket of a killed cluster does not block a new one", async () => {
   const port = await freePortRun(1);
   const flags = ["--masters", 1, "--replicas", 0, "--port", port];
   const killed = await startCluster(...flags);
@@ -225,7 +225,7 @@ test("each of two clusters is told apart, and a socket that a killed one left is
     output: expect.stringContaining(`--port ${port}`),
   });
   await killed.stop("SIGKILL");
-  await eventually(async () => !(await answers(port)), READY_MS, "its node is gone");
+  await eventually(async () => !(await answers(port)), READY_MS, "the killed cluster's node has exited");
   expect(await attempt("--port", port, "resume", port)).toMatchObject({ code: 1 });
   await startCluster(...flags);
   const before = await processOf(port);
@@ -233,24 +233,24 @@ test("each of two clusters is told apart, and a socket that a killed one left is
   expect(await processOf(port)).not.toBe(before);
 });
 
-test("a master that is cut off is replaced, also when its process is another by then, and follows its heir after heal", async () => {
+test("a partitioned master is failed over, stays isolated across a restart, and becomes a replica after heal", async () => {
   await chaos("heal");
   const nodes = await nodesOf(ports[0]!);
   const master = nodes.find(({ flags }) => flags.includes("master"))!;
   const replica = nodes.find((node) => node.master === master.id)!;
   const isReplaced = async (): Promise<boolean> => (await roleOf(replica.port)) === "master";
   await chaos("partition", master.port);
-  await eventually(isReplaced, READY_MS, "it is replaced");
+  await eventually(isReplaced, READY_MS, "the replica is promoted");
   const isAlone = async (): Promise<boolean> =>
     (await clusterInfo(master.port))["cluster_state"] === "fail" && (await roleOf(master.port)) === "master";
-  await eventually(isAlone, READY_MS, "it is alone and knows");
+  await eventually(isAlone, READY_MS, "the isolated master reports cluster_state:fail");
   await chaos("restart", master.port);
-  await eventually(isAlone, READY_MS, "it is so after its start");
+  await eventually(isAlone, READY_MS, "the restarted master is still isolated");
   await chaos("heal");
   expect(await roleOf(master.port)).toBe("slave");
 });
 
-test("what one node sends another is late for as long as that is said, either way", async () => {
+test("delay slows traffic in either direction, and drop stalls it, until heal", async () => {
   const nodes = await nodesOf(ports[0]!);
   const replica = nodes.find(({ flags }) => flags.includes("slave"))!;
   const master = nodes.find(({ id }) => id === replica.master)!;
@@ -264,18 +264,18 @@ test("what one node sends another is late for as long as that is said, either wa
     return performance.now() - startedAtMs;
   };
   await chaos("delay", master.port, replica.port, 300);
-  await eventually(async () => (await writeMs()) >= 299, READY_MS, "the write is late");
+  await eventually(async () => (await writeMs()) >= 299, READY_MS, "the write is delayed");
   await chaos("heal");
   await chaos("delay", replica.port, master.port, 300);
-  await eventually(async () => (await writeMs()) >= 299, READY_MS, "the answer is late");
+  await eventually(async () => (await writeMs()) >= 299, READY_MS, "the acknowledgement is delayed");
   await chaos("heal");
-  await eventually(async () => (await writeMs()) < 299, READY_MS, "nothing is late");
+  await eventually(async () => (await writeMs()) < 299, READY_MS, "the delay is removed");
   await chaos("drop", 0.999999);
   const isLost = async (): Promise<boolean> => {
     await client.ok("SET", key, "2");
     return (await client.ask("WAIT", "1", "100")) === 0;
   };
-  await eventually(isLost, READY_MS, "the write does not arrive");
+  await eventually(isLost, READY_MS, "the write does not reach the replica");
   await chaos("heal");
   expect(await client.ask("WAIT", "1", "0")).toBe(1);
   client.close();

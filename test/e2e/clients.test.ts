@@ -19,7 +19,7 @@ describe("a cluster of three masters", () => {
     ({ servers, nodes } = await startCluster(scope, { ours: 3 }, 0));
   }, 120_000);
 
-  test("ioredis Cluster finds its way from any one node", async () => {
+  test("ioredis Cluster discovers the cluster from any seed node", async () => {
     for (const { port } of servers) {
       const cluster = ioredis(scope, port);
       expect(await cluster.set("key", "value")).toBe("OK");
@@ -28,7 +28,7 @@ describe("a cluster of three masters", () => {
     }
   });
 
-  test("ioredis Cluster: reads and writes in every slot, pipelines, expiry, many keys with one tag", async () => {
+  test("ioredis Cluster runs reads and writes on all masters, pipelines, TTLs and multi-key commands", async () => {
     const cluster = ioredis(scope, servers[0]?.port ?? 0);
     await Promise.all(KEYS.map((key) => cluster.set(`ioredis:${key}`, `value of ${key}`)));
     expect(await Promise.all(KEYS.map((key) => cluster.get(`ioredis:${key}`)))).toEqual(
@@ -54,7 +54,7 @@ describe("a cluster of three masters", () => {
     cluster.disconnect();
   });
 
-  test("node-redis keeps what it has read until somebody changes it", async () => {
+  test("node-redis client-side caching serves a key from the cache until another client changes it", async () => {
     const cache = new BasicPooledClientSideCache({ maxEntries: 100, recordStats: true });
     const cluster = createCluster({
       rootNodes: servers.map(({ port }) => ({ url: `redis://127.0.0.1:${port}` })),
@@ -70,13 +70,17 @@ describe("a cluster of three masters", () => {
       expect([await cluster.get(key), await cluster.get(key)]).toEqual(["1", "1"]);
       expect(cache.stats().hitCount).toBe(before + 1);
       await writer.set(key, "2");
-      await eventually(async () => (await cluster.get(key)) === "2", 5000, `${key} is read anew`);
+      await eventually(
+        async () => (await cluster.get(key)) === "2",
+        5000,
+        `the cached ${key} is invalidated`,
+      );
     }
     cluster.destroy();
     writer.disconnect();
   });
 
-  test("node-redis createCluster, in RESP2 and RESP3", async () => {
+  test("node-redis createCluster works in RESP2 and RESP3", async () => {
     for (const RESP of [2, 3] as const) {
       const cluster = createCluster({ rootNodes: [{ url: `redis://${servers[1]?.address}` }], RESP });
       cluster.on("error", () => {});
@@ -96,7 +100,7 @@ describe("a cluster of three masters", () => {
     }
   });
 
-  test("Bun's RedisClient on the node that owns the key", async () => {
+  test("Bun's RedisClient works on the key's owner, and gets MOVED from other nodes", async () => {
     const owner = nodes.find(({ slots }) => slots.includes("10923-16383"));
     const client = new Bun.RedisClient(`redis://127.0.0.1:${owner?.port}`);
     scope.defer(() => client.close());
@@ -115,7 +119,7 @@ describe("a cluster of three masters", () => {
   });
 });
 
-describe("a node alone", () => {
+describe("a single node", () => {
   const scope = fileScope();
   let server: Server;
 
@@ -123,7 +127,7 @@ describe("a node alone", () => {
     server = await startSlotmesh(scope);
   });
 
-  test("ioredis Cluster takes it for a cluster of one", async () => {
+  test("works with ioredis Cluster as a one-node cluster", async () => {
     const cluster = ioredis(scope, server.port);
     await Promise.all(KEYS.map((key) => cluster.set(key, key)));
     expect(await Promise.all(KEYS.map((key) => cluster.get(key)))).toEqual(KEYS);
@@ -131,7 +135,7 @@ describe("a node alone", () => {
     cluster.disconnect();
   });
 
-  test("node-redis createCluster does too", async () => {
+  test("works with node-redis createCluster", async () => {
     const cluster = createCluster({ rootNodes: [{ url: `redis://${server.address}` }] });
     cluster.on("error", () => {});
     scope.defer(() => cluster.destroy());
@@ -140,14 +144,14 @@ describe("a node alone", () => {
     expect(await cluster.get("alone")).toBe("yes");
   });
 
-  test("Bun's RedisClient", async () => {
+  test("works with Bun's RedisClient", async () => {
     const client = new Bun.RedisClient(`redis://${server.address}`);
     scope.defer(() => client.close());
     expect(await Promise.all(KEYS.map((key) => client.set(`bun:${key}`, key)))).toEqual(KEYS.map(() => "OK"));
     expect(await Promise.all(KEYS.map((key) => client.get(`bun:${key}`)))).toEqual(KEYS);
   });
 
-  test("it shows slots to clients and none to redis-cli, so that a cluster can still be made of it", async () => {
+  test("lists all slots in CLUSTER SLOTS but none in CLUSTER NODES, so that redis-cli can still create a cluster", async () => {
     const client = await Client.open(server.port);
     scope.defer(() => client.close());
     const slots = await client.ask("CLUSTER", "SLOTS");

@@ -33,7 +33,7 @@ async function failedStart(cwd: string, ...args: readonly string[]): Promise<str
   return ended.output;
 }
 
-test("commands name the directive until the node joins a cluster", async () => {
+test("standalone-only commands suggest the directive until the node joins a cluster", async () => {
   const server = await startSlotmesh(scope, { pidfile: "" }, { config: stockConfiguration("Redis 7.0") });
   const client = await server.connect();
   for (const request of STANDALONE_ONLY) {
@@ -45,24 +45,27 @@ test("commands name the directive until the node joins a cluster", async () => {
   expect(await errorOf(client, "SELECT 1")).toBe("-ERR SELECT is not allowed in cluster mode");
 });
 
-test("with an explicit cluster-enabled yes, the error is Redis's", async () => {
+test("with an explicit cluster-enabled yes, the error is the same as in Redis", async () => {
   const client = await (await startSlotmesh(scope, { "cluster-enabled": "yes" })).connect();
   expect(await errorOf(client, "SELECT 1")).toBe("-ERR SELECT is not allowed in cluster mode");
 });
 
-test("the replicaof directive", async () => {
+test("the startup error for replicaof suggests the directive", async () => {
   expect(await failedStart(tempDir(scope), "--replicaof", "127.0.0.1", "1")).toContain(HINT);
 });
 
-test.each(["no", "yes"])("data in a second database, with appendonly %s", async (appendonly) => {
-  const flags = { "cluster-enabled": "no", appendonly, save: "1000 1" };
-  const server = await startSlotmesh(scope, flags);
-  const client = await server.connect();
-  await client.ok("SELECT", 1);
-  await client.ok("SET", "key", "value");
-  await server.stop();
-  expect(await failedStart(server.dir, "--appendonly", appendonly)).toContain(HINT);
-  const again = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
-  await again.ok("SELECT", 1);
-  expect(await again.ask("GET", "key")).toBe("value");
-});
+test.each(["no", "yes"])(
+  "the startup error for data in a second database suggests the directive, with appendonly %s",
+  async (appendonly) => {
+    const flags = { "cluster-enabled": "no", appendonly, save: "1000 1" };
+    const server = await startSlotmesh(scope, flags);
+    const client = await server.connect();
+    await client.ok("SELECT", 1);
+    await client.ok("SET", "key", "value");
+    await server.stop();
+    expect(await failedStart(server.dir, "--appendonly", appendonly)).toContain(HINT);
+    const again = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
+    await again.ok("SELECT", 1);
+    expect(await again.ask("GET", "key")).toBe("value");
+  },
+);

@@ -26,7 +26,7 @@ const SECOND = "Source node #2: ";
 const THIRD = "Source node #3: ";
 const PROCEED = "Do you want to proceed with the proposed reshard plan (yes/no)? ";
 
-describe("a cluster of three masters and two nodes to spare", () => {
+describe("a cluster of three masters and two spare nodes", () => {
   const scope = fileScope();
   const twins = new Twins(scope);
   /** The expected contents of the two clusters. */
@@ -51,7 +51,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     });
   }, 120_000);
 
-  test("check, info and fix find nothing wrong", async () => {
+  test("check, info and fix find no problems", async () => {
     expect(await twins.same("check @b")).toMatch(/\[OK\] 156 keys in 3 masters\.[^]*\(0\)/);
     expect(await twins.same("info @c")).toContain("0.01 keys per slot on average.");
     expect(await twins.same("check @a --cluster-search-multiple-owners")).toContain(
@@ -62,7 +62,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     expect(await twins.same("check 127.0.0.1:1")).toContain("(1)");
   });
 
-  test("rebalance within its threshold changes nothing; weights that sum to 16384 are slots", async () => {
+  test("rebalance changes nothing within its threshold, and weights that sum to 16384 act as slot counts", async () => {
     expect(await twins.same("rebalance @a")).toContain("within the 2.00% threshold");
     expect(await twins.same("rebalance @a --cluster-weight nosuch=1")).toContain(
       "*** No such master node nosuch\n(1)",
@@ -81,7 +81,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await expectWhole();
   });
 
-  test("add-node refuses what is no blank node, and knows its master", async () => {
+  test("add-node rejects a non-empty node and an unknown master, and adds a replica and a master", async () => {
     expect(await twins.same("add-node @b @a")).toContain("[ERR] Node b is not empty.");
     expect(await twins.same(`add-node @d @a --cluster-slave --cluster-master-id ${NOBODY}`)).toContain(
       "[ERR]",
@@ -108,7 +108,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await twins.both((twin) => untilOk(twin.ports(ALL)));
   });
 
-  test("rebalance leaves an empty master empty unless it is told", async () => {
+  test("rebalance fills an empty master only with --cluster-use-empty-masters", async () => {
     const flags = "--cluster-weight #a=5470 #b=5431 #c=5463 #e=20 --cluster-threshold 0.01";
     expect(
       await twins.same(`rebalance @a ${flags} --cluster-use-empty-masters --cluster-simulate`),
@@ -119,7 +119,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await expectWhole();
   });
 
-  test("call reaches every node, only masters, only replicas", async () => {
+  test("call reaches all nodes, only masters, or only replicas", async () => {
     expect(await twins.same("call @d dbsize")).toMatch(/\ne: \d+\n/);
     expect(await twins.same("call @d ping --cluster-only-masters")).toContain(
       "a: PONG\nb: PONG\nc: PONG\ne: PONG\n",
@@ -130,7 +130,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     expect(await twins.same("call @a get foo")).toContain("MOVED 12182 c");
   });
 
-  test("reshard by flags: from some, from all, in small batches", async () => {
+  test("reshard with flags moves slots from given masters or from all, in any batch size", async () => {
     const flags = "--cluster-slots 20 --cluster-yes";
     await twins.same(`reshard @d --cluster-from #a --cluster-to #e ${flags}`);
     await twins.agreed(ALL);
@@ -145,7 +145,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await expectWhole();
   });
 
-  test("reshard refuses by flags", async () => {
+  test("reshard with flags rejects invalid sources and targets", async () => {
     const refused = async (flags: string): Promise<string> => {
       const said = await twins.same(`reshard @b ${flags} --cluster-yes`);
       expect(said).toEndWith("\n(1)");
@@ -167,7 +167,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await expectWhole();
   });
 
-  test("reshard asks and believes nothing at once", async () => {
+  test("interactive reshard validates each answer and can be aborted", async () => {
     expect(
       await answered(
         "reshard @a",
@@ -196,7 +196,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     expect(await twins.table(ALL)).toEqual(before);
   });
 
-  test("reshard does what was typed", async () => {
+  test("interactive reshard moves the requested slots", async () => {
     await answered(
       "reshard @a",
       [HOW_MANY, "12"],
@@ -210,13 +210,13 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await expectWhole();
   });
 
-  test("rebalance empties a master of weight 0, which then follows who took its last slot", async () => {
+  test("rebalance empties a master of weight 0, which then becomes a replica", async () => {
     await twins.same("rebalance @a --cluster-weight #e=0 #a=5473 #b=5440 #c=5471 --cluster-pipeline 20");
     expect((await twins.table(ALL)).at(-1)).toStartWith("e slave ");
     await expectWhole();
   });
 
-  test("del-node takes replicas and no master with slots", async () => {
+  test("del-node removes a replica and rejects a master with slots", async () => {
     expect(await twins.same("del-node @a #b")).toContain(
       "[ERR] Node b is not empty! Reshard data away and try again.",
     );
@@ -228,7 +228,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     await expectWhole();
   });
 
-  test("import copies and moves keys of a standalone server of either kind", async () => {
+  test("import copies and moves keys from a standalone Redis or slotmesh server", async () => {
     await twins.both(async (twin) => {
       await twin.start("own", { "cluster-enabled": "no" });
       await twin.startRedis("redis", {});
@@ -268,7 +268,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     written = await twins.both((twin) => twin.readContents(MASTERS));
   });
 
-  test("import knows passwords and refuses nodes of a cluster", async () => {
+  test("import authenticates to the source, and rejects a cluster node as the source", async () => {
     await twins.both(async (twin) => {
       await (await twin.server("own").connect()).ok("CONFIG", "SET", "requirepass", "open");
     });
@@ -287,7 +287,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     written = await twins.both((twin) => twin.readContents(MASTERS));
   });
 
-  test("set-timeout reaches every node and its configuration file", async () => {
+  test("set-timeout updates every node and its configuration file", async () => {
     expect(await twins.same("set-timeout @a 6000")).toContain("4 OK, 0 ERR");
     expect(await twins.same("set-timeout @a 50")).toContain("less than 100 milliseconds");
     for (const twin of [twins.reference, twins.subject]) {
@@ -298,7 +298,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     }
   });
 
-  test("backup writes the cluster's shape and one file a master, which a redis-server loads", async () => {
+  test("backup writes nodes.json and one RDB file per master, which redis-server can load", async () => {
     await twins.same("backup @a ~");
     const [theirs, ours] = await twins.both(async (twin) => {
       const text = readFileSync(join(twin.dir, "nodes.json"), "utf8");
@@ -326,7 +326,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     }
   });
 
-  test("a cluster with a password", async () => {
+  test("the subcommands work on a cluster with a password", async () => {
     await twins.both(async (twin) => {
       for (const name of [...MASTERS, "e"]) {
         const client = await twin.server(name).connect();

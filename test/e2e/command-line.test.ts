@@ -15,7 +15,7 @@ const scope = fileScope();
 const slotmesh = (...words: string[]): Promise<ExitResult & { stdout: string }> =>
   run([process.execPath, MAIN, ...words]);
 
-test("--help names every command, and that of each tells its own options", async () => {
+test("--help lists every command, and each command's help lists only its own options", async () => {
   const { code, stdout } = await slotmesh("--help");
   expect(code).toBe(0);
   for (const [name] of commandEntries) expect(stdout).toMatch(new RegExp(`^  ${name} +\\w`, "m"));
@@ -27,7 +27,7 @@ test("--help names every command, and that of each tells its own options", async
     expect((await slotmesh("cluster", name, "--help")).stdout).toContain(`usage: slotmesh ${name} `);
 });
 
-test("docs/command-line.md tells what --help does: `bun run docs` writes it", async () => {
+test("docs/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
   const page = readFileSync(`${ROOT}docs/command-line.md`, "utf8");
   for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);
 });
@@ -47,7 +47,7 @@ test("`help` is a command, with or without a topic", async () => {
   });
 });
 
-test("a flag or a file in place of the command is answered with what to type", async () => {
+test("a flag or a file in place of the command prints the full command to use", async () => {
   expect((await slotmesh("--port=8001")).output).toContain("'slotmesh server --port=8001'");
   expect((await slotmesh("sentinel.conf")).output).toContain("'slotmesh sentinel sentinel.conf'");
 });
@@ -70,20 +70,17 @@ test("server, sentinel and proxy take --flag=value", async () => {
   }
 });
 
-test("a mistyped command or option is told with what was meant, or where that stands", async () => {
+test("a mistyped command gets a suggestion, and an unknown flag points to --help", async () => {
   expect(await slotmesh("clutser")).toMatchObject({
     code: 1,
     stdout: "",
     output: expect.stringContaining("did you mean 'cluster'?"),
   });
   const { code, output } = await slotmesh("drain", "8001", "--dry");
-  expect([code, output]).toEqual([
-    1,
-    "slotmesh drain: --dry is no flag of this command: see slotmesh drain --help\n",
-  ]);
+  expect([code, output]).toEqual([1, "slotmesh drain: unknown flag --dry: see slotmesh drain --help\n"]);
 });
 
-describe("slotmesh cluster tells that it is ready", () => {
+describe("slotmesh cluster reports that it is ready", () => {
   const command = async (...more: string[]): Promise<string[]> => {
     const port = String(await freePortRun(2));
     return [process.execPath, MAIN, "cluster", "--masters", "1", "--port", port, ...more];
@@ -100,16 +97,16 @@ describe("slotmesh cluster tells that it is ready", () => {
       // Closing the terminal also stops the cluster.
       const words = (await command()).join(" ");
       const child = spawn(scope, [...terminal, ...more, "script", "-qfc", words, "/dev/null"]);
-      await child.waitForOutput("ctrl-C stops all nodes", 30_000);
+      await child.waitForOutput("Ctrl-C stops all nodes", 30_000);
       expect(child.output.includes(`${ESCAPE}32mmaster`)).toBe(!isPlain);
       expect(child.output.includes(ESCAPE)).toBe(!isPlain);
       await child.stop();
     }
   });
 
-  test("plainly in a pipe, or with --json as one line that a program reads", async () => {
+  test("without colour in a pipe, or as one line of JSON with --json", async () => {
     const table = spawn(scope, await command(), { env: { TERM: "xterm" } });
-    await table.waitForOutput("ctrl-C stops all nodes", 30_000);
+    await table.waitForOutput("Ctrl-C stops all nodes", 30_000);
     expect(table.output).not.toContain(ESCAPE);
     const child = spawn(scope, await command("--json", "--save", ""));
     await child.waitForOutput("\n", 30_000);
@@ -146,7 +143,7 @@ const TRIES = {
 
 describe("completion", () => {
   for (const [shell, script] of Object.entries(TRIES)) {
-    test.skipIf(Bun.which(shell) === null)(`in ${shell}, of commands and directives`, async () => {
+    test.skipIf(Bun.which(shell) === null)(`${shell} completes commands and directives`, async () => {
       const file = join(tempDir(scope), "completion");
       writeFileSync(file, (await slotmesh("completion", shell)).stdout);
       const name = shell === "fish" ? [] : [shell]; // bash and zsh take the first argument as $0
@@ -156,7 +153,7 @@ describe("completion", () => {
     });
   }
 
-  test("no other shell has one", async () => {
+  test("an unsupported shell is rejected", async () => {
     expect(await slotmesh("completion", "csh")).toMatchObject({ code: 1, stdout: "" });
   });
 });

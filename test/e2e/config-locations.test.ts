@@ -77,7 +77,7 @@ for (const [name, confine, isPossible] of [
       expect(readdirSync(dir)).toEqual(["the.conf"]);
     });
 
-    test("CONFIG REWRITE lengthens and shortens it", async () => {
+    test("CONFIG REWRITE can grow and shrink the file", async () => {
       const { dir, file } = configFile("# note\nmasterauth a\n");
       const server = await start(scope, "server", [...confine(file), ...SLOTMESH, "server", file], BIND, {});
       const client = await server.connect();
@@ -94,15 +94,24 @@ for (const [name, confine, isPossible] of [
   });
 }
 
-test.skipIf(!canDropPrivileges)("a read-only file in a read-only directory stops a sentinel", async () => {
-  const text = await monitor();
-  const { file } = configFile(text);
-  chmodSync(file, 0o444);
-  const flags = ["--bind", "127.0.0.1", "--port", String(await freePort())];
-  const { code, output } = await run([...inReadOnlyDirectory(file), ...SLOTMESH, "sentinel", file, ...flags]);
-  expect([code, readFileSync(file, "utf8")]).toEqual([1, text]);
-  expect(output).toContain(`cannot write the configuration file ${file}: Permission denied`);
-});
+test.skipIf(!canDropPrivileges)(
+  "a sentinel does not start with a read-only file in a read-only directory",
+  async () => {
+    const text = await monitor();
+    const { file } = configFile(text);
+    chmodSync(file, 0o444);
+    const flags = ["--bind", "127.0.0.1", "--port", String(await freePort())];
+    const { code, output } = await run([
+      ...inReadOnlyDirectory(file),
+      ...SLOTMESH,
+      "sentinel",
+      file,
+      ...flags,
+    ]);
+    expect([code, readFileSync(file, "utf8")]).toEqual([1, text]);
+    expect(output).toContain(`Sentinel config file ${file} is not writable: Permission denied`);
+  },
+);
 
 describe("a sentinel that is started outside its dir", () => {
   function writeScript(dir: string, name: string): void {
@@ -110,20 +119,23 @@ describe("a sentinel that is started outside its dir", () => {
   }
 
   // `true` is also a program on PATH, which must not be searched.
-  test.each(["./notify.sh", "true"])("runs the script %s from dir and in dir", async (script) => {
-    const data = tempDir(scope);
-    writeScript(data, script);
-    const { dir, file } = configFile(
-      `dir ${data}\n${await monitor()}sentinel notification-script m ${script}\n`,
-    );
-    const flags = ["--bind", "127.0.0.1", "--port", String(await freePort())];
-    const sentinel = spawn(scope, [...SLOTMESH, "sentinel", file, ...flags], { cwd: dir });
-    const events = join(data, "events");
-    const logged = (): string => (existsSync(events) ? readFileSync(events, "utf8") : "");
-    await eventually(() => logged().endsWith("\n") || !sentinel.isRunning, 40_000, "the script has run");
-    expect(logged(), sentinel.output).toStartWith(`+monitor ${realpathSync(data)}\n`);
-    expect(readFileSync(file, "utf8")).toContain(`sentinel notification-script m ${script}\n`);
-  });
+  test.each(["./notify.sh", "true"])(
+    "resolves the script %s against dir, and runs it in dir",
+    async (script) => {
+      const data = tempDir(scope);
+      writeScript(data, script);
+      const { dir, file } = configFile(
+        `dir ${data}\n${await monitor()}sentinel notification-script m ${script}\n`,
+      );
+      const flags = ["--bind", "127.0.0.1", "--port", String(await freePort())];
+      const sentinel = spawn(scope, [...SLOTMESH, "sentinel", file, ...flags], { cwd: dir });
+      const events = join(data, "events");
+      const logged = (): string => (existsSync(events) ? readFileSync(events, "utf8") : "");
+      await eventually(() => logged().endsWith("\n") || !sentinel.isRunning, 40_000, "the script has run");
+      expect(logged(), sentinel.output).toStartWith(`+monitor ${realpathSync(data)}\n`);
+      expect(readFileSync(file, "utf8")).toContain(`sentinel notification-script m ${script}\n`);
+    },
+  );
 
   test("does not look for a script in the working directory", async () => {
     const { dir, file } = configFile(

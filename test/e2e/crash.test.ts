@@ -26,14 +26,14 @@ describe("a server", () => {
     ["PANIC", "Unreachable code"],
     ["SEGFAULT", "Out of bounds memory access"],
   ] as const) {
-    test(`DEBUG ${how} ends it with a report, a code of its own and no reply`, async () => {
+    test(`exits with a bug report and code 70 on DEBUG ${how}`, async () => {
       const server = await startSlotmesh(scope);
       await crash(server.port, how);
       const { code, output } = await server.child.exited;
       expect(code).toBe(CODE);
-      expect(output).toContain(`Fault: engine trap, RuntimeError: ${says}`);
-      expect(output).toContain("Request: debug, of client");
-      expect(output).toContain(`Arguments: 2, of 5 ${how.length} bytes`);
+      expect(output).toContain(`Error: engine trap, RuntimeError: ${says}`);
+      expect(output).toContain("Request: debug, from client");
+      expect(output).toContain(`Arguments: 2, sizes in bytes: 5 ${how.length}`);
       expect(output).toMatch(/Build: slotmesh [\d.]+, release engine [0-9a-f]{64}, Bun /);
       expect(output).toMatch(
         /Stack:\n.* {2}at assembly\/keyspace\/fault\/fault\n(?:.* {2}at .*\n)?.* {2}at debug \(.*debug\.ts:\d+:\d+\)/,
@@ -42,20 +42,20 @@ describe("a server", () => {
     });
   }
 
-  test("says no more than the fault where crash-log-enabled is no", async () => {
+  test("logs only the error line with crash-log-enabled no", async () => {
     const server = await startSlotmesh(scope, { "crash-log-enabled": "no" });
     await crash(server.port);
     const { code, output } = await server.child.exited;
     expect(code).toBe(CODE);
-    expect(output.trimEnd().split("\n").at(-1)).toContain("Fault: engine trap, RuntimeError: ");
+    expect(output.trimEnd().split("\n").at(-1)).toContain("Error: engine trap, RuntimeError: ");
     expect(output).not.toContain("CRASH REPORT");
   });
 
   for (const [what, code] of [
-    ["an exception", "throw new Error('stray')"],
-    ["a promise nobody looks at", "void Promise.reject(new Error('stray'))"],
+    ["an uncaught exception", "throw new Error('stray')"],
+    ["an unhandled rejection", "void Promise.reject(new Error('stray'))"],
   ] as const) {
-    test(`ends the same way by ${what} from anywhere`, async () => {
+    test(`exits with a bug report and code 70 on ${what}`, async () => {
       const dir = tempDir(scope);
       writeFileSync(`${dir}/stray.ts`, `process.on("SIGUSR2", () => setTimeout(() => { ${code}; }, 0));`);
       const port = await freePort();
@@ -65,12 +65,12 @@ describe("a server", () => {
       child.kill("SIGUSR2");
       const ended = await child.exited;
       expect(ended.code).toBe(CODE);
-      expect(ended.output).toContain("Fault: exception, Error: stray");
+      expect(ended.output).toContain("Error: exception, Error: stray");
       expect(ended.output).toContain("stray.ts:1:");
     });
   }
 
-  test("is not ended by those who may not use DEBUG", async () => {
+  test("rejects DEBUG PANIC with enable-debug-command no", async () => {
     const server = await startSlotmesh(scope, { "enable-debug-command": "no" });
     expect(await redisCli(["-p", server.port, "debug", "panic"])).toStartWith(
       "ERR DEBUG command not allowed",
@@ -78,7 +78,7 @@ describe("a server", () => {
     expect(await redisCli(["-p", server.port, "ping"])).toBe("PONG\n");
   });
 
-  test("saves nothing over what it saved before, and frees its lock and its pidfile", async () => {
+  test("does not overwrite its RDB file in a crash, and releases its lock and pidfile", async () => {
     const dir = tempDir(scope);
     const flags = { "cluster-enabled": "yes", save: "3600 1", pidfile: `${dir}/pid` };
     const first = await startSlotmesh(scope, flags, { dir });
@@ -96,7 +96,7 @@ describe("a server", () => {
     expect(await (await second.connect()).text("GET", "k")).toBe("saved");
   });
 
-  test("sends neither clients nor replicas what a half-run request wrote", async () => {
+  test("sends nothing of a transaction that crashes to clients or replicas", async () => {
     const alone = { "cluster-enabled": "no" };
     const master = await startSlotmesh(scope, alone);
     const replica = await startSlotmesh(scope, { ...alone, replicaof: `127.0.0.1 ${master.port}` });
@@ -113,13 +113,13 @@ describe("a server", () => {
     expect(String(await client.ask("EXEC").catch((error: unknown) => error))).toContain("closed");
     const { code, output } = await master.child.exited;
     expect(code).toBe(CODE);
-    expect(output).toContain("Request: debug, within EXEC, of client");
+    expect(output).toContain("Request: debug, inside EXEC, from client");
     expect(output).not.toContain("secret");
     const copy = await replica.connect();
     await eventually(
       async () => (await info(replica.port, "replication"))["master_link_status"] === "down",
       5000,
-      "the replica sees its master dead",
+      "the replica's link to the master is down",
     );
     expect(await copy.text("GET", "whole")).toBe("1");
     expect(await copy.ask("GET", "half")).toBe(null);
@@ -144,7 +144,7 @@ describe("slotmesh cluster", () => {
     return { child, ports: Array.from({ length: count }, (_, i) => firstPort + i) };
   }
 
-  test("starts a master that crashed again once its replica has its place, and no key is lost", async () => {
+  test("restarts a crashed master after its replica is promoted, and no key is lost", async () => {
     const { child, ports } = await start(3, 1);
     const [victim = 0, other = 0] = ports;
     const numbers = Array.from({ length: 60 }, (_, i) => i);
@@ -153,9 +153,11 @@ describe("slotmesh cluster", () => {
     await ask(other, (i) => `set key${i} ${i}`);
     await crash(victim);
     await child.waitForOutput(
-      new RegExp(`node ${victim} \\(process \\d+\\) was ended by an engine trap .*, code 70; see .*node.log`),
+      new RegExp(
+        `node ${victim} \\(process \\d+\\) crashed because of an internal error \\(exit code 70\\); see .*node.log`,
+      ),
     );
-    await child.waitForOutput(`node ${victim} was started again`, 20_000);
+    await child.waitForOutput(`node ${victim} was restarted`, 20_000);
     await untilOk(ports);
     await untilReplicating([victim]);
     const line = (await untilAgreed(ports)).find(({ port }) => port === victim);
@@ -165,23 +167,23 @@ describe("slotmesh cluster", () => {
     expect((await child.stop("SIGINT")).code).toBe(0);
   }, 120_000);
 
-  test("has a replica take its master's place without votes where too few live to vote, and no key is lost", async () => {
+  test("promotes a replica without an election when too few masters can vote, and no key is lost", async () => {
     const { child, ports } = await start(1, 1);
     const [master = 0, replica = 0] = ports;
     for (let i = 0; i < 20; i++) await redisCli(["-p", master, "set", `key${i}`, i]);
     await eventually(
       async () => (await redisCli(["-p", replica, "dbsize"])).trim() === "20",
       10_000,
-      "the replica has it all",
+      "the replica has all keys",
     );
     await crash(master);
-    await child.waitForOutput(`node ${master} was started again`, 30_000);
+    await child.waitForOutput(`node ${master} was restarted`, 30_000);
     await untilReplicating([master]);
     for (const port of ports) expect((await redisCli(["-p", port, "dbsize"])).trim()).toBe("20");
     expect((await child.stop("SIGINT")).code).toBe(0);
   }, 120_000);
 
-  test("tries a node again whose port is taken for a moment", async () => {
+  test("retries the restart of a node whose port is briefly in use", async () => {
     const { child, ports } = await start(1, 0);
     const [port = 0] = ports;
     const squatter = createServer();
@@ -207,14 +209,14 @@ describe("slotmesh cluster", () => {
     await eventually(
       async () => readFileSync(log, "utf8").includes("in use"),
       20_000,
-      "the node ends at once",
+      "the restart fails because the port is in use",
     );
     await new Promise((resolve) => squatter.close(resolve));
-    await child.waitForOutput(`node ${port} was started again`, 30_000);
+    await child.waitForOutput(`node ${port} was restarted`, 30_000);
     expect((await child.stop("SIGINT")).code).toBe(0);
   }, 120_000);
 
-  test("gives a node up that crashes again and again", async () => {
+  test("stops restarting a node that crashes repeatedly", async () => {
     const { child, ports } = await start(1, 0);
     const [port = 0] = ports;
     const isGivenUp = async (): Promise<boolean> => {
@@ -224,14 +226,14 @@ describe("slotmesh cluster", () => {
       client.close();
       return false;
     };
-    await eventually(isGivenUp, 40_000, "it is given up"); // each poll crashes the node as soon as it is up
+    await eventually(isGivenUp, 40_000, "the supervisor exits"); // each poll crashes the node as soon as it is up
     const { code, output } = await child.exited;
-    expect(output.match(/ended by an engine trap/g)?.length).toBeGreaterThan(3);
-    expect(output).toContain("code 70, more than 3 times in 10 s. No node is left.");
+    expect(output.match(/crashed because of an internal error/g)?.length).toBeGreaterThan(3);
+    expect(output).toContain("(exit code 70), more than 3 times in 10 s. All nodes have exited.");
     expect(code).toBe(1);
   }, 120_000);
 
-  test("ends when the last node crashed and cannot be started again", async () => {
+  test("exits when its last node has crashed and cannot be restarted", async () => {
     const dir = tempDir(scope);
     const { child, ports } = await start(1, 0, "--dir", dir);
     const [port = 0] = ports;
@@ -241,19 +243,19 @@ describe("slotmesh cluster", () => {
     await crash(port);
     const { code, output } = await child.exited;
     expect(output).toMatch(
-      new RegExp(`node ${port} cannot be started again: .*node.log: .*No node is left.`),
+      new RegExp(`node ${port} cannot be restarted: .*node.log: .*All nodes have exited.`),
     );
     expect(code).toBe(1);
   }, 120_000);
 });
 
-describe("nodes in the process of their user", () => {
+describe("embedded nodes", () => {
   const running: { stop(): Promise<void> }[] = [];
   afterEach(async () => {
     for (const each of running.splice(0)) await each.stop();
   });
 
-  test("a server that crashes is gone, and its owner is told", async () => {
+  test("a server that crashes calls onCrash and releases its resources", async () => {
     const told: [string, number][] = [];
     const dir = tempDir(scope);
     const server = await startServer({
@@ -262,7 +264,7 @@ describe("nodes in the process of their user", () => {
       onCrash: (error, port) => told.push([error.message, port]),
     });
     await crash(server.port);
-    await eventually(() => told.length > 0, 5000, "the owner is told");
+    await eventually(() => told.length > 0, 5000, "onCrash is called");
     expect(told).toEqual([[expect.stringContaining("Unreachable code"), server.port]]);
     expect(readFileSync(`${dir}/node.log`, "utf8")).toContain("  at assembly/keyspace/fault/fault\n");
     await expect(Client.open(server.port)).rejects.toThrow();
@@ -273,7 +275,7 @@ describe("nodes in the process of their user", () => {
     await again.stop();
   });
 
-  test("the others of a cluster go on, and take its slots", async () => {
+  test("the other nodes of a cluster keep running and take over the crashed node's slots", async () => {
     const told: number[] = [];
     const config = { "enable-debug-command": true, "cluster-node-timeout": 1000 };
     const cluster = await startCluster({
@@ -285,7 +287,7 @@ describe("nodes in the process of their user", () => {
     running.push(cluster);
     const [victim = 0, ...rest] = cluster.ports;
     await crash(victim, "SEGFAULT");
-    await eventually(() => told.length > 0, 5000, "the owner is told");
+    await eventually(() => told.length > 0, 5000, "onCrash is called");
     expect(told).toEqual([victim]);
     await eventually(
       async () => {
@@ -293,7 +295,7 @@ describe("nodes in the process of their user", () => {
         return nodes.some(({ port, flags }) => port === victim && flags.includes("fail"));
       },
       10_000,
-      "the others see that it is gone",
+      "the crashed node is marked as FAIL",
     );
     await untilOk(rest);
   });

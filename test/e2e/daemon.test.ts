@@ -56,7 +56,7 @@ async function seen(pid: string | undefined): Promise<string> {
   return stdout.trim();
 }
 
-describe("six directories and one script", () => {
+describe("a shell script that runs redis-server in six directories", () => {
   const home = tempDir(scope);
   let ports: number[];
 
@@ -72,7 +72,7 @@ describe("six directories and one script", () => {
     writeFileSync(join(home, "cluster.sh"), lines.join(""));
   });
 
-  test("start six daemons, of which redis-cli makes a cluster", async () => {
+  test("starts six daemons, from which redis-cli creates a cluster", async () => {
     expect(await run(["sh", "cluster.sh", "start"], { cwd: home, env })).toMatchObject({
       code: 0,
       output: "",
@@ -96,7 +96,7 @@ describe("six directories and one script", () => {
   });
 });
 
-test("under each runtime it serves when the command ends, and stays", async () => {
+test("under each runtime, the daemon is serving when the command exits, and keeps running", async () => {
   const serves = async (runtime: Runtime): Promise<void> => {
     const { dir, port } = await place("logfile node.log", "proc-title-template {title}:{port}");
     const command = [...slotmesh(runtime), "server", "redis.conf"];
@@ -109,13 +109,13 @@ test("under each runtime it serves when the command ends, and stays", async () =
     await redisCli(["-p", port, "config", "set", "proc-title-template", `mine {title} ${"x".repeat(5000)}`]);
     expect(await seen(pid)).toStartWith("1 mine slotmesh x"); // the title is truncated to the available space
     await redisCli(["-p", port, "shutdown"]);
-    await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 5000, "its pid file is gone");
+    await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 5000, "the pidfile is removed");
     expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("Ready to accept connections");
   };
   await Promise.all(RUNTIMES.map(serves));
 });
 
-test("called redis-sentinel, or redis-server --sentinel, it is a sentinel", async () => {
+test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentinel", async () => {
   const begin = async (name: string, ...args: readonly string[]): Promise<void> => {
     const { dir, port } = await place("sentinel monitor shop 127.0.0.1 1 1");
     symlinkSync(program, join(dir, name));
@@ -129,7 +129,7 @@ test("called redis-sentinel, or redis-server --sentinel, it is a sentinel", asyn
   await Promise.all([begin("redis-sentinel"), begin("redis-server", "--sentinel")]);
 });
 
-test("what only the first process could read reaches it: bytes, standard input, relative names", async () => {
+test("the daemon receives configuration from standard input, non-UTF-8 bytes and relative includes", async () => {
   const { dir, port } = await place("include more.conf");
   writeFileSync(join(dir, "more.conf"), "maxclients 77");
   const input = Buffer.from('# \xe9\0\nrequirepass "\xff two"\nmaxmemory 5mb', "latin1");
@@ -144,12 +144,13 @@ test("what only the first process could read reaches it: bytes, standard input, 
   client.close();
 });
 
-describe("a daemon that cannot serve", () => {
-  test("says why", async () => {
+describe("a daemon that cannot start", () => {
+  test("prints the reason", async () => {
     const reasons = {
       "redis.conf --dir /none": "cannot use dir /none: No such file or directory",
       "redis.conf --logfile /none/log": "cannot open the log file /none/log: No such file or directory",
-      "/dev/stdin --daemonize yes": "a daemon cannot read /dev/stdin once more: say - for standard input",
+      "/dev/stdin --daemonize yes":
+        "a daemon cannot read /dev/stdin again: use a regular file, or - for standard input",
     };
     const { dir } = await place();
     for (const [args, reason] of Object.entries(reasons)) {
@@ -158,7 +159,7 @@ describe("a daemon that cannot serve", () => {
     }
   });
 
-  test("leaves one that does alone", async () => {
+  test("does not disturb the daemon that already uses the port", async () => {
     const where = await place("cluster-enabled no");
     const both = await Promise.all([start(where), start(where)]);
     expect(both.map(({ code }) => code).toSorted()).toEqual([0, 1]);
@@ -168,7 +169,7 @@ describe("a daemon that cannot serve", () => {
   });
 });
 
-describe("before it serves", () => {
+describe("during daemon startup", () => {
   /**
    * Starts a daemon whose configuration includes a FIFO. Returns while the daemon is blocked reading the
    * FIFO; `feed` writes to it.
@@ -180,84 +181,89 @@ describe("before it serves", () => {
     const child = spawn(scope, [program, "server", "redis.conf"], { cwd: where.dir, env });
     const reader = async (who: string): Promise<(text: string) => void> => {
       const open = (): number => openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK); // throws until the FIFO has a reader
-      const writer = await eventually(open, 10_000, `${who} reads`);
+      const writer = await eventually(open, 10_000, `${who} opens the FIFO`);
       return (text) => {
         writeSync(writer, text);
         closeSync(writer);
       };
     };
-    (await reader("the process that was called"))("maxclients 77\n");
+    (await reader("the parent process"))("maxclients 77\n");
     const hasDaemon = async (): Promise<boolean> =>
       (await run(["pgrep", "-P", String(child.pid)])).code === 0;
-    await eventually(hasDaemon, 10_000, "it has started the daemon");
+    await eventually(hasDaemon, 10_000, "the parent has spawned the daemon");
     return { ...where, child, feed: await reader("the daemon") };
   }
 
-  test("the end of the process that was called is not its own", async () => {
+  test("the daemon survives SIGKILL of the parent process", async () => {
     const { port, child, feed } = await begin();
     await child.stop("SIGKILL");
     feed("maxclients 77\n");
-    await eventually(async () => (await info(port, "server"))["process_id"], 10_000, "it serves");
+    await eventually(async () => (await info(port, "server"))["process_id"], 10_000, "the daemon is serving");
   });
 
-  test("whoever calls it off ends both", async () => {
+  test("SIGINT to the parent process stops both processes", async () => {
     const { child, feed } = await begin();
     child.kill("SIGINT");
-    expect((await child.exited).output).toBe("slotmesh: the daemon was ended by SIGINT\n");
+    expect((await child.exited).output).toBe("slotmesh: the daemon was killed by SIGINT\n");
     expect(() => feed("nobody reads it")).toThrow("EPIPE");
   });
 });
 
-test("a fault that ends it stands in its log", async () => {
+test("a daemon that crashes writes the bug report to its log", async () => {
   const { dir, port } = await place("logfile node.log", "enable-debug-command yes");
   expect((await start({ dir, port })).code).toBe(0);
   await redisCli(["-p", port, "debug", "panic"], { mayFail: true });
   const pidFile = join(dir, "slotmesh.pid");
-  await eventually(() => !existsSync(pidFile), 5000, "its pid file is gone");
+  await eventually(() => !existsSync(pidFile), 5000, "the pidfile is removed");
   expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("=== END OF THE CRASH REPORT");
 });
 
-describe("a service manager", () => {
-  test.each(["@", ""])("that is systemd hears when it serves and when it ends: socket %p", async (mark) => {
-    const where = await place();
-    const socket = new NotifySocket(scope, `${mark}${where.dir}/notify`);
-    const environment = { ...env, NOTIFY_SOCKET: socket.name };
-    const command = [program, "server", "redis.conf", "--supervised", "systemd"];
-    const child = spawn(scope, command, { cwd: where.dir, env: environment });
-    expect(await socket.next()).toBe("STATUS=Loading the data");
-    expect(await socket.next()).toBe("READY=1\nSTATUS=Ready to accept connections");
-    const { process_id: pid, process_supervised: by } = await info(where.port, "server");
-    expect([pid, by]).toEqual([String(child.pid), "systemd"]); // daemonize is ignored
-    child.kill("SIGTERM");
-    expect(await socket.next()).toBe("STOPPING=1");
-    expect((await child.exited).code).toBe(0);
-  });
+describe("supervised", () => {
+  test.each(["@", ""])(
+    "systemd is notified of loading, readiness and shutdown, with socket prefix %p",
+    async (mark) => {
+      const where = await place();
+      const socket = new NotifySocket(scope, `${mark}${where.dir}/notify`);
+      const environment = { ...env, NOTIFY_SOCKET: socket.name };
+      const command = [program, "server", "redis.conf", "--supervised", "systemd"];
+      const child = spawn(scope, command, { cwd: where.dir, env: environment });
+      expect(await socket.next()).toBe("STATUS=Loading the data");
+      expect(await socket.next()).toBe("READY=1\nSTATUS=Ready to accept connections");
+      const { process_id: pid, process_supervised: by } = await info(where.port, "server");
+      expect([pid, by]).toEqual([String(child.pid), "systemd"]); // daemonize is ignored
+      child.kill("SIGTERM");
+      expect(await socket.next()).toBe("STOPPING=1");
+      expect((await child.exited).code).toBe(0);
+    },
+  );
 
-  test("that is systemd cannot hear from Node, which says so", async () => {
+  test("under Node, startup fails because systemd cannot be notified", async () => {
     const { dir } = await place();
     const command = [...slotmesh("node"), "server", "redis.conf", "--supervised", "auto"];
     const ended = await run(command, { cwd: dir, env: { ...env, NOTIFY_SOCKET: "@nobody" } });
     expect([ended.code, ended.output]).toEqual([
       1,
-      expect.stringMatching(/^slotmesh: Node cannot tell systemd .*\n$/),
+      expect.stringMatching(/^slotmesh: Node cannot send readiness notifications to systemd: .*\n$/),
     ]);
   });
 
-  test("that is upstart sees it stop itself, and lets it go on", async () => {
+  test("under upstart, the server stops itself with SIGSTOP and continues on SIGCONT", async () => {
     const { dir, port } = await place();
     const command = [program, "server", "redis.conf", "--supervised", "auto"];
     const child = spawn(scope, command, { cwd: dir, env: { ...env, UPSTART_JOB: "slotmesh" } });
     const state = (): string => readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]![0]!;
-    await eventually(() => state() === "T", 10_000, "it has stopped itself");
+    await eventually(() => state() === "T", 10_000, "the server has stopped itself");
     child.kill("SIGCONT");
     expect((await info(port, "server"))["process_supervised"]).toBe("upstart");
   });
 
-  test("that is not there is missed in the log", async () => {
+  test("a missing service manager is logged", async () => {
     const where = await place("logfile node.log", "supervised systemd");
     expect((await start(where)).code).toBe(0);
     const log = (): string => readFileSync(join(where.dir, "node.log"), "utf8");
-    await eventually(() => log().includes("Ready to accept"), 5000, "it has said all");
-    expect(log()).toContain("Nobody is told that this node serves: systemd has not started this process");
+    await eventually(() => log().includes("Ready to accept"), 5000, "the server has logged that it is ready");
+    expect(log()).toContain(
+      "Could not notify the service manager that the node is ready: this process was not started by systemd",
+    );
   });
 });

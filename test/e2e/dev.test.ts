@@ -10,9 +10,9 @@ import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
 const START_MS = 30_000;
-const READY = /pid (\d+)[^]*Ready to accept connections/;
+const READY = /PID: (\d+)[^]*Ready to accept connections/;
 
-test("a node is started anew when a source changes", async () => {
+test("the node restarts when a source file changes", async () => {
   const copy = tempDir(scope);
   // The lock file is left out, so that nothing is installed or compiled in the copy.
   for (const part of ["src", "assembly", "build", "package.json"]) {

@@ -35,7 +35,7 @@ async function isReached(port: number): Promise<boolean> {
 }
 
 describe("startServer", () => {
-  test("serves every key alone on a free port, and is gone when stopped", async () => {
+  test("serves all keys on a free port, and releases its ports and directory on stop()", async () => {
     const server = await started(startServer());
     expect(await redisCli(["-c", "-p", server.port, "set", "key", "value"])).toBe("OK\n");
     expect(await redisCli(["-c", "-p", server.port, "get", "key"])).toBe("value\n");
@@ -47,7 +47,7 @@ describe("startServer", () => {
     expect(await isReached(server.port + 10_000)).toBe(false);
   });
 
-  test("takes a port, a directory that stays, and directives of every kind", async () => {
+  test("accepts a port, a directory that is kept, and string, boolean and numeric directives", async () => {
     const port = await freePort();
     const dir = tempDir(scope);
     const config = { maxmemory: "1gb", requirepass: "secret", "cluster-enabled": false, databases: 16 };
@@ -60,7 +60,7 @@ describe("startServer", () => {
     expect(existsSync(dir)).toBe(true);
   });
 
-  test("stopping what a client has shut down already is no error", async () => {
+  test("stop() succeeds after a client has sent SHUTDOWN", async () => {
     const server = await startServer();
     const client = await Client.open(server.port);
     client.write("SHUTDOWN NOSAVE\r\n");
@@ -69,21 +69,23 @@ describe("startServer", () => {
     await server.stop();
   });
 
-  test("several live side by side, each with its own keys", async () => {
+  test("several servers run side by side, each with its own keys", async () => {
     const servers = await Promise.all([1, 2, 3].map(() => started(startServer())));
     expect(new Set(servers.map(({ port }) => port)).size).toBe(3);
     for (const { port } of servers) await redisCli(["-p", port, "set", "port", port]);
     for (const { port } of servers) expect(await redisCli(["-p", port, "get", "port"])).toBe(`${port}\n`);
   });
 
-  test("says what is wrong, and leaves nothing behind", async () => {
+  test("rejects a port in use and invalid configuration with the reason", async () => {
     const taken = await startRedis(scope);
     await expect(startServer({ port: taken.port })).rejects.toThrow(StartError);
     await expect(startServer({ port: taken.port })).rejects.toThrow(/Address already in use/);
     await expect(startServer({ config: { maxmemori: "1gb" } })).rejects.toThrow(/did you mean 'maxmemory'/);
     await expect(startServer({ config: { maxmemory: "much" } })).rejects.toThrow(StartError);
-    await expect(startServer({ config: { daemonize: true } })).rejects.toThrow(/daemonize has no effect/);
-    await expect(startServer({ port: 60_000 })).rejects.toThrow(/no room for the bus/);
+    await expect(startServer({ config: { daemonize: true } })).rejects.toThrow(
+      /daemonize is not supported for an embedded node/,
+    );
+    await expect(startServer({ port: 60_000 })).rejects.toThrow(/port number too high: the cluster bus port/);
   });
 });
 
@@ -112,7 +114,7 @@ async function expectReady(cluster: EmbeddedCluster, masters: number, replicas: 
 }
 
 describe("startCluster", () => {
-  test("masters alone: all slots shared out and served", async () => {
+  test("a cluster without replicas assigns and serves all slots", async () => {
     const cluster = await started(startCluster({ masters: 3, replicas: 0 }));
     await expectReady(cluster, 3, 0);
     const [first] = cluster.ports;
@@ -124,7 +126,7 @@ describe("startCluster", () => {
     for (const port of cluster.ports) expect(await isReached(port)).toBe(false);
   });
 
-  test("three masters with a replica each: replicas hold what masters took", async () => {
+  test("a cluster of three masters with one replica each replicates writes", async () => {
     const cluster = await started(startCluster({ masters: 3, replicas: 1 }));
     await expectReady(cluster, 3, 1);
     // Even before the first write, every node must list every replica as available.
@@ -143,10 +145,10 @@ describe("startCluster", () => {
       return counts.reduce((sum, count) => sum + Number(count), 0);
     };
     expect(await sizes("master")).toBe(20);
-    await eventually(async () => (await sizes("replica")) === 20, 5000, "replicas hold as many");
+    await eventually(async () => (await sizes("replica")) === 20, 5000, "the replicas have all keys");
   });
 
-  test("a directory keeps identities and slots for the next start, on whatever ports", async () => {
+  test("a directory preserves node IDs and slots across starts, even on other ports", async () => {
     const dir = tempDir(scope);
     const first = await startCluster({ masters: 3, replicas: 0, dir });
     const identity = ({ id, slots }: (typeof first.nodes)[number]): unknown => ({ id, slots });
@@ -156,11 +158,11 @@ describe("startCluster", () => {
     await expectReady(second, 3, 0);
     expect(second.nodes.map(identity)).toEqual(before);
     await expect(startCluster({ masters: 5, replicas: 0, dir })).rejects.toThrow(
-      /keeps a cluster of 3 nodes, and 5 are asked for/,
+      /contains a cluster of 3 nodes, but 5 were requested/,
     );
   });
 
-  test("a password is asked of clients and known to the nodes", async () => {
+  test("requirepass applies to clients, and the replica authenticates to its master", async () => {
     const cluster = await started(
       startCluster({ masters: 1, replicas: 1, config: { requirepass: "secret" } }),
     );
@@ -170,16 +172,16 @@ describe("startCluster", () => {
     expect(cluster.nodes.map(({ role }) => role)).toEqual(["master", "replica"]);
   });
 
-  test("nonsense is refused, and a taken port leaves nothing running", async () => {
-    await expect(startCluster({ masters: 0 })).rejects.toThrow(/masters is to be a whole number from 1/);
-    await expect(startCluster({ replicas: 1.5 })).rejects.toThrow(/replicas is to be/);
+  test("invalid counts are rejected, and a port in use leaves no node running", async () => {
+    await expect(startCluster({ masters: 0 })).rejects.toThrow(/masters must be a whole number from 1/);
+    await expect(startCluster({ replicas: 1.5 })).rejects.toThrow(/replicas must be/);
     const port = await freePortRun(2);
     await startRedis(scope, {}, { port: port + 1 });
     await expect(startCluster({ masters: 2, replicas: 0, port })).rejects.toThrow(/Address already in use/);
     expect(await isReached(port)).toBe(false);
   });
 
-  test("a start that failed does not decide what the next one makes", async () => {
+  test("a failed start does not constrain the next cluster in the same directory", async () => {
     const dir = tempDir(scope);
     const port = await freePortRun(4);
     const other = await startRedis(scope, {}, { port: port + 3 });
@@ -188,7 +190,7 @@ describe("startCluster", () => {
     await expectReady(await started(startCluster({ masters: 2, replicas: 1, dir })), 2, 1);
   });
 
-  test("a start that was cut short before all nodes knew of each other is begun anew", async () => {
+  test("a start that was interrupted before every nodes.conf was written starts over", async () => {
     const dir = tempDir(scope);
     const addresses = [1, 2, 3].map((port) => ({ ip: "127.0.0.1", port, otherPort: 0, busPort: port }));
     const [first] = newNodesConfs(addresses, 3, Math.random);
@@ -200,12 +202,12 @@ describe("startCluster", () => {
     await expectReady(await started(startCluster({ masters: 3, replicas: 0, dir })), 3, 0);
   });
 
-  test("a port that the configuration gives to all nodes is refused at once", async () => {
+  test("one cluster-port for all nodes fails immediately", async () => {
     const config = { "cluster-port": await freePort() };
     await expect(startCluster({ config })).rejects.toThrow(/Address already in use/);
   }, 5000);
 
-  test("a node that keeps its nodes.conf elsewhere is the same at the next start", async () => {
+  test("a node with cluster-config-file outside its directory keeps its ID across starts", async () => {
     const config = { "cluster-config-file": `${tempDir(scope)}/nodes.conf` };
     const options = { masters: 1, replicas: 0, config };
     const first = await startCluster(options);

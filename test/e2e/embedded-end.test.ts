@@ -23,7 +23,7 @@ await Bun.sleep(1500);
 await server.stop();
 `;
 
-test("a node of another process is left for good", async () => {
+test("the process exits after stopping a node that has a peer in another process", async () => {
   const peer = await startSlotmesh(scope);
   const ended = await run([process.execPath, "-e", SCRIPT, String(await freePort()), String(peer.port)]);
   expect(ended.code, ended.output).toBe(0);

@@ -42,14 +42,14 @@ async function exported(server: Server): Promise<Map<string, string>> {
       return true;
     },
     20_000,
-    "the exporter answers",
+    "the exporter responds",
   );
   const lines = text.split("\n").filter((line) => line.startsWith("redis_"));
   return new Map(lines.map((line) => line.split(/ (?=[^ ]+$)/) as [string, string]));
 }
 
 test.skipIf(!isInstalled)(
-  "the exporter finds the same in both",
+  "the exporter reports the same metrics for slotmesh and Redis",
   async () => {
     const [theirs, ours] = [
       await exported(await startRedis(scope)),

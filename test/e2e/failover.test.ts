@@ -51,7 +51,7 @@ async function start(kinds: {
 }
 
 describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) => {
-  test("hands its masters over, and replaces one that is killed", async () => {
+  test("fails over every master manually, then replaces a killed master", async () => {
     const { servers, nodes } = await start(kinds);
     const ports = servers.map(({ port }) => port);
     const replicas = nodes.filter(isReplica);
@@ -78,7 +78,7 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
   });
 });
 
-test("a dead master is replaced whose address an empty node has got, and its replica keeps its keys", async () => {
+test("a dead master is failed over when an empty node reuses its address, and its replica keeps its keys", async () => {
   const { servers, nodes } = await start({ ours: 6 });
   const heir = nodes.find(isReplica)!;
   const { port } = nodes.find(({ id }) => id === heir.master)!;
@@ -99,7 +99,7 @@ test("a dead master is replaced whose address an empty node has got, and its rep
   await expectKeys(heir.port);
 });
 
-test("with cluster-fast-fail a master whose port refuses is replaced without the node timeout", async () => {
+test("with cluster-fast-fail, a master that refuses connections is failed over before the node timeout", async () => {
   const { servers, nodes } = await start({ ours: 6 });
   const settings = ["cluster-fast-fail", "yes", "cluster-node-timeout", 10 * LIMIT_MS];
   for (const server of servers) await (await server.connect()).ok("CONFIG", "SET", ...settings);
@@ -110,7 +110,7 @@ test("with cluster-fast-fail a master whose port refuses is replaced without the
 });
 
 test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
-  "a master that ends has its replica take over first: %p",
+  "with auto-failover-on-shutdown, a replica is promoted before its master exits: %p",
   async (kinds) => {
     const { servers, nodes } = await start(kinds);
     const heir = nodes.find(isReplica)!;
@@ -128,8 +128,8 @@ test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
 test.each<[string, (replica: Server) => Promise<unknown>]>([
   ["is dead", (replica) => replica.stop("SIGKILL")],
   ["refuses", (replica) => redisCli(["-p", replica.port, "config", "set", "requirepass", "unknown"])],
-  ["stands still", async (replica) => replica.child.kill("SIGSTOP")],
-])("a master that ends has its second replica take over when the first %s", async (_, spoil) => {
+  ["is paused", async (replica) => replica.child.kill("SIGSTOP")],
+])("failover on shutdown promotes the second replica when the first %s", async (_, spoil) => {
   const flags = {
     "auto-failover-on-shutdown": "yes",
     "cluster-node-timeout": 60_000,
@@ -162,7 +162,7 @@ test.each<[string, (replica: Server) => Promise<unknown>]>([
   expect(isReplica(await lineOf(second!.port, second!.id))).toBe(false);
 });
 
-test("a master that was stopped and replaced acknowledges nothing it had not run before", async () => {
+test("a master that is paused and failed over acknowledges no pending write when it resumes", async () => {
   const { servers, nodes } = await start({ ours: 6 });
   const heir = nodes.find(isReplica)!;
   const master = nodes.find(({ id }) => id === heir.master)!;
@@ -184,7 +184,7 @@ test("a master that was stopped and replaced acknowledges nothing it had not run
   await expectKeys(heir.port);
 });
 
-test("a replica moved to a master that stops before it was copied does not take its place", async () => {
+test("a replica is not promoted if its new master stalls before the first full sync", async () => {
   const { servers, nodes } = await start({ ours: 6 });
   const serverOf = (node: NodeLine): Server => servers.find(({ port }) => port === node.port)!;
   const [moved, lost] = nodes.filter(isReplica);
@@ -192,7 +192,9 @@ test("a replica moved to a master that stops before it was copied does not take 
   await serverOf(lost!).stop("SIGKILL");
   serverOf(master).child.kill("SIGSTOP");
   expect(await redisCli(["-p", moved!.port, "cluster", "replicate", master.id])).toBe("OK\n");
-  await serverOf(moved!).child.waitForOutput(/unable to failover: it has not heard its master/);
+  await serverOf(moved!).child.waitForOutput(
+    /unable to failover: Disconnected from master for longer than allowed/,
+  );
   serverOf(master).child.kill("SIGCONT");
   // After its full sync, the replica may still be promoted, because the other nodes may not know yet that the
   // master is back. Accept either direction of replication.
@@ -203,7 +205,7 @@ test("a replica moved to a master that stops before it was copied does not take 
   await expectKeys(master.port);
 });
 
-test("redis-cli adds a node and takes it out again", async () => {
+test("redis-cli adds a node and removes it again", async () => {
   const { servers } = await start({ ours: 6 });
   const [fresh] = await startNodes(scope, { ours: 1 });
   const [first] = servers;

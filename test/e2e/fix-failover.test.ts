@@ -85,16 +85,16 @@ async function isTakenOver(stage: FixtureCluster, heir: FixtureNode): Promise<bo
   return views.every(Boolean);
 }
 
-type How = "is asked to" | "must, its master killed";
+type How = "a manual failover" | "a killed master";
 
 /** Fails over a shard to its replica, and returns the former master. */
 async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promise<FixtureNode> {
   const { master, replica } = await pairOf(stage, name);
   await untilReplicating([replica.port]);
   await letTakeOver(replica, true);
-  if (how === "is asked to") await replica.client.ok("CLUSTER", "FAILOVER");
+  if (how === "a manual failover") await replica.client.ok("CLUSTER", "FAILOVER");
   else await master.kill();
-  await eventually(() => isTakenOver(stage, replica), TAKEOVER_MS, `${replica.name} takes over`);
+  await eventually(() => isTakenOver(stage, replica), TAKEOVER_MS, `${replica.name} is promoted`);
   if (master.isRunning) {
     await untilReplicating([master.port]);
     await letTakeOver(master, false);
@@ -166,14 +166,14 @@ function agreeing(end: End): End {
 }
 
 const ENDS = [
-  ["target", "B", "is asked to"],
-  ["source", "A", "is asked to"],
-  ["target", "B", "must, its master killed"],
-  ["source", "A", "must, its master killed"],
+  ["target", "B", "a manual failover"],
+  ["source", "A", "a manual failover"],
+  ["target", "B", "a killed master"],
+  ["source", "A", "a killed master"],
 ] as const;
 
-describe("part of the keys moved, and a replica takes over", () => {
-  test.each(ENDS)("of the %s, which (%s) %s", async (_, end, how) => {
+describe("fix repairs a half-migrated slot as in Redis", () => {
+  test.each(ENDS)("after the %s (%s) is replaced through %s", async (_, end, how) => {
     // Avoid the lowest slots: redis-cli takes those first, and the reshard tests below move them.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
     const place = ENDS.findIndex((each) => each[1] === end && each[2] === how);
@@ -211,8 +211,8 @@ async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: s
   return { slots, tags: tags.filter(({ slot }) => slots.includes(slot)).map(({ tag }) => tag) };
 }
 
-describe("while redis-cli moves slots under load, a replica takes over", () => {
-  test.each(ENDS)("of the %s, which (%s) %s", async (_, end, how) => {
+describe("a failover during a reshard under load loses no key", () => {
+  test.each(ENDS)("when the %s (%s) is replaced through %s", async (_, end, how) => {
     const stage = stages[1]!;
     const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
     const moving = await firstSlots(source);
@@ -236,10 +236,10 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
       if (!mover.isRunning && (await mover.exited).code !== 0) throw new Error(stage.named(mover.output));
       return (await keysAt(target, moving.slots)) > quarter;
     };
-    await eventually(hasMoved, 40_000, "a quarter has moved");
+    await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
     // As in Redis, keys that the target has not replicated are lost when it is killed. Pause redis-cli until
     // the target's replica has caught up.
-    const hold = how !== "is asked to" && end === "B";
+    const hold = how !== "a manual failover" && end === "B";
     if (hold) {
       mover.kill("SIGSTOP");
       await untilCaughtUp(target.client, (await pairOf(stage, "B")).replica.client);
@@ -262,11 +262,11 @@ describe("while redis-cli moves slots under load, a replica takes over", () => {
         return text;
       },
       20_000,
-      "the fix ends well",
+      "fix succeeds",
     );
     await comeBack(stage, former);
     const why = `${stage.named(output).slice(-1500)}\n${fixed}`;
-    await eventually(isFine, 5000, `check ends well\n${why}`);
+    await eventually(isFine, 5000, `check succeeds\n${why}`);
     for (const [key, value] of writer.replicated) wanted.set(key, value);
     expect(writer.replicated.size).toBeGreaterThan(0);
     const { lost, doubled, changed } = await compare(stage, moving.slots, wanted);

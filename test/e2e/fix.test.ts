@@ -9,7 +9,7 @@ import { runDeadNodeCase } from "../support/cluster-fix/dead-node.ts";
 const kinds = FIX_CASES.filter(({ long }) => long !== true);
 const stages = describeFixCases(fileScope(), [["ours", "ours"]], kinds);
 
-test("a node without a replica dies, the target of one move and the source of another", async () => {
+test("fix handles a dead master without a replica that was the target of one migration and the source of another", async () => {
   const { reference, subjects } = stages();
   const [expected, ours] = await Promise.all([reference, ...subjects].map(runDeadNodeCase));
   expect(ours!.refused.code).toBe(1);

@@ -20,7 +20,7 @@ async function startMaster(): Promise<Server> {
   return server;
 }
 
-test("nothing can be saved for a while", async () => {
+test("cluster configuration changes are rejected until nodes.conf can be saved again", async () => {
   const server = await startMaster();
   const client = await server.connect();
   const file = `${server.dir}/nodes.conf`;
@@ -47,7 +47,7 @@ test("nothing can be saved for a while", async () => {
   expect(server.child.isRunning).toBe(true);
 });
 
-test("a passing failure passes by itself", async () => {
+test("the node retries the save after a transient failure", async () => {
   const server = await startMaster();
   const client = await server.connect();
   symlinkSync("/dev/full", NEW_FILE(server)); // only the next write fails with ENOSPC
@@ -55,12 +55,12 @@ test("a passing failure passes by itself", async () => {
   expect(reply).toContain("ERR error saving the cluster node config: No space left on device");
   const status = async (): Promise<boolean> =>
     (await client.text("INFO", "cluster")).includes("cluster_config_last_write_status:ok");
-  await eventually(status, 5000, "it was saved after all");
+  await eventually(status, 5000, "nodes.conf is saved");
   const { nodes, currentEpoch } = parseNodesConf(readFileSync(`${server.dir}/nodes.conf`, "utf8"));
   expect([nodes.length, currentEpoch]).toEqual([1, 0]);
 });
 
-test("a new node that cannot save who it is does not start", async () => {
+test("a new node does not start if it cannot save nodes.conf", async () => {
   const attempt = startSlotmesh(scope, {
     "cluster-enabled": "yes",
     "cluster-config-file": "/dev/full/nodes.conf",

@@ -34,7 +34,7 @@ async function connect(servers: readonly Server[]): Promise<CommandLink[]> {
   return opened;
 }
 
-test("blank nodes become one cluster, which is then left as it is", async () => {
+test("join forms a cluster from empty nodes, and a second join changes nothing", async () => {
   const servers = await startNodes(4);
   const opened = await connect(servers);
   const shape = { masters: 2, replicas: 1, timeoutMs: TIMEOUT_MS };
@@ -54,21 +54,21 @@ test("blank nodes become one cluster, which is then left as it is", async () => 
   expect(again.view.nodes.map(({ id }) => id).toSorted()).toEqual(view.nodes.map(({ id }) => id).toSorted());
 }, 120_000);
 
-test("a cluster left half made is finished", async () => {
+test("join completes a partly formed cluster", async () => {
   const servers = await startNodes(3);
   const opened = await connect(servers);
   await opened[0]!.ask("CLUSTER", "SET-CONFIG-EPOCH", 1);
   await opened[0]!.ask("CLUSTER", "ADDSLOTSRANGE", 0, 99, 200, 16383);
   await opened[0]!.ask("CLUSTER", "MEET", "127.0.0.1", servers[1]!.port);
   const haveMet = async (): Promise<boolean> => (await nodesOf(servers[1]!.port)).length === 2;
-  await eventually(haveMet, TIMEOUT_MS, "the two have met");
+  await eventually(haveMet, TIMEOUT_MS, "the two nodes know each other");
   const { view } = await join(opened, { masters: 1, replicas: 2, timeoutMs: TIMEOUT_MS });
   const master = view.nodes.find(({ port }) => port === servers[0]!.port);
   expect(master?.slots).toEqual([{ start: 0, end: 16383 }]);
   expect(view.nodes.filter(({ masterId }) => masterId === master?.id).length).toBe(2);
 }, 120_000);
 
-test("what is missing is said when the time is up", async () => {
+test("join reports the unmet condition on timeout", async () => {
   const opened = await connect(await startNodes(1));
   const joining = join(opened, { masters: 2, replicas: 0, timeoutMs: 300 });
   await expect(joining).rejects.toThrow(/not ready: .*8192 of 16384 slots/);

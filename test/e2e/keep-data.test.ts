@@ -19,7 +19,7 @@ test("a shard keeps its keys with keepData, and loses them without", async () =>
   expect([await ask(master, "DBSIZE"), await ask(replica, "DBSIZE")]).toEqual([0, 0]);
 });
 
-test("a node that cannot save goes on running with its keys", async () => {
+test("a node that cannot save keeps running with its keys", async () => {
   await using server = await startServer();
   await ask(server, "SET", "key", "value");
   mkdirSync(`${server.dir}/dump.rdb`);
@@ -27,7 +27,7 @@ test("a node that cannot save goes on running with its keys", async () => {
   expect(await ask(server, "GET", "key")).toBe("value");
 });
 
-test("keepData is refused when the keys are already lost", async () => {
+test("keepData is rejected when the keys are already lost", async () => {
   await using server = await startServer();
   await server.kill();
   await expect(server.restart({ keepData: true })).rejects.toThrow("is not running and has no persistence");

@@ -10,7 +10,7 @@ const scope = fileScope();
 const LIMIT_MS = 300_000;
 
 test(
-  "source and target are killed, their replicas take over, and nothing they held is lost",
+  "replicas replace a source and a target that are killed during a reshard, and no replicated key is lost",
   () =>
     seeded(async (random) => {
       const reshards = await Reshards.begin(scope, startSlotmesh, random);

@@ -9,7 +9,7 @@ const scope = fileScope();
 const LIMIT_MS = 300_000;
 
 test(
-  "a move ends by itself, whatever happens to its source or its target, and nothing is lost",
+  "an atomic slot migration ends without intervention and loses no key when its source or target fails",
   () =>
     seeded(async (random) => {
       const moves = await MigrationFaults.begin(scope, random);
