@@ -1,4 +1,5 @@
-// Input that breaks the protocol: the same words and the same end as redis-server's, and the node keeps serving.
+// Tests input that violates the protocol. slotmesh must send the same error as redis-server, close the
+// connection in the same cases, and keep serving other clients.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
@@ -13,22 +14,26 @@ const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const request = (...args: string[]): string => `*${args.length}\r\n${args.map(bulk).join("")}`;
 const PING = request("PING");
 
-/** Input that redis-server answers or refuses at once; what follows it shows whether the connection lived. */
+/**
+ * Inputs that redis-server answers or rejects immediately. A follow-up request shows whether the connection
+ * is still open.
+ */
 const INPUTS: readonly string[] = [
-  // Counts of arguments.
+  // Multibulk lengths.
   "*0\r\n", "*-1\r\n", "*-2147483648\r\n", "*\r\n", "*abc\r\n", "*1x\r\n", "* 1\r\n", "*1 \r\n", "*+1\r\n" + bulk("PING"),
   "*01\r\n" + bulk("PING"), "*1048577\r\n", "*2147483647\r\n", "*2147483648\r\n", "*9223372036854775807\r\n",
   "*9223372036854775808\r\n", "*99999999999999999999\r\n", "*1.5\r\n", "*-0\r\n", `*${"1".repeat(40)}\r\n`, "*1048576x\r\n",
   `*0\r\n*0\r\n${PING}`, `*-1\r\n${PING}*-5\r\n${PING}`,
-  // Lengths of arguments.
+  // Bulk lengths.
   "*1\r\n$-1\r\n", "*1\r\n$\r\n", "*1\r\n$abc\r\n", "*1\r\n$4x\r\nPING\r\n", "*1\r\n$ 4\r\nPING\r\n", "*1\r\n$+4\r\nPING\r\n",
   "*1\r\n$04\r\nPING\r\n", "*1\r\n$536870913\r\n", "*1\r\n$2147483647\r\n", "*1\r\n$4294967296\r\n",
   "*1\r\n$9223372036854775807\r\n", "*1\r\n$9223372036854775808\r\n", "*1\r\n$-9223372036854775808\r\n", "*1\r\n$-0\r\n\r\n",
   "*2\r\n$4\r\nECHO\r\n$-5\r\n", "*2\r\n$4\r\nECHO\r\n$0\r\n\r\n", "*1\r\n$0\r\n\r\n", `*1\r\n$${"1".repeat(40)}\r\n`,
-  // Something other than $ where an argument begins.
+  // An argument that does not start with $.
   "*1\r\nPING\r\n", "*1\r\n:4\r\n", "*1\r\n*1\r\n$4\r\nPING\r\n", "*1\r\n+PING\r\n", "*1\r\n\r\n", "*2\r\n$4\r\nECHO\r\nx\r\n",
   "*1\r\n\xff\r\n", "*1\r\n'4\r\nPING\r\n",
-  // CRLF elsewhere: the two bytes after an argument are skipped unread, a lone CR or LF ends nothing.
+  // Missing or misplaced CRLF. The parser skips the two bytes after an argument or one byte after a CR
+  // without checking them.
   "*1\r\n$4\r\nPINGxx", "*2\r\n$4\r\nECHO__$2\r\nhi__", "*1\r\n$3\r\nPING\r\n", "*1\r\n$5\r\nPING\r\n\r\n",
   "*1\rx$4\r\nPING\r\n", "*1\r\n$4\rxPING\r\n",
   // Inline requests.
@@ -38,22 +43,22 @@ const INPUTS: readonly string[] = [
   "ECHO a'b c'd\r\n", 'ECHO "a\\"\r\n', 'ECHO "a" "b"\r\n', 'SET "" x\r\n', '"PING"\r\n', '"" x\r\n', "ECHO \x01\xff\r\n",
   "PING\rPING\r\n", "PING\r\r\n", "PING\n\n\nPING\n", "GET\r\n", "NOSUCH a b\r\n", `NOSUCH ${"x".repeat(300)} ${"y".repeat(300)}\r\n`,
   "\v\fPING\r\n", "ECHO a\vb\r\n", "HELLO 3 NOSUCH\r\n", "$4\r\nPING\r\n", "+PING\r\n", ":1\r\n", "%1\r\n", "-ERR\r\n",
-  // Requests that look like another protocol's.
+  // HTTP requests.
   "GET / HTTP/1.1\r\n", "POST / HTTP/1.1\r\nHost: x\r\n\r\n", "Host: localhost\r\n", "post x\r\n", "HOST: x\r\n", "GET / HTTP/1.1\r\nHost: a\r\n\r\n",
-  // Sound requests before the broken one are served, those after it are not.
+  // Requests before a protocol error or QUIT are executed. Requests after it are not.
   `${PING}${PING}*1\r\n$-1\r\n${PING}`, `PING\r\n${PING}PING\r\n`, `${PING}*x\r\n`, `${request("ECHO", "a\r\nb")}ECHO "\r\n`,
   `${request("QUIT")}${PING}`, `QUIT\r\n${PING}`, `${request("quit", "now")}${PING}`,
-  // As long as an inline request may be.
+  // Inline requests close to the size limit.
   `${"x".repeat(65_535)}\r\n`, `ECHO ${"y".repeat(60_000)}\r\n`,
 ]; // prettier-ignore
 
-/** Input that stops amid a request; the client then ends its half. */
+/** Inputs that stop in the middle of a request. The client then half-closes the connection. */
 const CUT_OFF: readonly string[] = [
   "*", "*1", "*1\r", "*1\r\n", "*1\r\n$", "*1\r\n$4", "*1\r\n$4\r", "*1\r\n$4\r\n", "*1\r\n$4\r\nPI", "*1\r\n$4\r\nPING", "*1\r\n$4\r\nPING\r",
   "PING", "PING\r", "ECHO \"", `${PING}*1\r\n$4\r\nPI`, `PING\r\n${PING}PIN`, "*2\r\n$4\r\nECHO\r\n$536870912\r\nx", "*1048576\r\n$1\r\na\r\n",
-  // Lines that never end.
+  // Oversized lines with no terminator.
   "x".repeat(70_000), `*${"1".repeat(70_000)}`, `*1\r\n$${"1".repeat(70_000)}`,
-  // A NUL hides the line's end behind it, so the line goes on.
+  // The search for the line terminator stops at a NUL byte, so these lines stay incomplete.
   "*1\r\n\x00\x00\r\n", "ECHO a\x00b\r\n", "\x00\r\n", "PING\r\nECHO \x00\r\nPING\r\n", "*\x001\r\n$4\r\nPING\r\n",
   "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\r\n",
 ]; // prettier-ignore
@@ -145,7 +150,10 @@ describe("random bytes", () => {
   }, 180_000);
 });
 
-/** Noise of several kinds: bytes of any value, letters the protocol is made of, sound requests with a few bytes changed. */
+/**
+ * Generates random bytes, random protocol characters, corrupted valid requests, or a request that declares
+ * huge lengths.
+ */
 function garbage(random: Random): Buffer {
   const alphabet = "*$+-:0123456789\r\n\r\n \"'\\PINGgetset";
   return random.weighted([
@@ -176,7 +184,7 @@ function damaged(random: Random, bytes: Buffer): Buffer {
   return random.chance(0.3) ? bytes.subarray(0, random.below(bytes.length)) : bytes;
 }
 
-/** Sends and ends its half; done when the server has closed. */
+/** Sends the bytes on a new connection, half-closes it, and waits until the server closes it. */
 async function throwAt(server: Server, bytes: Buffer): Promise<void> {
   const client = await Client.open(server.port);
   client.write(bytes);

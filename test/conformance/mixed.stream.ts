@@ -1,5 +1,6 @@
-// All types on the same few keys: commands of every stream meet values of other types, what others left of their own, and
-// keys that went because their last element did.
+// Generates random commands of all data types on the same few keys. Commands therefore encounter values of
+// the wrong type, values written by other generators, and keys that were deleted together with their last
+// element.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { bitmapStep } from "./bitmaps.stream.ts";
@@ -15,12 +16,15 @@ import { streamStep } from "./streams.stream.ts";
 import { stringStep } from "./strings.stream.ts";
 
 const SHARED_KEYS = 12;
-/** Names as the streams give them to keys: `{l}3`, `key:11`. */
+/** Matches the key names that the per-type generators use, such as `{l}3` and `key:11`. */
 const KEY = /^(?:\{[a-z]+\}|key:)(\d+)$/;
 
 const shared = (n: number): string => `{m}${n % SHARED_KEYS}`;
 
-/** Of distances that are stored the last digit may differ, which all commands of sorted sets would show. */
+/**
+ * Generates a geospatial step without STOREDIST. A stored distance can differ from Redis's in the last digit,
+ * and later sorted set commands would expose that difference.
+ */
 export function placeWithoutDistance(random: Random, mode: Mode): Step {
   const step = placeStep(random, mode);
   const isStored = !isProbe(step) && step.args.some((arg) => /^storedist$/i.test(String(arg)));
@@ -46,8 +50,10 @@ function draw(random: Random, mode: Mode): Step {
 }
 
 /**
- * The same request about keys that all streams share. There SETBIT and its like damage HyperLogLogs, and of several elements a
- * redis-server keeps those that it added before it found the damage: PFADD has one.
+ * Rewrites a request to use the shared keys.
+ *
+ * PFADD is limited to one element. On shared keys, commands such as SETBIT can corrupt a HyperLogLog, and
+ * redis-server keeps the elements that it added before it detected the corruption.
  */
 function onSharedKeys(request: Request): Request {
   const isPfadd = /^pfadd$/i.test(String(request.args[0]));
@@ -63,12 +69,15 @@ function drawMixed(random: Random, mode: Mode): Step {
   return isProbe(step) || random.chance(0.3) ? step : onSharedKeys(step);
 }
 
-/** Commands with a line in differences.ts, which looks at single replies. */
+/**
+ * Commands with an intended difference in differences.ts. That list matches single replies, so it cannot
+ * apply inside EXEC.
+ */
 const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut"]);
 
 const isMeantToDiffer = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
 
-/** Some requests whose replies are the same everywhere, as one transaction. */
+/** Generates a MULTI/EXEC transaction from requests whose replies must be byte-identical on both servers. */
 function transaction(random: Random, mode: Mode): Step {
   const requests: (readonly Argument[])[] = [];
   for (let tries = random.between(1, 8); tries > 0; tries--) {

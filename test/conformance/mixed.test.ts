@@ -1,4 +1,5 @@
-// All types on the same few keys against redis-server: see mixed.stream.ts.
+// Compares slotmesh with redis-server on random commands of all data types that share a few keys. See
+// mixed.stream.ts.
 import { conformance } from "./harness/conformance.ts";
 import { mixedStep } from "./mixed.stream.ts";
 

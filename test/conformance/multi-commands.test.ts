@@ -1,4 +1,5 @@
-// Every command after MULTI: whether it waits, what it is told when not, and what EXEC makes of it.
+// Sends commands inside MULTI and compares with redis-server: whether each command is queued, the error if it
+// is not, and the result of EXEC.
 import { describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import type { Row } from "../../src/commands/table.ts";
@@ -14,7 +15,10 @@ type Words = readonly string[];
 
 const pairs = { alone: judged("alone"), cluster: judged("cluster") };
 
-/** Forms in which commands do something to the connection, the server or the transaction; compared to the byte. */
+/**
+ * Requests that block, or that affect the connection, the server or the transaction. Their replies are
+ * compared byte by byte.
+ */
 const FORMS = [
   "BLPOP k 0", "BRPOP k 0", "BLMOVE k k LEFT LEFT 0", "BRPOPLPUSH k k 0", "BLMPOP 0 1 k LEFT", "BZPOPMIN k 0",
   "BZPOPMAX k 0", "BZMPOP 0 1 k MIN", "WAIT 1 0", "WAIT 0 0", "CLIENT REPLY OFF", "CLIENT REPLY SKIP",
@@ -34,22 +38,26 @@ const FORMS = [
 ]; // prettier-ignore
 
 /**
- * What would change the servers for the tests that follow, or end them, or depends on whether the last one is over or on who
- * else answers; the forms above cover what can be tried.
+ * Commands excluded from the test of the whole command table. They would reconfigure or stop the servers, or
+ * their result depends on a background job or on another server. `FORMS` covers their safe variants.
  */
 const LEFT_OUT =
   /^(debug|migrate|replicaof|slaveof|shutdown|bgsave|bgrewriteaof|cluster\|.*|client\|(pause|kill)|config\|set|flushall)$/;
 
 /**
- * What is sent: the request within a transaction, and what shows how that left the connection.
- * @param before requests ahead of it
+ * Encodes a transaction that contains `request`, followed by requests that reveal the connection's state
+ * afterwards.
+ * @param before requests to send before MULTI
  */
 function dialogue(request: Words, protocol: 2 | 3, before: readonly Words[] = []): Buffer {
   const all = [["MULTI"], request, ["PING", "p"], ["EXEC"], ["PING", "q"], ["RESET"], ["PING", "the end"]];
   return Buffer.concat([["HELLO", String(protocol)], ...before, ...all].map((words) => encodeRequest(words)));
 }
 
-/** All that comes behind the reply to HELLO, which may hold an id, byte for byte. */
+/**
+ * Runs the transaction on a new connection and returns every byte received after the HELLO reply, which
+ * contains the client ID.
+ */
 async function heard(server: Server, request: Words, protocol: 2 | 3): Promise<string> {
   const client = await Client.open(server.port);
   try {
@@ -64,7 +72,10 @@ async function heard(server: Server, request: Words, protocol: 2 | 3): Promise<s
 
 const LAST = printable(Buffer.from("$7\r\nthe end\r\n"), Infinity);
 
-/** The replies behind that to HELLO, over one connection as long as it lives. */
+/**
+ * Runs transactions on one connection and returns the replies after HELLO. Reconnects if the server closes
+ * the connection.
+ */
 class Asker {
   #client: Client | undefined;
 
@@ -93,7 +104,10 @@ class Asker {
   }
 }
 
-/** What kinds of values a reply is made of, and the text of its errors: what they hold may be the server's own. */
+/**
+ * Reduces a value to its RESP type, or to its text if it is an error. Other contents can differ between
+ * servers.
+ */
 function shapeOf(value: Value): unknown {
   if (value.kind === "error") return value.text;
   return value.kind === "bulk" || value.kind === "verbatim" ? "text" : value.kind;
@@ -103,7 +117,10 @@ function resultsOf({ value }: Reply): unknown {
   return value.kind === "array" ? value.items.map(shapeOf) : shapeOf(value);
 }
 
-/** As many arguments as it takes at least, and one too few or too many. */
+/**
+ * Returns three requests for a command: two with the minimum number of arguments, and one with an argument
+ * too many or too few.
+ */
 function requestsOf({ id, fullName }: Row): string[][] {
   const name = fullName.split("|");
   const arity = commandTable.arity[id]!;
@@ -113,7 +130,10 @@ function requestsOf({ id, fullName }: Row): string[][] {
   return [fill(most, "k"), fill(most, "1"), wrong];
 }
 
-/** Memory that is not needed stays with Node, and slotmesh says so. */
+/**
+ * Skipped on Node.js, where MEMORY PURGE cannot return memory to the operating system and replies with an
+ * error.
+ */
 const CANNOT = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
 const rows = judgedRows.filter(
@@ -130,8 +150,8 @@ async function sameBytes({ theirs, ours }: Judged, protocol: 2 | 3): Promise<voi
 }
 
 /**
- * What comes ahead of a request, so that none finds what an earlier one left: some give the key `1` a second to live or less,
- * and each server ends that by its own clock.
+ * Setup requests that reset the key `1` before each transaction. Some commands give that key a TTL of a
+ * second or less, so it could otherwise have expired on one server and not yet on the other.
  */
 const NOTHING_THERE: Words = ["DEL", "1"];
 const TEXT_THERE: Words = ["SET", "1", "v"];
@@ -177,7 +197,7 @@ test("BGSAVE of a transaction begins when that is over", async () => {
       expect(await client.ask(...request.split(" "))).toBe("QUEUED");
     const scheduled = "Background saving scheduled";
     expect(await client.ask("EXEC")).toEqual(["OK", scheduled, scheduled, "OK"]);
-    // What came behind BGSAVE is in the file too.
+    // No unsaved changes remain, so the RDB file includes the write that followed BGSAVE.
     const isSaved = async (): Promise<boolean> =>
       (await client.text("INFO", "persistence")).includes("rdb_changes_since_last_save:0\r");
     await eventually(isSaved, 10_000, `${server.name} has saved`);

@@ -1,5 +1,6 @@
-// Keyspace notifications: the same requests to redis-server and to ours, heard by somebody who subscribed to all of them
-// and by the very client that makes the changes. Every command that writes has its requests here.
+// Compares keyspace notifications with redis-server's. The notifications are received both by a separate
+// subscriber and by the client that makes the changes. A test checks that the scripts below cover the write
+// commands.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { judged } from "./harness/conformance.ts";
@@ -19,14 +20,20 @@ beforeAll(async () => {
     }
 });
 
-/** Requests of a line each, `;` between; words without spaces. Those of commands that are yet to come are left out. */
+/**
+ * Parses requests separated by newlines or `;`, with arguments separated by spaces. Skips commands that are
+ * not in the command table.
+ */
 const requests = (text: string): readonly Words[] =>
   text
     .split(/[\n;]/)
     .map((line) => line.trim().split(" "))
     .filter(([name]) => commandTable.named(name!) !== undefined);
 
-/** A string, as DUMP gives it: one whose checksum has no byte beyond ASCII, which requests here could not hold. */
+/**
+ * DUMP payload of a string. The value is chosen so that its checksum is pure ASCII, because these requests
+ * are encoded as UTF-8.
+ */
 const DUMPED = "\0\x02ha\n\0NVx\x11xK\x06d";
 
 const SCRIPTS: Readonly<Record<string, string>> = {
@@ -84,7 +91,10 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     GEORADIUS g 13 39 1 km;GEORADIUSBYMEMBER g p 1 km STOREDIST d;GEORADIUSBYMEMBER g none 1 km STORE d;GEORADIUS g 1 1 1 km STORE d`,
 };
 
-/** Of these redis-server tells its own client on both sides of their reply, or in its middle; we on one. */
+/**
+ * Commands for which redis-server sends notifications to the calling client both before and after the reply,
+ * or inside it. slotmesh sends them all on one side, so the order cannot be compared.
+ */
 const BOTH_SIDES: ReadonlySet<string> = new Set(
   `mget zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop lmove rpoplpush blmove brpoplpush spop sinterstore sunionstore
   sdiffstore zinterstore zunionstore zdiffstore zrangestore`.split(/\s+/),
@@ -202,7 +212,8 @@ describe("notify-keyspace-events", () => {
     test(`'${value}'`, () =>
       sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
         await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
-        // Beside A, redis-server forgets n when it takes a refused value back.
+        // Reset to KEA first: when redis-server rolls back a rejected value, it loses the `n` flag if `A` is
+        // also set.
         await party.say("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
         await party.say(
           "writer",

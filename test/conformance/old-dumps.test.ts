@@ -1,5 +1,5 @@
-// Files that redis-server 2.0 to 7.4 saved, one for each version of the format and all with the same data: every type
-// below and above its thresholds, two keys that expire (in 2037), another database.
+// Tests loading RDB files saved by Redis 2.0 to 7.4, one per RDB version. All files contain the same data:
+// every type below and above its encoding thresholds, two keys that expire in 2037, and a second database.
 import { expect, test } from "bun:test";
 import { copyFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";

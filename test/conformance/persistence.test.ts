@@ -1,5 +1,5 @@
-// The data on disk against redis-server: it loads our files and we load its, SAVE and BGSAVE say what its say, and a
-// disk that fails is told in the same words.
+// Compares RDB persistence with redis-server's. Each server loads the other's files, and SAVE, BGSAVE and
+// SHUTDOWN give the same replies, including when the save fails.
 import { describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, flags, { dir });
 const ours: Start = (flags, dir) => startSlotmesh(scope, { ...ALONE, ...flags }, { dir });
 
-/** Strings of every form a file has for them, in several databases, some to expire. */
+/** Writes strings in every RDB string encoding to several databases, some with a TTL. */
 async function fill(client: Client): Promise<void> {
   for (const database of [0, 3, 15]) {
     await client.ok("SELECT", database);
@@ -98,7 +98,8 @@ test("a background save holds the data as it was when it was asked for", async (
   const client = await server.connect();
   const keys = Array.from({ length: 30_000 }, (_, i) => i);
   await client.pipeline(keys.map((key) => ["SET", `key:${key}`, "before".repeat(50)]));
-  // One batch: the save has not written a single slot when the first change comes.
+  // Send the writes in the same pipeline as BGSAVE, so that the first one runs before any slot has been
+  // saved.
   const after = keys.flatMap((key): [string, ...string[]][] => {
     if (key % 3 === 0) return [["SET", `key:${key}`, "after"]];
     return key % 3 === 1 ? [["DEL", `key:${key}`]] : [["SET", `new:${key}`, "after"]];
@@ -130,13 +131,13 @@ test("changes and saves are counted alike, those of a FLUSHALL that saves too", 
   for (const request of requests.split("; ")) {
     await expectEqual(pair, ...request.split(" "));
     isQueued = request === "MULTI" || (isQueued && request !== "EXEC");
-    if (isQueued) continue; // INFO would be queued too, and tell EXEC the time
+    if (isQueued) continue; // INFO would be queued, and its time fields would end up in the EXEC reply
     const [expected, found] = await Promise.all(pair.map(counted));
     expect({ request, counted: found }).toEqual({ request, counted: expected });
   }
 });
 
-/** The same request to both; the replies must be equal to the byte. */
+/** Sends the request to both servers, asserts that the replies are byte-identical, and returns the reply. */
 async function expectEqual(pair: readonly Client[], ...request: (string | number)[]): Promise<string> {
   const [expected, found] = await Promise.all(pair.map((client) => client.reply(...request)));
   expect({ request, reply: found!.raw.toString() }).toEqual({ request, reply: expected!.raw.toString() });
@@ -153,7 +154,7 @@ async function untilSaved(pair: readonly Client[]): Promise<void> {
 
 async function persistenceInfo(client: Client): Promise<string[]> {
   const text = await client.text("INFO", "persistence");
-  // Moments, durations and pages copied by a fork are each server's own.
+  // Drop the fields that differ between servers: times, copy-on-write sizes and save progress.
   return text.split("\r\n").filter((line) => !/_time|_cow_|_fork_perc|_save_keys_/.test(line));
 }
 
@@ -191,7 +192,7 @@ describe("the words of SAVE, BGSAVE and SHUTDOWN", () => {
       await startSubject(scope, { ...ALONE, ...flags }),
     ] as const;
     const pair = await Promise.all(servers.map((server) => server.connect()));
-    // A directory that is not empty cannot be replaced by a file, whoever asks.
+    // Make saves fail: not even root can rename a file over a non-empty directory.
     for (const { dir } of servers) mkdirSync(join(dir, "dump.rdb", "x"), { recursive: true });
     const same = (...request: (string | number)[]): Promise<string> => expectEqual(pair, ...request);
     await same("SET", "a", "b");
@@ -366,12 +367,13 @@ test("SHUTDOWN waits for replicas that lag, and can be called off meanwhile", as
     await master.child.waitForOutput("Waiting for replicas before shutting down.");
     const second = await master.connect();
     const alsoAsked = second.reply("SHUTDOWN");
-    // Reads go on, writes wait.
+    // Reads continue while writes are paused.
     expect(await client.ask("GET", "a")).toBe("c");
     expect(await client.text("INFO", "server")).toMatch(/^shutdown_in_milliseconds:[12]\d{4}\r$/m);
     const writer = await master.connect();
     const written = writer.reply("SET", "a", "d");
-    // Connections overtake each other: what is to be called off must have arrived before.
+    // Requests on different connections can arrive in any order. Wait until all three have arrived before
+    // aborting.
     const held = async (): Promise<boolean> =>
       (await client.text("CLIENT", "LIST")).match(/ flags=b /g)?.length === 3;
     await eventually(held, 10_000, "both that asked and the writer wait");

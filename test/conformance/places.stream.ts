@@ -1,5 +1,5 @@
-// Places on a map: every command with every option, on few members all over the world and close together, some of them in one
-// place, some at the edges of the map.
+// Generates random geospatial commands with all their options. The members are few: some are close together,
+// some share a position, some are spread over the globe, and some are at the coordinate limits.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import type { Compare, Mode, Step } from "./harness/step.ts";
@@ -21,7 +21,10 @@ const member = (random: Random): string =>
     [1, () => "x".repeat(random.pick([63, 64, 65]))],
   ]);
 
-/** In one town, on one grid, anywhere. */
+/**
+ * Returns a longitude and latitude: within one town, on a 10-degree grid, anywhere, at the limits, or
+ * occasionally invalid.
+ */
 function place(random: Random): [string, string] {
   return random.weighted<[string, string]>([
     [8, () => [(13.361 + random.unit() / 10).toFixed(6), (38.115 + random.unit() / 10).toFixed(6)]],
@@ -69,17 +72,20 @@ function search(random: Random): string[] {
 const stored = (random: Random): string[] =>
   random.pick([[], [], ["STORE", key(random)], ["STOREDIST", key(random)]]);
 
-/** Half the earth's circumference in each unit. */
+/** Half of the Earth's circumference in m, km, ft and mi. */
 const FARTHEST = [1, 1000, 0.3048, 1609.34].map((metres) => (Math.PI * 6_372_797.560856) / metres);
 
 /**
- * By how much two distances may differ that stand for the same: in the last of 17 digits, and in more almost half round the earth,
- * where the arc sine is steep.
+ * Returns the allowed difference between the two servers' results for a distance. Normally only the last of
+ * 17 digits may differ. The tolerance is larger for nearly antipodal points, where the arcsine is steep.
  */
 const slackOf = (distance: number): number =>
   distance * (FARTHEST.some((farthest) => Math.abs(distance / farthest - 1) < 0.05) ? 1e-8 : 4e-15);
 
-/** The same members in the same order; of a distance that was stored the last digits may differ. */
+/**
+ * Requires the same members in the same order, but allows scores (stored distances) to differ in the last
+ * digits.
+ */
 export const nearScores: Compare = (theirs, ours) => {
   const [a, b] = [theirs, ours].map(({ raw }) => raw.toString("latin1").split("\r\n"));
   const isNear = (x: string, y: string): boolean => {

@@ -1,4 +1,5 @@
-// Places on a map against redis-server: see places.stream.ts. The state at the end holds distances, whose last digit may differ.
+// Compares slotmesh with redis-server on random geospatial commands. See geo.stream.ts. The final keyspaces
+// are not compared, because stored distances can differ in the last digit.
 import { conformance } from "./harness/conformance.ts";
 import { placeStep } from "./places.stream.ts";
 

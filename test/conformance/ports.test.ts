@@ -1,4 +1,5 @@
-// Where clients connect, beside redis-server: unix sockets, and a port that CONFIG SET moves.
+// Compares client listeners with redis-server's: Unix sockets, tcp-backlog, and changing `port` and `bind`
+// with CONFIG SET.
 import { describe, expect, test } from "bun:test";
 import { existsSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -16,14 +17,14 @@ const scope = fileScope();
 const both = (flags: Flags = {}): Promise<readonly [Server, Server]> =>
   Promise.all([startRedis(scope, flags), startSlotmesh(scope, { "cluster-enabled": "no", ...flags })]);
 
-/** Holds a dialogue with each; what both were told. */
+/** Runs `dialogue` against both servers, asserts that the results are equal, and returns the result. */
 async function same<T>(servers: readonly Server[], dialogue: (server: Server) => Promise<T>): Promise<T> {
   const [wanted, got] = await Promise.all(servers.map(dialogue));
   expect(got).toEqual(wanted);
   return got!;
 }
 
-/** A port somebody else has. */
+/** Opens a listener and returns its port, so that binding to that port fails. */
 async function takenPort(): Promise<number> {
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
@@ -56,7 +57,8 @@ describe("a unix socket", () => {
         await client.ask("CONFIG", "SET", "unixsocketperm", "777"),
         statSync(path).mode.toString(8),
       ];
-      // What a server leaves that is killed is in the way of none that follows.
+      // A killed server leaves its socket file behind. That file must not prevent the next server from
+      // starting.
       await server.stop("SIGKILL");
       return [...told, existsSync(path)];
     });

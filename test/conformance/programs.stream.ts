@@ -1,11 +1,12 @@
-// Scripts as random programs: arithmetic, texts, patterns, tables, closures, errors and commands, and every kind of value as a
-// result. Most run to their end; what stops the others is compared by its words and its line.
+// Generates random Lua scripts for EVAL. They use arithmetic, strings, patterns, tables, closures, errors and
+// commands, and return every kind of value. Most scripts run to completion. For the others, the error message
+// and line number are compared.
 //
-// Left out:
-// - fields whose names are addresses, as nothing decides their order;
-// - `error` of a table without a text as `err`, which ends redis-server;
-// - an element inserted at a place far off, which takes both minutes;
-// - "0x" as a number, and what `log10` makes of negative ones: C libraries differ.
+// Not generated:
+// - table keys that are hashed by address, because their iteration order is unspecified;
+// - `error` with a table that has no string `err` field, which crashes redis-server;
+// - `table.insert` at a very distant index, which takes minutes on both servers;
+// - "0x" as a number and `log10` of a negative number, whose results depend on the C library.
 import type { Random } from "../support/random.ts";
 import { type Argument, plain, type Reply } from "../support/resp.ts";
 import { sameBytes } from "./harness/compare.ts";
@@ -80,8 +81,9 @@ const FORMATS = [
 ];
 
 /**
- * What is no number has a sign on x86, which some operations keep and others do not; WebAssembly leaves it open. Addresses are each
- * server's own, and some scripts turn them round.
+ * Compares replies but ignores the sign of NaN and memory addresses. On x86 only some operations preserve the
+ * sign of NaN, and WebAssembly leaves it unspecified. Addresses differ between servers, and can appear
+ * reversed after `string.reverse`.
  */
 const sameButForChance: Compare = (theirs, ours) => {
   const settled = ({ value }: Reply): string =>
@@ -92,7 +94,7 @@ const sameButForChance: Compare = (theirs, ours) => {
   return isByChance ? undefined : sameBytes(theirs, ours);
 };
 
-/** Writes one program: `names` are the variables that can be used where it has got to. */
+/** Builds one random script. `#names` lists the variables that are in scope at the current line. */
 class Program {
   readonly #lines: string[] = [];
   #names: string[] = ["t", "s", "n"];
@@ -127,7 +129,7 @@ class Program {
     ]);
   }
 
-  /** Adds lines; what they declare inside is not seen outside. */
+  /** Appends a block of random statements. Variables declared in the block go out of scope at its end. */
   #block(head: string, end: string, depth: number, more: readonly string[] = []): void {
     const names = this.#names;
     this.#names = [...names, ...more];
@@ -283,7 +285,7 @@ class Program {
     ]);
   }
 
-  /** A command on the keys that all programs share. */
+  /** Returns a `redis.call` or `redis.pcall` expression on the keys that all scripts share. */
   #command(): string {
     const { random } = this;
     const key = (): string =>

@@ -1,4 +1,4 @@
-// Random scripts against redis-server: see programs.stream.ts.
+// Compares slotmesh with redis-server on random Lua scripts. See programs.stream.ts.
 import { conformance } from "./harness/conformance.ts";
 import { programStep } from "./programs.stream.ts";
 

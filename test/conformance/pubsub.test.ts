@@ -1,6 +1,9 @@
-// Channels, patterns and sharded channels: the same dialogues of several connections with redis-server and with ours,
-// and every byte that arrives on any of them, messages among replies, must be the same. Where redis-server goes by the
-// order of a hashtable (several patterns of one client that fit, all channels ended at once), nothing is asked.
+// Compares Pub/Sub (channels, patterns and shard channels) with redis-server's. Each test runs the same
+// multi-connection dialogue on both servers, and every connection must receive the same bytes, with messages
+// and replies in the same order.
+//
+// The tests avoid cases where Redis's order depends on a hash table: several matching patterns of one client,
+// and unsubscribing from several channels without naming them.
 import { describe, test } from "bun:test";
 import { judged } from "./harness/conformance.ts";
 import { sameDialogue } from "./harness/dialogue.ts";
@@ -45,7 +48,7 @@ describe("confirmations and messages", () => {
           await party.say("a", ...all("UNSUBSCRIBE\nPUNSUBSCRIBE\nGET k\nSUNSUBSCRIBE\nGET k\nUNSUBSCRIBE"));
           await party.say("a", ...all("PUNSUBSCRIBE\nSUNSUBSCRIBE\nPING\nSUBSCRIBE\nSSUBSCRIBE\nPSUBSCRIBE"));
           await party.say("teller", ["PUBLISH", "x", "3"]);
-          await party.say("b"); // it has heard all that before it goes
+          await party.say("b"); // make sure that b has received everything before it disconnects
           await party.leave("b");
           await party.say("teller", ["PUBLISH", "x", "4"], ...all("PUBSUB CHANNELS\nPUBSUB NUMPAT"));
           await party.count("pubsub");

@@ -1,4 +1,4 @@
-// What a request is told that no row runs: byte for byte as redis-server says it.
+// Tests that the errors for unknown commands and subcommands are byte-identical to redis-server's.
 import { beforeAll, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { notFound } from "../../src/commands/refusal.ts";

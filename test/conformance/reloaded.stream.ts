@@ -1,15 +1,16 @@
-// The stream of all types, where the servers now and then delete all they hold and load it again, from a dump or from their
-// append-only file: a value must be the same afterwards, in what it holds and in how it goes on.
+// Generates the commands of mixed.stream.ts, with an occasional reload of the whole dataset from the RDB file
+// or the AOF. After a reload, each value must have the same contents on both servers and respond to later
+// commands in the same way.
 import { eventually } from "../support/eventually.ts";
 import type { Client } from "../support/client.ts";
 import { keysOf } from "./harness/state.ts";
 import { isProbe, type Generator, type Probe, type Step } from "./harness/step.ts";
 import { mixedStep } from "./mixed.stream.ts";
 
-/** Steps between two reloads, on average. */
+/** Average number of steps between reloads. */
 const STEPS = 500;
 
-/** Loads all anew, and looks at each key that is there then. */
+/** Reloads the dataset and returns the key count, the reload's reply and the digest of every key. */
 async function reloaded(client: Client, how: "RELOAD" | "LOADAOF"): Promise<string> {
   const done = await client.reply("DEBUG", how);
   const keys = (await keysOf(client)).toSorted(Buffer.compare);
@@ -19,7 +20,7 @@ async function reloaded(client: Client, how: "RELOAD" | "LOADAOF"): Promise<stri
 
 const FROM_DUMP: Probe = { name: "DEBUG RELOAD", find: (client) => reloaded(client, "RELOAD") };
 
-/** The first one turns the file on, and it stays on. */
+/** Reloads from the AOF. The first use enables appendonly, which then stays on. */
 const FROM_AOF: Probe = {
   name: "DEBUG LOADAOF",
   find: async (client) => {
@@ -31,12 +32,16 @@ const FROM_AOF: Probe = {
   },
 };
 
-/** A hash that was a table and is small enough for a listpack when it is loaded has its fields there in any order. */
+/**
+ * Returns true if the step checks element order. A hashtable-encoded hash that is small enough is reloaded as
+ * a listpack, with its fields in unspecified order.
+ */
 const isAboutOrder = (step: Step): boolean => isProbe(step) && step.name.endsWith("in order");
 
 /**
- * For a write of BITFIELD redis-server makes room in the string first. If the write then fails for its overflow, the string
- * stays longer, and the log does not say so. In a transaction it may be, too.
+ * Returns true if the step, which may be a transaction, contains BITFIELD with OVERFLOW FAIL. redis-server
+ * grows the string before the write. If the write then overflows, the string stays longer, but the change is
+ * not written to the AOF.
  */
 const isUnlogged = (step: Step): boolean =>
   /bitfield .*fail/is.test(isProbe(step) ? step.name : step.args.map(String).join(" "));
@@ -50,6 +55,7 @@ function reloadedBy(reload: Probe, isLeftOut: (step: Step) => boolean): Generato
   };
 }
 
-// Not both in one stream: after DEBUG RELOAD our append-only file has a new base, and redis-server's goes on.
+// The two kinds of reload are not mixed: after DEBUG RELOAD slotmesh writes a new AOF base file, while
+// redis-server keeps appending.
 export const fromDumpStep = reloadedBy(FROM_DUMP, isAboutOrder);
 export const fromAofStep = reloadedBy(FROM_AOF, (step) => isAboutOrder(step) || isUnlogged(step));

@@ -1,4 +1,5 @@
-// Data that is loaded again in the midst of a stream, against redis-server: see reloaded.stream.ts.
+// Compares slotmesh with redis-server on random commands interrupted by RDB or AOF reloads. See
+// reloaded.stream.ts.
 import { conformance } from "./harness/conformance.ts";
 import { fromAofStep, fromDumpStep } from "./reloaded.stream.ts";
 

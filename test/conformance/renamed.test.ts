@@ -1,4 +1,5 @@
-// `rename-command`, beside redis-server: what clients, monitors and replicas see of a command called by another name.
+// Compares `rename-command` with redis-server's: how a renamed command appears to clients, monitors and
+// replicas.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -12,7 +13,7 @@ const config = [
   "rename-command GET fetch",
   'rename-command del ""',
   "rename-command Client KLIENT",
-  "rename-command UNLINK del", // its own name is free by then
+  "rename-command UNLINK del", // the name "del" is free, because DEL was disabled above
   'rename-command CONFIG "cfg \\xff"',
   'rename-command EXPIRE ""',
   "rename-command INCRBYFLOAT more",
@@ -31,7 +32,7 @@ beforeAll(async () => {
   parties = await Promise.all(servers.map((server) => listenToStream(scope, server)));
 }, 60_000);
 
-/** What both said to the same. */
+/** Runs `dialogue` against both servers, asserts that the results are equal, and returns the result. */
 async function same<T>(dialogue: (party: StreamListener) => Promise<T>): Promise<T> {
   const [wanted, got] = await Promise.all(parties.map(dialogue));
   expect(got).toEqual(wanted);

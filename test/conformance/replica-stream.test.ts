@@ -1,5 +1,5 @@
-// What replicas are told, byte for byte: the same requests to redis-server and to ours, each with a replica of the test's
-// making that only listens.
+// Compares the replication stream with redis-server's, byte by byte. Both servers receive the same requests,
+// and each has a fake replica that only records the stream.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -7,7 +7,10 @@ import { startRedis, startSubject } from "../support/servers.ts";
 import { listenToStream, type StreamListener } from "../support/stream-listener.ts";
 
 const scope = fileScope();
-/** Far in the future, so that both tell the same time. */
+/**
+ * Absolute expiry time far in the future, in Unix milliseconds. Both servers propagate the same timestamp for
+ * it.
+ */
 const AT = 4_000_000_000_000;
 const SHORT_MS = 20;
 
@@ -23,7 +26,7 @@ beforeAll(async () => {
   }
 }, 60_000);
 
-/** A line that is `~` lets the time of keys with a short life pass. */
+/** Requests separated by "; ". `~` waits until keys with a TTL of `SHORT_MS` have expired. */
 const scripts = [
   "MULTI; SET a 1; GET a; EXEC",
   "MULTI; GET a; EXEC",
@@ -64,7 +67,7 @@ const scripts = [
   ].map((store) => `SET d 1 PX ${SHORT_MS}; ~; ${store}; SET d 1; ${store}; ${store}`),
 ];
 
-/** Lives that are told as points of time differ from one server to the other. */
+/** Masks the timestamps of relative TTLs. Each server converts them to PXAT using its own clock. */
 const withoutTimes = (told: string): string =>
   told.replace(/PXAT\r\n\$13\r\n1\d{12}/g, "PXAT\r\n$13\r\n(soon)");
 
@@ -80,7 +83,7 @@ test.each(scripts)("%s", async (script) => {
     await client.reply("FLUSHALL");
     await next();
   }
-  // RANDOMKEY meets expired keys in any order.
+  // RANDOMKEY deletes expired keys in random order.
   const [expected, found] = told.map((text) =>
     script.endsWith("RANDOMKEY") ? text.split("\r\n").toSorted() : text.split("\r\n"),
   );

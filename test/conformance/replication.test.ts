@@ -1,4 +1,4 @@
-// The words of replication against redis-server: REPLCONF, PSYNC, REPLICAOF, ROLE, WAIT and the lines of INFO.
+// Compares the replies of REPLCONF, PSYNC, REPLICAOF, ROLE, WAIT and INFO replication with redis-server's.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -77,7 +77,7 @@ describe("while nobody follows anybody", () => {
 });
 
 test("while they follow one master, they tell the same of it, and it of them", async () => {
-  // No PING may come to one of them before it comes to the other.
+  // Disable periodic PINGs: one could reach the replicas at different times and make their offsets differ.
   const masterServer = await startRedis(scope, {
     "repl-diskless-sync-delay": 0,
     "repl-ping-replica-period": 3600,
@@ -122,7 +122,8 @@ test("while they follow one master, they tell the same of it, and it of them", a
   await expectEqual("WAIT", 1, 1);
   await expectEqual("GET", "a");
 
-  // The master goes away: both wait for it, then turn to nobody, then to a port where nobody is.
+  // Kill the master. Compare the replicas while the link is down, after promotion, and with an unreachable
+  // new master.
   await masterServer.stop("SIGKILL");
   for (const client of [judge, subject]) {
     await eventually(

@@ -1,5 +1,6 @@
-// Which arguments a request is routed by, of whole and of malformed ones: a node that does not own one slot says whether
-// it found a key of it, and whether it found keys of several slots. Inside MULTI nothing but that is looked at.
+// Compares key extraction for cluster routing with redis-server's, for valid and malformed requests. Each
+// node owns all slots but one, so its reply shows whether it found a key in that slot or keys in several
+// slots. The requests are sent inside MULTI, where they are routed but not executed.
 import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../support/random.ts";
 import { judged } from "./harness/conformance.ts";
@@ -34,7 +35,7 @@ async function expectSameReplies(requests: readonly Words[]): Promise<void> {
 const expectSameRoutes = (requests: readonly Words[]): Promise<void> =>
   expectSameReplies(requests.flatMap((words) => [["MULTI"], words, ["DISCARD"]]));
 
-/** Of the slot nobody owns, and of two others. */
+/** Keys in the unassigned slot and in two other slots. */
 const KEYS = ["{b}1", "{b}2", "{a}1", "{a}2", "{c}1"] as const;
 const OPTIONS = [
   "STORE", "storedist", "STREAMS", "GROUP", "COUNT", "BLOCK", "NOACK", "LIMIT", "GET", "BY", "KEYS", "COPY", "AUTH", "AUTH2",
@@ -64,7 +65,10 @@ const word = (random: Random): string =>
 
 const rows = judgedRows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
 
-/** Requests of any words, of every command that has keys. @param before what each begins with */
+/**
+ * Generates requests with random arguments for every command that takes keys.
+ * @param before arguments to prepend to each request
+ */
 function anyRequests(random: Random, ...before: Words): readonly Words[] {
   return rows.flatMap(({ fullName, command }) => {
     const name = fullName.split("|");

@@ -1,4 +1,5 @@
-// Scripts on a node of a cluster, beside redis-server: which keys they may use. Both nodes own every slot but one.
+// Compares with redis-server which keys a script may access in cluster mode. Both nodes own all slots but
+// one.
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import type { Argument } from "../support/resp.ts";
@@ -7,7 +8,7 @@ import { judged } from "./harness/conformance.ts";
 const pair = judged("cluster");
 const clients: Client[] = [];
 
-/** The slot of key `a`. */
+/** The unassigned slot, which key `a` hashes to. */
 const ELSEWHERE = 15495;
 
 beforeAll(async () => {

@@ -1,5 +1,6 @@
-// What scripts and functions declare of themselves decides whether they may run, beside redis-server: on a replica, without a
-// master, with too few replicas, without memory, and while clients are paused.
+// Compares with redis-server how script and function flags (no-writes, allow-oom, allow-stale) decide whether
+// a script may run: on a replica, on a stale replica, with too few replicas, over maxmemory, and during
+// CLIENT PAUSE.
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import type { Argument } from "../support/resp.ts";
@@ -22,7 +23,9 @@ const BODIES = { reads: "return redis.call('get', 'k')", writes: "return redis.c
 const textOf = (flags: string | undefined, body: string): string =>
   flags === undefined ? body : `#!lua${flags === "" ? "" : ` flags=${flags}`}\n${body}`;
 
-/** Each of both bodies with each declaration, in every way that a client can have it run. */
+/**
+ * Every combination of script body, flags and calling command (EVAL, EVALSHA, FCALL and their _RO variants).
+ */
 const requests: (readonly Argument[])[] = [];
 const library: string[] = ["#!lua name=declared"];
 
@@ -91,7 +94,8 @@ test("while writes are paused", async () => {
       await client.ok("CLIENT", "PAUSE", 60_000, "WRITE");
       const senders = await Promise.all(requests.map(() => server.connect()));
       const replies = senders.map((sender, n) => sender.reply(...requests[n]!));
-      // Whoever has not been answered when all have been read waits.
+      // These round trips give the server time to read every request. A client that still has no reply is
+      // paused.
       for (let n = 0; n < 50; n++) await client.text("PING");
       const waits = senders.map((sender) => sender.received.length === 0);
       await client.ok("CLIENT", "UNPAUSE");

@@ -1,5 +1,5 @@
-// What others see of scripts: replicas, clients that watch, cache or wait for keys, monitors and statistics. The same dialogues with
-// redis-server and with ours.
+// Compares the side effects of scripts with redis-server's: replication, WATCH, blocked clients, keyspace
+// notifications, client tracking, MONITOR, the slow log and statistics.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -11,7 +11,7 @@ import type { Party, Words } from "./harness/party.ts";
 
 const SETS = "redis.call('set','a',1) redis.call('set','b',2)";
 
-/** One script, without spaces between words that are split here: `EVAL` takes no keys unless they are told. */
+/** Builds an EVAL request for a script and its keys. */
 const run = (script: string, ...keys: string[]): Words => ["EVAL", script, String(keys.length), ...keys];
 
 describe("replicas are told", () => {
@@ -209,7 +209,7 @@ describe("time", () => {
       Number(
         new RegExp(`cmdstat_${name}:.*?usec=(\\d+)`).exec(await client.text("INFO", "commandstats"))![1],
       );
-    // A busy machine may hold the process up just while the command runs.
+    // Retry, because a busy machine can deschedule the process while GET runs.
     const isToldApart = async (): Promise<boolean> => {
       await client.ok("CONFIG", "RESETSTAT");
       await client.ask("EVAL", `${work} redis.call('get', KEYS[1]) ${work}`, 1, "a");

@@ -1,5 +1,5 @@
-// Scripts beside redis-server: each runs on both, one after the other with the same keys, and every byte of the reply must be the
-// same, in RESP2 and in RESP3.
+// Compares EVAL, EVALSHA and SCRIPT with redis-server's. The scripts run in order on both servers and share
+// one keyspace. Every reply must be byte-identical, in RESP2 and in RESP3.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
@@ -21,7 +21,7 @@ beforeAll(async () => {
   }
 }, 60_000);
 
-/** Both give the same bytes to clients of both versions. */
+/** Asserts that both servers reply with the same bytes, in RESP2 and in RESP3. */
 async function same(...request: Argument[]): Promise<void> {
   for (const { judge, subject } of clients) {
     const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
@@ -29,7 +29,7 @@ async function same(...request: Argument[]): Promise<void> {
   }
 }
 
-/** A script a line; `\n` and `\0` stand for those characters. */
+/** One script per line. `\n` and `\0` are escapes for newline and NUL. */
 const lines = readFileSync(`${import.meta.dir}/scripts.txt`, "utf8")
   .trimEnd()
   .split("\n");

@@ -1,4 +1,5 @@
-// The server family: directives, the data as a whole, memory, the slow log, what INFO shows.
+// Compares slotmesh with redis-server on random server commands: CONFIG, INFO, FLUSHALL, MEMORY, SLOWLOG,
+// DEBUG, LATENCY and others.
 import type { Client } from "../support/client.ts";
 import { Random } from "../support/random.ts";
 import { plain, type Argument, type Reply } from "../support/resp.ts";
@@ -7,8 +8,10 @@ import { sameBytes, sameObject, sameShape } from "./harness/compare.ts";
 import type { Compare, Step } from "./harness/step.ts";
 import { integer, key, mangle, mixCase, value } from "./harness/values.ts";
 
-/** Directives whose defaults, ranges and texts are Redis's, and which may be set while the stream runs. Not cluster-announce-ip:
- * of its values we refuse those nodes.conf cannot hold. */
+/**
+ * Directives that have Redis's defaults, ranges and error messages, and that can be changed during the test.
+ * cluster-announce-ip is excluded, because slotmesh rejects values that nodes.conf cannot store.
+ */
 const DIRECTIVES = [
   "timeout", "tcp-keepalive", "hz", "active-expire-effort", "slowlog-max-len", "slowlog-log-slower-than", "loglevel",
   "latency-tracking", "latency-tracking-info-percentiles", "repl-backlog-ttl", "repl-timeout", "repl-backlog-size",
@@ -20,7 +23,7 @@ const DIRECTIVES = [
   "client-output-buffer-limit", "client-query-buffer-limit", "proto-max-bulk-len", "maxclients", "protected-mode",
 ] as const; // prettier-ignore
 
-/** Values that are wrong, or right, for some directive. */
+/** A mix of valid and invalid directive values. */
 const VALUES = [
   "", "yes", "NO", "maybe", "0", "1", "10", "-1", "500", "65536", "99999", "1.5", "0x10", "010", " 1", "1kb", "2MB",
   "1 gb", "3k", "5%", "9223372036854775807", "9223372036854775808", "-9223372036854775809", "notice", "DEBUG", "ip",
@@ -28,7 +31,7 @@ const VALUES = [
   "normal 1", "master 1 1 1", "normal -1 0 0", "a_b", "node-1.example",
 ] as const; // prettier-ignore
 
-/** maxclients, timeouts and limits so low that they would end the connection that asks. */
+/** Directives that could disconnect the test's own client. They are only given invalid values. */
 const DANGEROUS = new Set([
   "timeout",
   "maxclients",
@@ -38,7 +41,7 @@ const DANGEROUS = new Set([
 ]);
 const SAFE_FOR_DANGEROUS = ["maybe", "-1", "1.5", "x", "9223372036854775808"] as const;
 
-/** The same pairs in any order, in a map or in a flat list. */
+/** Requires the same name-value pairs in any order, as a RESP3 map or a flat RESP2 array. */
 const samePairs: Compare = (theirs, ours) => {
   const [a, b] = [pairsOf(theirs), pairsOf(ours)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
@@ -53,13 +56,16 @@ function pairsOf({ value: reply }: Reply): string | undefined {
   return JSON.stringify(pairs.map((pair) => JSON.stringify(pair)).toSorted());
 }
 
-/** Redis takes an address no line could hold, and then cannot read its own nodes.conf; ours refuses it. */
+/**
+ * Returns the values to try for a directive. Redis accepts an announced IP address that contains a space, and
+ * slotmesh rejects it.
+ */
 const possible = (name: string): readonly string[] =>
   name.endsWith("-announce-ip") ? VALUES.filter((text) => !text.includes(" ")) : VALUES;
 
 function setting(random: Random): [string, string] {
   const name = random.pick(DIRECTIVES);
-  // The limits of this very connection stay far above what the stream sends.
+  // Avoid small output buffer limits for normal clients, which would disconnect the test's own client.
   const limits =
     name === "client-output-buffer-limit"
       ? VALUES.filter((text) => !/normal -?[1-9]/.test(text))
@@ -81,7 +87,7 @@ function configStep(random: Random): readonly [readonly Argument[], Compare?] {
   ]); // prettier-ignore
 }
 
-/** The names of INFO's sections, in their order. */
+/** Returns a step that compares the section headers of INFO, in order. */
 function sections(...asked: string[]): Step {
   return {
     name: `INFO ${asked.join(" ")}`,
@@ -121,7 +127,10 @@ function serverStep(random: Random): Step {
   return { args: sent, ...(compare === undefined ? {} : { compare }) };
 }
 
-/** SHUTDOWN without its wrong words would end both servers; LATENCY HISTOGRAM without any tells real times. */
+/**
+ * Randomly corrupts a request, except for commands where that is unsafe. For example, SHUTDOWN could lose its
+ * invalid arguments and stop both servers, and LATENCY HISTOGRAM without arguments reports real timings.
+ */
 function mangleUnlessDeadly(random: Random, args: readonly Argument[]): readonly Argument[] {
   const kept = ["SHUTDOWN", "CONFIG", "MEMORY", "SLOWLOG", "DEBUG", "LATENCY"];
   return kept.includes(String(args[0])) ? args : mangle(random, args);

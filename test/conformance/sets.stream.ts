@@ -1,5 +1,5 @@
-// Sets: every command with every option, on few keys and few members, integers and text mixed, with limits of the
-// intset so low that sets outgrow it all the time.
+// Generates random set commands with all their options, on a few keys with a mix of integer and string
+// members. set-max-intset-entries is often low, so sets frequently convert from intset to hashtable.
 import type { Client } from "../support/client.ts";
 import type { Random } from "../support/random.ts";
 import { type Argument, plain, type Value } from "../support/resp.ts";
@@ -10,7 +10,10 @@ import { integer, key as anyKey, mangle, mixCase, value } from "./harness/values
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-/** Mostly one of a few of one slot, so that sets meet each other, and other types. */
+/**
+ * Usually returns one of five keys in the same slot, so that multi-key commands combine existing sets. Other
+ * keys may be missing or have another type.
+ */
 const key = (random: Random): Argument =>
   random.chance(0.85) ? `{s}${random.below(5)}` : random.chance(0.3) ? "{s}missing" : anyKey(random);
 
@@ -39,7 +42,7 @@ function member(random: Random): Argument {
 const members = (random: Random): Argument[] =>
   Array.from({ length: random.pick([1, 1, 2, 3, 6, 12]) }, () => member(random));
 
-/** About as many integers as an intset has at most. */
+/** Returns about as many integers as an intset can hold, for set-max-intset-entries 8 or 512. */
 function manyIntegers(random: Random): Argument[] {
   const first = random.pick([0, 32_700, -(2 ** 31) - 4]);
   return Array.from({ length: random.pick([7, 8, 9, 511, 512, 513]) }, (_, i) => String(first + i));
@@ -54,7 +57,10 @@ async function membersOf(client: Client, name: Argument): Promise<string[]> {
   return texts((await client.reply("SMEMBERS", name)).value).toSorted();
 }
 
-/** All a set is, in its order where it has one. */
+/**
+ * Returns a probe that compares a set's encoding and members. The order of members is compared only for an
+ * intset.
+ */
 function wholeSet(random: Random): Probe {
   const name = key(random);
   return {
@@ -68,13 +74,16 @@ function wholeSet(random: Random): Probe {
   };
 }
 
-/** Whether an intset can hold it: an integer of 64 bits as it is written. */
+/** Returns true if an intset can store the member, that is, if it is a 64-bit integer in canonical form. */
 const isInteger = (text: string): boolean =>
   /^-?\d{1,19}$/.test(text) && String(BigInt.asIntN(64, BigInt(text))) === text;
 
 const TAKEN = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "9223372036854775807"] as const;
 
-/** What SPOP takes is chance; that it was there, comes once and is gone is not. Afterwards all is as it was before. */
+/**
+ * Returns a probe for SPOP. The popped members are random, so the probe checks only that they were in the
+ * set, are distinct and were removed. It then restores the set's members.
+ */
 function pop(random: Random): Probe {
   const name = `{s}${random.below(5)}`;
   const count = random.chance(0.25) ? [] : [random.pick(TAKEN)];
@@ -87,7 +96,8 @@ function pop(random: Random): Probe {
       const popped = taken.kind === "bulk" ? [taken.bytes.toString("latin1")] : texts(taken);
       const after = await membersOf(client, name);
       const isRight = JSON.stringify([...popped, ...after].toSorted()) === JSON.stringify(before);
-      // Which members stay decides the encoding, unless they are all of one kind.
+      // If the set mixes integers and strings, the encoding depends on which members remain, so it is not
+      // compared.
       const isMixed = new Set(before.map(isInteger)).size > 1;
       const encoding = isMixed ? "" : plain((await client.reply("OBJECT", "ENCODING", name)).value);
       if (before.length > 0) {
@@ -119,7 +129,7 @@ function draw(random: Random): Probe {
 
 const PATTERNS = ["*", "m*", "?", "1*", "[0-5]", "[^m]*", "", "m[3-7]", "\\m*", "[", "*\u00ff*"] as const;
 
-/** A whole SSCAN: what it shows in the end. */
+/** Returns a probe that runs a full SSCAN iteration and compares the members found. */
 function walk(random: Random): Probe {
   const name = key(random);
   const options = random.weighted<readonly string[]>([
@@ -173,7 +183,10 @@ function scanOnce(random: Random): readonly Argument[] {
   return ["SSCAN", key(random), cursor, ...options];
 }
 
-/** How much of a table one step shows is its own affair. */
+/**
+ * Accepts any two successful SSCAN replies, because the members returned by one call depend on the hash
+ * table. Errors must be identical.
+ */
 const sameOutcome: Compare = (theirs, ours) =>
   theirs.value.kind === "array" && ours.value.kind === "array" ? undefined : sameBytes(theirs, ours);
 
@@ -217,7 +230,7 @@ export function setStep(random: Random, mode: Mode): Step {
     [2, () => [["RENAME", `{s}${random.below(5)}`, `{s}${random.below(5)}`]]],
     [2, () => [["CONFIG", "SET", "set-max-intset-entries", random.pick(["0", "1", "3", "8", "8", "512"])]]],
   ]); // prettier-ignore
-  // A misspelt SPOP would pop by chance.
+  // Do not mangle SPOP: the result could be a valid request that pops different members on each server.
   if (args[0] === "CONFIG" || args[0] === "SPOP") return { args };
   return { args: mangle(random, args), ...(compare === undefined ? {} : { compare }) };
 }

@@ -1,4 +1,4 @@
-// Sets against redis-server: see sets.stream.ts.
+// Compares slotmesh with redis-server on random set commands. See sets.stream.ts.
 import { expect, test } from "bun:test";
 import { conformance, judged } from "./harness/conformance.ts";
 import { setStep } from "./sets.stream.ts";
@@ -29,6 +29,6 @@ test("what SPOP leaves of integers is an intset when Redis makes a new set of it
       return replies.filter((_, i) => i % 6 === 5).map(({ raw }) => raw.toString());
     }),
   );
-  expect(new Set(theirs).size).toBe(3); // gone, too
+  expect(new Set(theirs).size).toBe(3); // intset, hashtable and deleted
   expect(ours).toEqual(theirs!);
 });

@@ -1,8 +1,11 @@
-// SORT and SORT_RO over lists, sets and sorted sets, with every option, and weights in strings and hashes that are there,
-// missing, or of another type.
+// Generates random SORT and SORT_RO commands with all their options, on lists, sets and sorted sets. The BY
+// and GET patterns refer to strings and hash fields that exist, are missing, or have the wrong type.
 //
-// Left out, because redis-server goes wrong: numbers out of range. It remembers their error, and refuses numbers in later
-// requests. Left out, because nothing decides their order: a zero byte as an element, which ALPHA takes for the empty text.
+// Not generated:
+// - out-of-range numbers, because redis-server keeps the range error and then rejects valid numbers in later
+//   requests;
+// - an element that is a NUL byte, because ALPHA treats it as equal to the empty string and their order is
+//   unspecified.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { sameCount } from "./harness/compare.ts";
@@ -11,10 +14,16 @@ import { float, integer, mangle, mixCase } from "./harness/values.ts";
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-/** `l` lists, `s` sets, `z` sorted sets, `d` lists that were stored: of one slot, for STORE. */
+/**
+ * Returns a key of one of the given kinds: `l` list, `s` set, `z` sorted set, `d` STORE destination. All keys
+ * share a slot.
+ */
 const key = (random: Random, kinds = "lsz"): string => `{t}${random.pick([...kinds])}${random.below(3)}`;
 
-/** Mostly numbers: one that is none makes a whole collection unsortable by numbers. */
+/**
+ * Usually returns a number, because one non-numeric element makes a numeric sort of the whole collection
+ * fail.
+ */
 function element(random: Random): Argument {
   return random.weighted<Argument>([
     [20, () => String(random.between(-20, 20))],
@@ -26,7 +35,10 @@ function element(random: Random): Argument {
 
 const WORDS = ["x", "w", "Word", "word", "", "10", "9", "ä"] as const;
 
-/** Weights under w_N, words under a_N, hashes under h_N; some of them of the wrong type. */
+/**
+ * Writes or deletes a key used by BY and GET: numbers in w_N, words in a_N, hashes in h_N. Some writes use
+ * the wrong type.
+ */
 function weight(random: Random): Draw {
   const n = random.between(-20, 20);
   return random.weighted<Draw>([
@@ -71,7 +83,9 @@ function gets(random: Random): Argument[] {
   return Array.from({ length: count }, () => [mixCase(random, "get"), random.pick(PATTERNS)]).flat();
 }
 
-/** What makes the order plain: numbers, or words among which none are alike. */
+/**
+ * Returns sort options that give a deterministic order: a numeric sort, or ALPHA on the elements themselves.
+ */
 function order(random: Random): readonly Argument[] {
   const direction = random.pick([[], [], ["DESC"], ["asc"], ["DESC", "ASC", "desc"]]);
   const by = random.weighted<readonly Argument[]>([
@@ -82,7 +96,10 @@ function order(random: Random): readonly Argument[] {
   return random.shuffle([by, direction]).flat();
 }
 
-/** Lists and sorted sets in their own order; what a set shows first is its own affair. */
+/**
+ * Generates a SORT whose BY pattern has no `*`, which skips sorting. Lists and sorted sets keep their order.
+ * A set's order is unspecified.
+ */
 function unsorted(random: Random): Draw {
   const by = ["BY", random.pick(["nosort", "", "w"])];
   const direction = random.pick([[], ["DESC"]]);
@@ -97,7 +114,8 @@ function sortStep(random: Random): Draw {
   return random.weighted<Draw>([
     [10, () => [[command, key(random), ...order(random), ...limit(random), ...gets(random), ...store]]],
     [4, () => unsorted(random)],
-    // Weights alike leave the order open: in lists it stays as it was, when all are shown.
+    // With ALPHA, equal weights do not define an order. A list sorted without LIMIT keeps tied elements in
+    // their original order.
     [2, () => [[command, key(random, "l"), "BY", "a_*", "ALPHA", ...random.pick([[], ["DESC"]])]]],
     [1, () => [["SORT", key(random), "BY", "nosort", "STORE", key(random, "d")]]],
     [1, () => [[command, random.pick(["w_1", "h_1", "nosuch", "{t}none"]), ...order(random), ...store]]],
@@ -114,7 +132,10 @@ function sortStep(random: Random): Draw {
   ]);
 }
 
-/** What comes out of a set first, when nothing sorts it, is each server's own affair. */
+/**
+ * Returns true if the request reads a set without sorting it, in which case the order can differ between
+ * servers.
+ */
 function showsSetUnsorted(args: readonly Argument[]): boolean {
   const words = args.map(String);
   const isOf = (i: number): boolean =>
@@ -137,7 +158,8 @@ export function sortingStep(random: Random, mode: Mode): Step {
     [2, () => [["OBJECT", "ENCODING", key(random, "dlsz")]]],
     [20, () => sortStep(random)],
   ]); // prettier-ignore
-  // A set under another name would not be known for one.
+  // Do not mangle SADD: sets are recognized by their key name, so a set must not be created under another
+  // name.
   const sent = args[0] === "SADD" ? [...args] : mangle(random, args).filter((arg) => String(arg) !== "\0");
   if (showsSetUnsorted(sent)) return { args: sent, compare: sameCount };
   return { args: sent, ...(compare === undefined ? {} : { compare }) };

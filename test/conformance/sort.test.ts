@@ -1,4 +1,4 @@
-// SORT against redis-server: see sort.stream.ts.
+// Compares slotmesh with redis-server on random SORT and SORT_RO commands. See sort.stream.ts.
 import { conformance } from "./harness/conformance.ts";
 import { sortingStep } from "./sort.stream.ts";
 

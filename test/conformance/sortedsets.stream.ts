@@ -1,5 +1,5 @@
-// Sorted sets: every command with every option, on few keys and few members, with limits of the small encoding so low that
-// sorted sets outgrow it all the time.
+// Generates random sorted set commands with all their options, on a few keys and members. The listpack limits
+// are often low, so sorted sets frequently convert to the large encoding.
 import type { Random } from "../support/random.ts";
 import { plain, type Argument, type Reply } from "../support/resp.ts";
 import { sameBytes, sameShape } from "./harness/compare.ts";
@@ -9,10 +9,13 @@ import { integer, key as anyKey, mangle, mixCase } from "./harness/values.ts";
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-/** Keys that share a slot, so that commands of several keys do not fail for that. */
+/** Returns one of six keys in the same slot, so that multi-key commands do not fail with CROSSSLOT. */
 const ownKey = (random: Random): string => `{z}${random.below(6)}`;
 const key = (random: Random): Argument => (random.chance(0.9) ? ownKey(random) : anyKey(random));
-/** Keys of members with one score; of mixed ones, ranges of members are not defined. */
+/**
+ * Returns a key whose members all have the same score. Lexicographic ranges are undefined if the scores
+ * differ.
+ */
 const lexKey = (random: Random): string => `{z}lex${random.below(3)}`;
 
 function member(random: Random): string | Buffer {
@@ -53,7 +56,9 @@ function score(random: Random): string {
 const scored = (random: Random): Argument[] =>
   Array.from({ length: random.pick([1, 1, 1, 2, 3, 5]) }, () => [score(random), member(random)]).flat();
 
-/** About as many members as a small sorted set has at most, or a leaf of the tree of a big one. */
+/**
+ * Returns score-member pairs, about as many as fit in a listpack or in one leaf of the large encoding's tree.
+ */
 const many = (random: Random): Argument[] =>
   Array.from({ length: random.pick([7, 8, 9, 61, 62, 63, 127, 128, 129]) }, (_, i) => [
     score(random),
@@ -115,7 +120,7 @@ const limit = (random: Random): Argument[] =>
 const withScores = (random: Random): Argument[] =>
   random.chance(0.5) ? [mixCase(random, "withscores")] : [];
 
-/** The ends of a range as `kind` has them. */
+/** Returns the two bounds of a range by rank, by score or by member, according to `kind`. */
 function ends(random: Random, kind: string): Argument[] {
   const end = kind === "byscore" ? bound : kind === "bylex" ? lexBound : rank;
   return [end(random), end(random)];
@@ -159,7 +164,7 @@ function popSeveral(random: Random): Draw {
   return [["ZMPOP", numkeys, ...keys, mixCase(random, random.pick(["min", "max"])), ...count]];
 }
 
-/** One of the sorted sets, or a plain set. */
+/** Returns a source key for ZUNION, ZINTER or ZDIFF: usually a sorted set, sometimes a plain set. */
 const input = (random: Random): string => (random.chance(0.8) ? ownKey(random) : `{z}set${random.below(3)}`);
 
 function combine(random: Random): Draw {
@@ -185,14 +190,19 @@ function intersectionSize(random: Random): Draw {
   return [["ZINTERCARD", String(inputs.length), ...inputs, ...options]];
 }
 
-/** All that a whole ZSCAN shows, or its first reply where that is the end or an error. */
+/**
+ * Compares the cursor and the member-score pairs of a ZSCAN reply, ignoring order. Other replies must be
+ * byte-identical.
+ */
 const scanned: Compare = (theirs, ours) => {
   const [a, b] = [shownBy(theirs), shownBy(ours)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
   return a === b ? undefined : "it shows something else";
 };
 
-/** The cursor, then pairs in order; undefined = this is no reply of a scan. */
+/**
+ * Formats a ZSCAN reply as its cursor followed by the sorted pairs. Returns undefined for any other reply.
+ */
 function shownBy({ value }: Reply): string | undefined {
   if (value.kind !== "array" || value.items.length !== 2) return undefined;
   const [cursor, elements] = value.items.map((item) => plain(item));
@@ -212,7 +222,8 @@ function scan(random: Random): Draw {
       : []),
   ];
   const cursor = random.chance(0.95) ? "0" : random.pick(["x", "18446744073709551616", "", " 0", "0x"]);
-  // Tables differ in how much they show at once, unless that is everything.
+  // Partial results depend on the hash table, so scan only with a COUNT that covers everything. Otherwise
+  // send an invalid cursor.
   return options.length === 0 || !String(options[0]).toLowerCase().startsWith("c")
     ? [["ZSCAN", key(random), "x"], scanned]
     : [["ZSCAN", key(random), cursor, ...options], scanned];
@@ -262,14 +273,18 @@ export function sortedSetStep(random: Random): Step {
     [1, () => [["CONFIG", "SET", random.pick(["zset-max-listpack-value", "zset-max-ziplist-value"]), random.pick(["0", "3", "16", "64", "64", "300"])]]],
     [8, () => [["ZADD", lexKey(random), ...members(random).flatMap((name) => ["0", name])]]],
   ]); // prettier-ignore
-  // Members of one score stay so, and scans begin where they can be compared.
+  // Do not mangle CONFIG, ZSCAN or a ZADD to a `lexKey`: scans must stay comparable, and those keys must keep
+  // a single score.
   const isKept = args[0] === "CONFIG" || (args[0] === "ZADD" && String(args[1]).startsWith("{z}lex"));
   if (isKept || compare === scanned) return { args, ...(compare === undefined ? {} : { compare }) };
   const mangled = mangle(random, args);
   return { args: isDefined(mangled) ? mangled : args, ...(compare === undefined ? {} : { compare }) };
 }
 
-/** Whether a request, if it is for a range of members, is for one of a key whose members have one score. */
+/**
+ * Returns false if the request is a lexicographic range on a key whose scores may differ, which has an
+ * undefined result.
+ */
 function isDefined(args: readonly Argument[]): boolean {
   const words = args.map((arg) => String(arg).toLowerCase());
   if (!words[0]?.includes("lex") && !words.includes("bylex")) return true;

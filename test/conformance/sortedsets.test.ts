@@ -1,4 +1,4 @@
-// Sorted sets against redis-server: see sortedsets.stream.ts.
+// Compares slotmesh with redis-server on random sorted set commands. See sortedsets.stream.ts.
 import { conformance } from "./harness/conformance.ts";
 import { sortedSetStep } from "./sortedsets.stream.ts";
 

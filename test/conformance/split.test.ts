@@ -1,11 +1,12 @@
-// The same requests in one write, byte by byte, and cut at random places: a server must not see the difference.
+// Tests that replies do not depend on how requests are split across TCP writes: all in one write, byte by
+// byte, or at random offsets.
 import { describe, expect, test } from "bun:test";
 import { Random, seeded } from "../support/random.ts";
 import { type Argument, encodeRequest } from "../support/resp.ts";
 import { judged } from "./harness/conformance.ts";
 import { integer, key, mangle, value } from "./harness/values.ts";
 
-/** Requests of many shapes, inline ones among them, none of which fails the connection. */
+/** Generates a mix of multibulk and inline requests. None of them causes a protocol error. */
 function requests(random: Random, count: number): Buffer[] {
   return Array.from({ length: count }, () =>
     random.weighted<Buffer>([
@@ -30,7 +31,7 @@ function requests(random: Random, count: number): Buffer[] {
   );
 }
 
-/** Cuts, more of them than a connection would ever see. */
+/** Returns offsets at which to split the input: some at random, plus a run of 60 consecutive offsets. */
 function cuts(random: Random, length: number): number[] {
   const count = random.pick([1, 10, 200]);
   const wide = Array.from({ length: count }, () => random.between(1, length - 1));

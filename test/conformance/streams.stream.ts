@@ -1,4 +1,5 @@
-// Streams: every command with every option, on few keys and few IDs, with listpacks so short that streams have many of them.
+// Generates random stream commands (XADD, XREADGROUP and others) with all their options, on a few keys and
+// IDs. The node size limits are often low, so a stream spans many listpack nodes.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { around, lengthOf, textOf } from "./harness/sizes.ts";
@@ -6,11 +7,14 @@ import { exceptIdle, exceptMoments } from "./harness/moments.ts";
 import type { Probe, Step } from "./harness/step.ts";
 import { integer, key as anyKey, mangle, mixCase } from "./harness/values.ts";
 
-/** Keys that share a slot, so that commands of several keys do not fail for that. */
+/** Returns one of six keys in the same slot, so that multi-key commands do not fail with CROSSSLOT. */
 const ownKey = (random: Random): string => `{x}${random.below(6)}`;
 const key = (random: Random): Argument => (random.chance(0.95) ? ownKey(random) : anyKey(random));
 
-/** Streams whose last ID lies in the future: an ID that the server chooses is the next one, whatever the time. */
+/**
+ * Returns the key of a stream whose last ID is far in the future. XADD with `*` then increments that ID and
+ * does not depend on the clock.
+ */
 const farKey = (random: Random): string => `{x}far${random.below(3)}`;
 const FAR = 9_000_000_000_000;
 
@@ -76,7 +80,7 @@ const COUNTS = [
 const count = (random: Random): Argument[] =>
   random.chance(0.5) ? [mixCase(random, "count"), random.pick(COUNTS)] : [];
 
-/** MAXLEN or MINID with all that may stand around it. */
+/** Returns a MAXLEN or MINID clause, optionally with `=`, `~` and LIMIT. */
 function trimming(random: Random, least: (random: Random) => string): Argument[] {
   const sign = random.pick([[], ["="], ["~"], ["~"]]);
   const limit = random.chance(0.3)
@@ -141,7 +145,7 @@ function setId(random: Random): Argument[] {
     [1, () => ["ENTRIESADDED", "100", "MAXDELETEDID", id(random)]],
     [0.1, () => ["ENTRIESADDED"]],
   ]);
-  // Never back to an ID that was the last before: redis-server 7.0 comes to read memory it has given back.
+  // Never lower the last ID to an earlier value: redis-server 7.0 can then read freed memory.
   return ["XSETID", key(random), random.pick(["60-0", "60-0", "x", "+"]), ...more];
 }
 
@@ -153,7 +157,7 @@ function readGroup(random: Random): Argument[] {
   const ids = keys.map(() =>
     random.weighted<string>([
       [20, () => ">"],
-      [1, () => "18446744073709551615-18446744073709551615"], // the same
+      [1, () => "18446744073709551615-18446744073709551615"], // Redis treats the maximum ID like ">"
       [1, () => "$"],
       [9, () => random.pick(["0", id(random)])],
     ]),
@@ -229,18 +233,24 @@ function pending(random: Random): Argument[] {
   return [...start, ...idle, bound(random, "-"), bound(random, "+"), random.pick(COUNTS), ...whose];
 }
 
-/** Whether an argument has the server choose an ID by its clock; mangled, such a request could begin a stream. */
+/**
+ * Returns true if the request may auto-generate an ID. If mangled, such a request could create a stream with
+ * a clock-based ID.
+ */
 const choosesId = (args: readonly Argument[]): boolean => args.includes("*");
 
-/** Whether a request waits longer than a few milliseconds, or for ever, as a mangled one may. */
+/** Returns true if a mangled request could block for more than a few milliseconds, or forever. */
 const waitsLong = (args: readonly Argument[]): boolean =>
   args.some((arg, i) => /^block$/i.test(String(args[i - 1])) && !["1", "2", "-1", "x"].includes(String(arg)));
 
-/** Whether a request claims what has been pending for some milliseconds, as a mangled one may: by then it has, or has not. */
+/** Returns true if a mangled XCLAIM has a min-idle-time that makes its result depend on timing. */
 const claimsByAge = (args: readonly Argument[]): boolean =>
   /^xclaim$/i.test(String(args[0])) && Number(args[4]) > 0 && !IDLES.some((idle) => idle === args[4]);
 
-/** What tells times, and how such replies are compared. */
+/**
+ * Generates an XPENDING or XINFO request whose reply contains times, with a comparison that ignores those
+ * times.
+ */
 function tellsTimes(random: Random): Step {
   return random.weighted<Step>([
     [3, () => ({ args: pending(random), compare: exceptIdle })],
@@ -250,15 +260,16 @@ function tellsTimes(random: Random): Step {
 }
 
 /**
- * Nodes of other sizes from here on; where they become smaller, all is deleted first. Else redis-server 7.0.15 may crash:
+ * Returns a probe that changes stream-node-max-bytes. If the limit shrinks, the probe runs FLUSHALL first,
+ * because redis-server 7.0.15 can otherwise crash:
  *
- * 1. It begins a node with room for stream-node-max-bytes. The XADD that finds the node full moves it to where there is just
- *    enough room, and remembers only where it was.
- * 2. The new node that this XADD begins may have to grow, and may grow into the very place that the full one has left.
- * 3. XADD then takes it for the full one, which has not changed, and does not tell the stream that the new node has moved. The
- *    stream goes on reading where that was at first, in memory that belongs to somebody else by now.
+ * 1. Redis preallocates each node with stream-node-max-bytes. When XADD finds the node full, it reallocates
+ *    the node to its exact size but keeps the old address in a variable.
+ * 2. The new node that this XADD creates may have to grow, and may be reallocated to that old address.
+ * 3. XADD then concludes that the node pointer is unchanged and does not update it. The stream keeps pointing
+ *    to the new node's first allocation, which has been freed.
  *
- * While nodes begin no smaller than those before them, none can grow into such a place.
+ * This cannot happen as long as new nodes are preallocated at least as large as earlier ones.
  */
 function resized(random: Random): Probe {
   const bytes = random.pick([1, 60, 200, 4096, 4096, 0]);
@@ -303,7 +314,7 @@ export function streamStep(random: Random): Step {
     [0.3, () => ["SET", ownKey(random), "text"]],
     [0.5, () => ["CONFIG", "SET", "stream-node-max-entries", random.pick(["1", "2", "5", "5", "10", "100", "0"])]],
   ]); // prettier-ignore
-  // Mangled, DUMP could name a set, which is in each server's own order.
+  // Do not mangle DUMP: it could then name a set, whose payload has a different member order on each server.
   if (args[0] === "CONFIG" || args[0] === "DUMP" || choosesId(args)) return { args };
   const mangled = mangle(random, args);
   return { args: [choosesId, waitsLong, claimsByAge].some((isLuck) => isLuck(mangled)) ? args : mangled };

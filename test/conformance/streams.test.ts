@@ -1,4 +1,4 @@
-// Streams against redis-server: see streams.stream.ts.
+// Compares slotmesh with redis-server on random stream commands. See streams.stream.ts.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { startSlotmesh } from "../support/servers.ts";

@@ -1,4 +1,5 @@
-// Strings: every command with every option, on few keys, so that encodings, expiries and edges meet each other.
+// Generates random string commands with all their options. The keys are few, so that encodings, TTLs and edge
+// cases interact.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { near } from "./harness/compare.ts";
@@ -8,13 +9,13 @@ import { farSeconds, float, integer, key, keys, mangle, mixCase, value } from ".
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-/** Times that are refused by all commands or by some. None would fall due within the stream. */
+/** Expiry times that some or all commands reject. If accepted, none expires partway through the test. */
 const BAD_TIMES = [
   "0", "-1", "-5000", "abc", "", "1.5", " 100000", "9223372036854775807", "9223372036854775", "9223372036854776",
   "-9223372036854775808", "9223372036854775808", "99999999999999999999",
 ] as const; // prettier-ignore
 
-/** An expiry as SET and GETEX take it. */
+/** Returns an EX, PX, EXAT or PXAT option for SET or GETEX. */
 function expiry(random: Random): readonly Argument[] {
   const seconds = farSeconds(random);
   const word = random.pick(["EX", "PX", "EXAT", "PXAT"]);
@@ -57,7 +58,10 @@ function getexOptions(random: Random): readonly Argument[] {
   ]);
 }
 
-/** A place in a string; those at which SETRANGE would make one of megabytes are left out: they are too far even for one byte. */
+/**
+ * Returns a string offset. Large offsets exceed the maximum string length, so SETRANGE never creates a value
+ * of many megabytes.
+ */
 function offset(random: Random): string {
   return random.weighted([
     [6, () => String(random.between(-20, 120))],

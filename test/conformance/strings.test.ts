@@ -1,4 +1,5 @@
-// Strings against redis-server: see strings.stream.ts.
+// Compares slotmesh with redis-server on random string commands (see strings.stream.ts) and on string size
+// limits.
 import { describe, expect, test } from "bun:test";
 import { conformance, judged } from "./harness/conformance.ts";
 import { stringStep } from "./strings.stream.ts";

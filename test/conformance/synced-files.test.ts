@@ -1,5 +1,6 @@
-// The file that a master's copy leaves with its replica: it is what a replica comes back with that was killed, and whose master
-// is gone.
+// Tests which dump.rdb a replica has on disk after a full sync, depending on rdb-del-sync-files and
+// repl-diskless-load. The replica is killed and restarted without its master, so it has only the keys in that
+// file.
 import { describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -21,7 +22,7 @@ const servers: readonly [string, Start][] = [
   ],
 ];
 
-/** Keys of the file: the master's, those the replica had saved before, or none since there is no file. */
+/** Contents of dump.rdb after the sync: the master's data, the replica's earlier save, or no file. */
 type Left = "copy" | "older" | "none";
 const COUNTS: Readonly<Record<Left, number>> = { copy: KEYS, older: 1, none: 0 };
 
@@ -55,7 +56,7 @@ describe.each(servers)("%s", (_name, start) => {
     }
 
     await attachReplica(replica, master);
-    // One that is being written when the link is up has another name yet.
+    // The RDB file can still have its temporary name when the link comes up.
     const isWritten = (): boolean => !readdirSync(replica.dir).some((name) => /temp-|\.tmp-/.test(name));
     await eventually(isWritten, 10_000, "no file is being written");
     const path = join(replica.dir, "dump.rdb");

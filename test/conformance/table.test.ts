@@ -1,5 +1,5 @@
-// The table at work in a running server: names in any case, wrong numbers of arguments for every command, unknown names,
-// and COMMAND about what both servers have.
+// Compares command lookup with redis-server's: case-insensitive names, arity errors for every command,
+// unknown names, and COMMAND INFO and GETKEYS for the commands that both servers have.
 import { commandTable } from "../../src/commands/families.ts";
 import type { Row } from "../../src/commands/table.ts";
 import type { Random } from "../support/random.ts";
@@ -10,7 +10,7 @@ import type { Step } from "./harness/step.ts";
 import { mixCase, value } from "./harness/values.ts";
 
 const leaves = judgedRows.filter((row) => row.subcommands.length === 0);
-/** Rows with a length they refuse: those of arity -1 take any. */
+/** Commands that reject some number of arguments. A command with arity -1 accepts any number. */
 const refusing = leaves.filter(({ id, fullName }) => {
   const shortest = fullName.split("|").length;
   return commandTable.arity[id]! > 0 || !commandTable.acceptsCount(id, shortest);
@@ -21,7 +21,7 @@ const wordsOf = (random: Random, row: Row): string[] => mixCase(random, row.full
 const values = (random: Random, count: number): Argument[] =>
   Array.from({ length: count }, () => value(random));
 
-/** A request the row's arity refuses, so that nothing runs. */
+/** Generates a request with the wrong number of arguments, so that the command is never executed. */
 function wrongLength(random: Random): readonly Argument[] {
   const { id, fullName } = random.pick(refusing);
   const name = mixCase(random, fullName).split("|");
@@ -36,7 +36,10 @@ function about(random: Random): readonly Argument[] {
   return ["COMMAND", mixCase(random, form), ...name, ...values(random, random.below(6))];
 }
 
-/** No zero byte behind a name: redis-server takes such for the command it ran last, and for no command otherwise. */
+/**
+ * Suffixes that turn a command name into an unknown name. NUL is excluded: redis-server accepts a name
+ * followed by NUL if it matches the client's previous command, and rejects it otherwise.
+ */
 const tails = ["x", "|", " ", "\x01"];
 
 function step(random: Random): Step {

@@ -1,5 +1,6 @@
-// Every command that writes, over values just below, at and above every size at which a value is kept in another form,
-// beside redis-server. SLOTMESH_STEPS says how many scripts are run of each type, in place of the usual ones.
+// Compares write commands with redis-server's on values just below, at and just above each size at which the
+// encoding changes. A script is a short sequence of requests that builds such a value, runs one command on it
+// and reads it back. SLOTMESH_STEPS overrides the number of scripts per data type.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { fileScope } from "../support/cleanup.ts";
@@ -15,7 +16,10 @@ import { sortedSets } from "./thresholds/sortedsets.ts";
 import { streams } from "./thresholds/streams.ts";
 import { strings } from "./thresholds/strings.ts";
 
-/** So many scripts that every command meets every size at least once. */
+/**
+ * Script generator and script count per data type. Each count is large enough to run every command at every
+ * size.
+ */
 const WALKS: readonly (readonly [walk: Walk, scripts: number])[] = [
   [lists, 900],
   [hashes, 400],
@@ -27,7 +31,7 @@ const WALKS: readonly (readonly [walk: Walk, scripts: number])[] = [
   [keys, 500],
 ];
 
-/** Scripts drawn at a time: their arguments can be long. */
+/** Number of scripts generated per batch. This limits memory use, because arguments can be large. */
 const DRAWN = 500;
 const RARE = 0.04;
 const SCRIPT_MS = 200;
@@ -46,7 +50,7 @@ test("every command that writes is in a walk", () => {
     .filter(({ command }) => command.flags.includes("write"))
     .map(({ fullName }) => fullName)
     .filter((name) => !walked.has(name));
-  expect(missing).toEqual(["migrate"]); // which wants another server: openslots/digest.test.ts moves values of all sizes
+  expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: openslots/digest.test.ts migrates values of all sizes
 });
 
 for (const [walk, usual] of WALKS) {
@@ -73,7 +77,7 @@ for (const [walk, usual] of WALKS) {
   );
 }
 
-/** Every command with every size, again and again, each time in another order. */
+/** Yields every combination of command and size endlessly, in a new random order on each pass. */
 function* pairsOf(
   random: Random,
   { commands, sizes }: Walk,
@@ -84,7 +88,10 @@ function* pairsOf(
   }
 }
 
-/** A list of one listpack in its entry, of one byte more than is meant to be there, or a few. */
+/**
+ * Fixed cases: LREM on a single-listpack list whose size is around the limit for storing it inline in its
+ * keyspace entry.
+ */
 const KNOWN: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
   ...Object.fromEntries(
     [1014, 1015, 1016].map((size) => [

@@ -1,5 +1,6 @@
-// What counts as a change: commands that touch keys, many of them without changing anything, with redis-server and with
-// ours. Who watches each key, who caches it, who listens to all keys and who is notified must be told the same.
+// Compares with redis-server which commands count as modifying a key. Many of the commands below are no-ops.
+// WATCH, client tracking (default and BCAST mode) and keyspace notifications must all react in the same way
+// on both servers.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { printable } from "../support/resp.ts";
@@ -9,7 +10,8 @@ import type { Words } from "./harness/party.ts";
 
 const pair = judged("alone");
 
-// Keys die where they are looked at. Found by chance before, they would be told of together with what was told last.
+// Disable active expiry, so that keys expire only on access. Otherwise an expiry could be reported at a
+// different point on each server.
 beforeAll(async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const client = await server.connect();
@@ -20,7 +22,10 @@ beforeAll(async () => {
 
 const all = (lines: string): Words[] => lines.split(/\s*[\n;]\s*/).map((line) => line.split(" ").map((word) => (word === '""' ? "" : word))); // prettier-ignore
 
-/** What is there before each command: strings, one of which expires, lists, hashes, sets, sorted sets, a stream with a group. `q` is free. */
+/**
+ * Requests that create the keys before each command: strings (one with a TTL), lists, a hash, sets, sorted
+ * sets, a HyperLogLog and a stream with a consumer group. Key `q` does not exist.
+ */
 const THERE = all(
   "SET t v; SET i 5; SET e v EX 100000; RPUSH l a b a; RPUSH m x; HSET h f 1 g x; SADD s a b; SADD d a; SADD n 3 1 2; ZADD z 1 a 2 b; ZADD y 1 a; PFADD p a; XADD x 1-1 f v; XADD x 2-1 f v; XADD x 3-1 f v; XGROUP CREATE x g 0; XREADGROUP GROUP g c COUNT 1 STREAMS x >",
 );
@@ -129,5 +134,5 @@ test("every command that writes is among them", () => {
     .filter(({ command }) => command.flags.includes("write"))
     .map(({ fullName }) => fullName)
     .filter((name) => !named.has(name));
-  expect(missing).toEqual(["migrate"]); // which wants another server: openslots/migrate.test.ts
+  expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: see openslots/migrate.test.ts
 });

@@ -1,5 +1,5 @@
-// Client-side caching on nodes that are not alone: what a master sends, a copy of its data, and a slot that moves away
-// change what clients of this node have cached.
+// Tests client-side caching with several nodes. Replicated writes, a full sync and the loss of a slot must
+// invalidate the keys that a node's clients have cached.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -10,7 +10,10 @@ import { Party } from "./harness/party.ts";
 
 const scope = fileScope();
 
-/** The dialogue with two servers of each kind; both kinds must have told the same. */
+/**
+ * Runs `dialogue` on two redis-server nodes and then on two slotmesh nodes, and asserts that the results are
+ * equal.
+ */
 async function same(flags: Flags, dialogue: (a: Server, b: Server) => Promise<unknown>): Promise<void> {
   const heard: unknown[] = [];
   for (const start of [startRedis, startSubject]) {
@@ -32,7 +35,7 @@ test("clients of a replica are told of a new copy, of its master's writes and of
     const witness = await replica.connect();
     await eventually(async () => (await witness.ask("GET", "k")) === "theirs", 20_000, "the copy is there");
     await party.say("reader", ["MGET", "k", "l", "e"]);
-    // Each write has arrived before the next is made: where they arrive together is not the point here.
+    // Wait until each write is replicated before sending the next, so that the replica does not batch them.
     const writes = [
       ["SET", "k", "2"],
       ["MSET", "l", "3", "k", "3"],
@@ -44,13 +47,14 @@ test("clients of a replica are told of a new copy, of its master's writes and of
       await party.say("reader", ["MGET", "k", "l", "e"]);
       await writer.ok(...write);
       await untilCaughtUp(writer, witness);
-      if (write[1] === "e") await party.holds(2); // it has died there too
+      if (write[1] === "e") await party.holds(2); // wait until "e" has expired on the replica too
     }
     witness.close();
     return party.heard();
   }));
 
-// redis-server 7.0 says nothing of these, and its clients go on reading what they have cached; later versions tell.
+// Not compared with Redis 7.0, which sends no invalidation here and leaves clients with stale values. Later
+// versions send one.
 test("clients are told of the keys of a slot that moves away", async () => {
   const flags = { "cluster-enabled": "yes" };
   const [loser, winner] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);

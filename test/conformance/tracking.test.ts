@@ -1,5 +1,6 @@
-// Client-side caching: the same dialogues of several connections with redis-server and with ours, and every byte that
-// arrives on any of them, pushes among replies, must be the same.
+// Compares client-side caching (CLIENT TRACKING) with redis-server's. Each test runs the same
+// multi-connection dialogue on both servers, and every connection must receive the same bytes, with pushes
+// and replies in the same order.
 import { describe, expect, test } from "bun:test";
 import { eventually } from "../support/eventually.ts";
 import { pickSeed, Random } from "../support/random.ts";
@@ -95,7 +96,8 @@ describe("what a write tells", () => {
       for (const who of ["reader", "old"])
         await party.say(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$teller"]);
       for (const write of WRITES) {
-        // An expiry in the past deletes, and redis-server answers that after it has pushed, we before.
+        // Known difference: for an expiry in the past, redis-server sends the push before the reply and
+        // slotmesh sends it after.
         if (write.join(" ") === "EXPIRE k -1") continue;
         await party.say("reader", READ);
         await party.say("teller", write);
@@ -287,7 +289,7 @@ test("what is evicted for a request is told before its reply", () =>
       "maxmemory-eviction-tenacity",
       tenacity,
     ];
-    // However long it takes, the request waits for it.
+    // With tenacity 100, eviction has no time limit and finishes before the request runs.
     await party.say("both", evicting("volatile-ttl", "100"), ["SET", "other", "1"]);
     for (const options of [[], ["NOLOOP"], ["BCAST"]]) {
       await party.say("both", ["CLIENT", "TRACKING", "ON", ...options]);
@@ -386,7 +388,7 @@ describe("what is remembered", () => {
       await party.say("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
       await party.count("tracking_");
       await party.say("me", tracking("ON"), tracking("OFF"));
-      // A hundred keys go at the first request that finds too many, two hundred at the next.
+      // The first request over the limit evicts up to 100 keys, and the next one up to 200.
       await party.say("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
       await party.count("tracking_");
       await party.say("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
@@ -476,7 +478,8 @@ describe("by chance", () => {
 
   function request(random: Random): Words {
     const key = (): string => random.pick(KEYS);
-    // BCAST with NOLOOP stands elsewhere: whom redis-server tells first, when two are told by one, is chance.
+    // BCAST with NOLOOP is tested separately: when two clients redirect to one connection, redis-server's
+    // order is unspecified.
     const option = (): readonly string[] =>
       random.pick([[], ["NOLOOP"], ["OPTIN"], ["OPTOUT"], ["BCAST"], ["BCAST", "PREFIX", "a"]]);
     return random.weighted<Words>([
@@ -486,7 +489,7 @@ describe("by chance", () => {
       [2, () => ["SET", key(), "1", random.pick(["NX", "XX", "GET", "KEEPTTL"])]],
       [3, () => ["DEL", key(), key(), key()]],
       [2, () => ["INCR", key()]],
-      // Of two lives that begin one after the other, the second ends later or not, as the clock has it.
+      // Use absolute times. With relative TTLs, the result of GT and LT would depend on the clock.
       [
         2,
         () => ["EXPIREAT", key(), random.pick(["4000000000", "5000000000"]), random.pick(["NX", "GT", "LT"])],
@@ -517,13 +520,14 @@ describe("by chance", () => {
       const random = new Random(seed);
       const script = Array.from({ length: 400 }, () => ({
         who: random.pick(["x", "y", "z"]),
-        // The last one's reply may be muted by the one before it.
+        // End with PING to absorb a trailing CLIENT REPLY SKIP.
         requests: [...Array.from({ length: random.between(1, 4) }, () => request(random)), ["PING"]],
       }));
       const servers = mode === "alone" ? pair.servers : clustered.servers;
       const dialogue = async (party: Party): Promise<void> => {
-        // At a FLUSHALL one connection may be told for two, in the RESP version of each: redis-server goes through its
-        // clients from wherever it last looked after them.
+        // Mask the null of a flush invalidation. A connection can receive one for each of two clients, in
+        // each client's RESP version. Their order varies, because redis-server's cron rotates the client
+        // list.
         party.blot(/(invalidate\\r\\n)(?:_|\$-1)/g, "$1all");
         for (const { who, requests } of script) await party.say(who, ...requests);
       };

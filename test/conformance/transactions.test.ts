@@ -1,5 +1,5 @@
-// MULTI, EXEC, DISCARD, WATCH: the same dialogues of several connections with redis-server and with ours, and every byte
-// that arrives on any of them must be the same.
+// Compares MULTI, EXEC, DISCARD and WATCH with redis-server's. Each test runs the same multi-connection
+// dialogue on both servers, and every connection must receive the same bytes.
 import { describe, test } from "bun:test";
 import { pickSeed, Random } from "../support/random.ts";
 import { type Judged, judged } from "./harness/conformance.ts";
@@ -99,8 +99,9 @@ describe("one connection", () => {
   ]) {
     test(lines, () =>
       same(async (party) => {
-        // Within one packet time stands still here, but not there: a sleep has a packet of its own. What stands before it
-        // comes in one, or a busy machine would let a short life be over on its way.
+        // Send DEBUG SLEEP in its own write, because slotmesh, unlike Redis, uses one timestamp for all
+        // requests of a packet. Send the requests before it in a single write, so that a short TTL cannot
+        // expire between them on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
           await party.ask("a", ...all(packet));
         await party.say("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
@@ -180,7 +181,7 @@ describe("several connections", () => {
     }));
 });
 
-/** Fields of CLIENT LIST that tell of requests, of replies that wait, and of what the server listens for. */
+/** Matches the CLIENT LIST fields for the query buffer, argument memory, output buffer and socket events. */
 const BUFFERS = /( qbuf=\S+).*( argv-mem=\S+).*( obl=\S+ oll=\S+ omem=\S+).*( events=\S+)/;
 
 test("what CLIENT LIST tells of requests that run, that wait and that are incomplete", () =>

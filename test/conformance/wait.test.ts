@@ -1,5 +1,6 @@
-// What WAIT waits for: what had been written when the connection's last request but this one had run, be it a read; of
-// what others write after that it knows nothing. The replica stands still, so that every answer is what was so before.
+// Compares with redis-server which replication offset WAIT waits for. It is the master's offset after the
+// connection's previous command, even if that command was a read. Later writes by other clients do not count.
+// The replica is stopped with SIGSTOP, so its acknowledged offset stays fixed.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -10,7 +11,7 @@ import { type Server, startRedis, startSubject } from "../support/servers.ts";
 const scope = fileScope();
 const WAIT = ["WAIT", 1, 30] as const;
 
-/** The answers of one server, one after another. */
+/** Runs the scenario on one master and returns its replies in order. */
 async function answers(master: Server): Promise<unknown[]> {
   const replica = await startRedis(scope);
   const follower = await attachReplica(replica, master);
@@ -52,8 +53,8 @@ async function answers(master: Server): Promise<unknown[]> {
     await note(await master.connect(), ["SET", "a", "b"], ["MULTI"], ["SET", "b", "c"], WAIT, ["EXEC"], WAIT);
     await note(writer, ["RPUSH", "l", "x"]);
     all.push(await popped);
-    // What a blocked client was given is its own write. Redis 7.0 does not count it and answers 1 here, though no replica
-    // has that: the one intended difference.
+    // The only intended difference: a pop that serves a blocked client counts as that client's write. Redis
+    // 7.0 does not count it and returns 1 here, although no replica has the pop.
     if (master.name !== "redis-server") expect(await popper.ask(...WAIT)).toBe(0);
   } finally {
     process.kill(replica.child.pid, "SIGCONT");
