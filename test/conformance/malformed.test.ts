@@ -71,7 +71,7 @@ for (const mode of ["alone", "cluster"] as const) {
       await sameTranscript(pair.servers, input, false);
     });
 
-    test.each(CUT_OFF.map((input) => [title(input), input]))("cut off: %s", async (_, input) => {
+    test.each(CUT_OFF.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
       await sameTranscript(pair.servers, input, true);
     });
   });
@@ -91,12 +91,12 @@ describe("malformed input, through the proxy", () => {
     await sameTranscript({ theirs: judge, ours: proxy }, input, false);
   });
 
-  test.each(CUT_OFF.map((input) => [title(input), input]))("cut off: %s", async (_, input) => {
+  test.each(CUT_OFF.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
     await sameTranscript({ theirs: judge, ours: proxy }, input, true);
   });
 });
 
-describe("limits before authentication", () => {
+describe("protocol limits before authentication", () => {
   const scope = fileScope();
   const servers: { theirs?: Server; ours?: Server } = {};
   beforeAll(async () => {
@@ -132,7 +132,7 @@ describe("random bytes", () => {
   const STREAMS = 3000;
   const TOGETHER = 50;
 
-  test("thousands of streams leave the node serving", async () => {
+  test("the node keeps serving after thousands of connections send garbage", async () => {
     const server = await startSlotmesh(scope);
     const witness = await server.connect();
     await witness.ok("SET", "witness", "untouched");
@@ -146,7 +146,7 @@ describe("random bytes", () => {
     expect(await witness.ask("GET", "witness")).toBe("untouched");
     const forgotten = async (): Promise<boolean> =>
       (await witness.text("INFO", "clients")).includes("connected_clients:1\r\n");
-    await eventually(forgotten, 5000, "only the witness is still connected");
+    await eventually(forgotten, 5000, "all other clients have disconnected");
   }, 180_000);
 });
 

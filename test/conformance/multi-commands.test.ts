@@ -178,17 +178,21 @@ for (const mode of ["alone", "cluster"] as const) {
   for (const protocol of [2, 3] as const) {
     describe(`${mode}, RESP${protocol}`, () => {
       test(
-        "what does something to a connection or a transaction, to the byte",
+        "commands that affect the connection or the transaction get byte-identical replies",
         () => sameBytes(pairs[mode].servers, protocol),
         60_000,
       );
 
-      test("every row of the table, in kind", () => sameKinds(pairs[mode].servers, protocol), 60_000);
+      test(
+        "every command in the table gets the same reply types and errors",
+        () => sameKinds(pairs[mode].servers, protocol),
+        60_000,
+      );
     });
   }
 }
 
-test("BGSAVE of a transaction begins when that is over", async () => {
+test("BGSAVE inside a transaction starts after the transaction ends", async () => {
   const { theirs, ours } = pairs.alone.servers;
   for (const server of [theirs, ours]) {
     const client = await server.connect();
@@ -200,6 +204,6 @@ test("BGSAVE of a transaction begins when that is over", async () => {
     // No unsaved changes remain, so the RDB file includes the write that followed BGSAVE.
     const isSaved = async (): Promise<boolean> =>
       (await client.text("INFO", "persistence")).includes("rdb_changes_since_last_save:0\r");
-    await eventually(isSaved, 10_000, `${server.name} has saved`);
+    await eventually(isSaved, 10_000, `${server.name} has saved all changes`);
   }
 });

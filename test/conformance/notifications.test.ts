@@ -49,13 +49,13 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     XGROUP CREATE x g 0;XGROUP CREATE x g 0;XGROUP CREATE new g $ MKSTREAM;XGROUP CREATECONSUMER x g a;XGROUP CREATECONSUMER x g a;XREADGROUP GROUP g a COUNT 2 STREAMS x >
     XREADGROUP GROUP g a STREAMS x 0;XREADGROUP GROUP g a NOACK STREAMS x >;XACK x g 2-1;XACK x g 2-1;XCLAIM x g a 0 3-1;XAUTOCLAIM x g a 0 0;XGROUP SETID x g 0;XGROUP DELCONSUMER x g a
     XGROUP DELCONSUMER x g a;XGROUP DESTROY x g;XGROUP DESTROY x g;XSETID x 9-1;XDEL x 2-1 5-5;XDEL x 5-5;XTRIM x MAXLEN 9;XTRIM x MAXLEN 0;XLEN x;DEL x new`,
-  "keys in general": `SET k v;EXPIRE k 100;EXPIRE k 100 NX;PEXPIRE k 90000;PERSIST k;PERSIST k;EXPIREAT k 99999999999;PEXPIREAT k 99999999999999
+  "generic key commands": `SET k v;EXPIRE k 100;EXPIRE k 100 NX;PEXPIRE k 90000;PERSIST k;PERSIST k;EXPIREAT k 99999999999;PEXPIREAT k 99999999999999
     EXPIRE k -1;EXPIRE k 1;SET k v;PEXPIREAT k 1;SET k v;SET l v;RENAME k k2;RENAME k2 l;RENAME l l;RENAMENX l k;SET l v;RENAMENX l k
     COPY k c;COPY k c;COPY k c REPLACE;COPY none c;DEL k none k c;UNLINK k l;SET k v;DEL k;FLUSHDB;SET k v;FLUSHALL;DEL k
     RENAME none x;PERSIST none;EXPIRE none 1`,
-  "what moves between databases": `SET k v;MOVE k 1;SET k v;MOVE k 1;COPY k k2 DB 1;COPY k k2 DB 1;COPY k k2 DB 1 REPLACE;SWAPDB 0 1;SELECT 1
+  "commands across databases": `SET k v;MOVE k 1;SET k v;MOVE k 1;COPY k k2 DB 1;COPY k k2 DB 1;COPY k k2 DB 1 REPLACE;SWAPDB 0 1;SELECT 1
     SET k w;DEL k k2;SELECT 0;FLUSHALL`,
-  "keys that are not there": `GET n;STRLEN n;GETRANGE n 0 1;SUBSTR n 0 1;MGET n n2;EXISTS n n;TYPE n;TTL n;PTTL n;EXPIRETIME n;PEXPIRETIME n
+  "reads of missing keys": `GET n;STRLEN n;GETRANGE n 0 1;SUBSTR n 0 1;MGET n n2;EXISTS n n;TYPE n;TTL n;PTTL n;EXPIRETIME n;PEXPIRETIME n
     DUMP n;TOUCH n n2;LCS n n2;OBJECT ENCODING n;OBJECT IDLETIME n;OBJECT REFCOUNT n;MEMORY USAGE n;GETEX n;GETDEL n
     LLEN n;LINDEX n 0;LRANGE n 0 -1;LPOS n x;HGET n f;HMGET n f;HGETALL n;HKEYS n;HVALS n;HLEN n;HEXISTS n f;HSTRLEN n f
     HRANDFIELD n;HRANDFIELD n 2;HSCAN n 0;SISMEMBER n m;SMISMEMBER n m;SMEMBERS n;SCARD n;SRANDMEMBER n;SRANDMEMBER n 2;SSCAN n 0
@@ -65,7 +65,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
     GETBIT n 1;BITCOUNT n;BITPOS n 1;BITFIELD n GET u8 0;BITFIELD_RO n GET u8 0;PFCOUNT n;PFCOUNT n n2;GEOPOS n m;GEOHASH n m
     GEODIST n m m;GEOSEARCH n FROMLONLAT 1 1 BYRADIUS 1 km;GEORADIUS n 1 1 1 km
     XLEN n;XRANGE n - +;XREVRANGE n + -;XPENDING n g;XINFO STREAM n;XINFO GROUPS n`,
-  "writes that find nothing": `LPOP n;RPOP n;LPOP n 2;LMOVE n n2 LEFT LEFT;RPOPLPUSH n n2;LREM n 0 x;LTRIM n 0 1;LSET n 0 x;LINSERT n BEFORE x y;LPUSHX n x
+  "writes to missing keys": `LPOP n;RPOP n;LPOP n 2;LMOVE n n2 LEFT LEFT;RPOPLPUSH n n2;LREM n 0 x;LTRIM n 0 1;LSET n 0 x;LINSERT n BEFORE x y;LPUSHX n x
     RPUSHX n x;LMPOP 2 n n2 LEFT;HDEL n f;SREM n m;SPOP n;SPOP n 2;SMOVE n n2 m;SINTERSTORE d n n2;SUNIONSTORE d n;SDIFFSTORE d n
     ZREM n m;ZPOPMIN n;ZPOPMAX n 2;ZMPOP 2 n n2 MIN;ZREMRANGEBYRANK n 0 1;ZREMRANGEBYSCORE n 0 1;ZREMRANGEBYLEX n - +
     ZRANGESTORE d n 0 -1;ZUNIONSTORE d 1 n;ZINTERSTORE d 1 n;ZDIFFSTORE d 1 n;SORT n STORE d;ZADD n XX 1 m;UNLINK n
@@ -100,14 +100,14 @@ const BOTH_SIDES: ReadonlySet<string> = new Set(
   sdiffstore zinterstore zunionstore zdiffstore zrangestore`.split(/\s+/),
 );
 
-describe("of every change", () => {
+describe("keyspace notifications", () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {
-    test(`${name}: heard by others`, () =>
+    test(`${name}: a separate subscriber receives the same events`, () =>
       sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
         await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
         await party.say("writer", ...requests(script));
       }));
-    test(`${name}: heard by who makes them, around the reply`, () =>
+    test(`${name}: the writing client receives events and replies in the same order`, () =>
       sameDialogue(pair.servers, { writer: 3 }, async (party) => {
         await party.say("writer", ["PSUBSCRIBE", "__key*__:*"]);
         await party.say(
@@ -117,7 +117,7 @@ describe("of every change", () => {
       }));
   }
 
-  test("RESTORE", () =>
+  test("RESTORE emits the same events with each option", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
       for (const who of ["listener", "writer"]) await party.say(who, ["PSUBSCRIBE", "__key*__:*"]);
       for (const more of [
@@ -133,7 +133,7 @@ describe("of every change", () => {
         await party.say("writer", ["RESTORE", "r", more[0]!, DUMPED, ...more.slice(1)], ["GET", "r"]);
     }));
 
-  test("keys that expire when they are met", () =>
+  test("keys that expire on access emit the same events", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
       for (const who of ["listener", "writer"]) await party.say(who, ["PSUBSCRIBE", "__key*__:*"]);
       const looks = [
@@ -153,7 +153,7 @@ describe("of every change", () => {
       }
     }));
 
-  test("in a cluster", () =>
+  test("cluster mode emits the same events", () =>
     sameDialogue(clustered.servers, { listener: 2, writer: 2 }, async (party) => {
       await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
       await party.say(
@@ -162,7 +162,7 @@ describe("of every change", () => {
       );
     }));
 
-  test("in a transaction, in the order of its changes", () =>
+  test("a transaction emits events in the order of its changes", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
       await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
       await party.say(
@@ -172,7 +172,7 @@ describe("of every change", () => {
     }));
 });
 
-test("every command that writes is among them", () => {
+test("the scripts cover every write command", () => {
   const scripted = new Set(
     Object.values(SCRIPTS)
       .flatMap(requests)
@@ -221,7 +221,7 @@ describe("notify-keyspace-events", () => {
         );
       }));
 
-  test("turns on that keys expired", () =>
+  test("controls whether expired events are emitted", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
       await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
       for (const value of ["Ex", "KEA", "KEg"]) {

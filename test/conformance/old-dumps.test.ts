@@ -24,7 +24,7 @@ async function digest(server: Server): Promise<unknown> {
   return [await client.ask("DEBUG", "DIGEST"), await client.ask("EXPIRETIME", "string:5")];
 }
 
-test("a dump.rdb of every version of Redis loads with the same data", async () => {
+test("dump.rdb files from all Redis versions load with the same data", async () => {
   const expected = await digest(await startRedis(scope, {}, { dir: dirWith("redis-6.2.14.rdb") }));
   const files = readdirSync(FILES).filter((file) => file.startsWith("redis-"));
   expect(files.length).toBe(8);
@@ -35,10 +35,10 @@ test("a dump.rdb of every version of Redis loads with the same data", async () =
   }
 });
 
-test("fields that expire (Redis 7.4) are refused, not loaded for ever", async () => {
+test("a file with hash field expiration (Redis 7.4) is rejected, not loaded without the TTLs", async () => {
   const flags = ["--port", String(await freePort()), "--cluster-enabled", "no"];
   const cwd = dirWith("field-expiry.rdb");
   const { code, output } = await run([process.execPath, MAIN, "server", ...flags], { cwd });
   expect(code).toBe(1);
-  expect(output).toContain("cannot hold key hash:3: it is a hash with fields that expire");
+  expect(output).toContain("cannot load key hash:3: slotmesh does not support a hash with field expiration");
 });

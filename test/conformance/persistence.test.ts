@@ -53,16 +53,16 @@ async function lastLoaded(client: Client): Promise<string> {
   return /rdb_last_load_keys_loaded:\d+/.exec(await client.text("INFO", "persistence"))![0];
 }
 
-describe("a file that one has written, the other loads", () => {
+describe("RDB files are interchangeable with redis-server's", () => {
   const forms: [string, Flags][] = [
-    ["as it is by default", {}],
+    ["default settings", {}],
     ["without compression and checksum", { rdbcompression: "no", rdbchecksum: "no" }],
-    ["under another name", { dbfilename: "other.rdb" }],
+    ["custom dbfilename", { dbfilename: "other.rdb" }],
   ];
   const ways: [string, Start, Start][] = [
-    ["ours to redis-server", ours, redis],
-    ["redis-server's to us", redis, ours],
-    ["ours to us", ours, ours],
+    ["slotmesh to redis-server", ours, redis],
+    ["redis-server to slotmesh", redis, ours],
+    ["slotmesh to slotmesh", ours, ours],
   ];
   const cases = ways.flatMap(([retryContext, from, to]) =>
     forms.map(([form, flags]) => ({ retryContext, form, from, to, flags })),
@@ -81,7 +81,7 @@ describe("a file that one has written, the other loads", () => {
     expect(await everything(again)).toEqual(expected);
   });
 
-  test("redis-check-rdb finds ours whole", async () => {
+  test("redis-check-rdb accepts a slotmesh file", async () => {
     const server = await ours({}, tempDir(scope));
     const client = await server.connect();
     await fill(client);
@@ -93,7 +93,7 @@ describe("a file that one has written, the other loads", () => {
   });
 });
 
-test("a background save holds the data as it was when it was asked for", async () => {
+test("BGSAVE writes a point-in-time snapshot", async () => {
   const server = await ours({}, tempDir(scope));
   const client = await server.connect();
   const keys = Array.from({ length: 30_000 }, (_, i) => i);
@@ -108,7 +108,7 @@ test("a background save holds the data as it was when it was asked for", async (
   await eventually(
     async () => (await client.text("INFO", "persistence")).includes("rdb_bgsave_in_progress:0"),
     20_000,
-    "the save is done",
+    "the background save finishes",
   );
   expect(await client.text("INFO", "persistence")).toContain(`rdb_changes_since_last_save:${after.length}`);
   await server.stop("SIGKILL");
@@ -119,7 +119,7 @@ test("a background save holds the data as it was when it was asked for", async (
   expect(new Set(values.map(({ raw }) => raw.toString())).size).toBe(1);
 });
 
-test("changes and saves are counted alike, those of a FLUSHALL that saves too", async () => {
+test("rdb_changes_since_last_save and rdb_saves match Redis's, including when FLUSHALL saves", async () => {
   const counted = async (client: Client): Promise<string[] | null> =>
     (await client.text("INFO", "persistence")).match(/rdb_(changes_since_last_save|saves):\d+/g);
   const flags = { save: "3600 1", "enable-debug-command": "yes" };
@@ -148,7 +148,7 @@ async function untilSaved(pair: readonly Client[]): Promise<void> {
   for (const client of pair) {
     const isDone = async (): Promise<boolean> =>
       (await client.text("INFO", "persistence")).includes("rdb_bgsave_in_progress:0");
-    await eventually(isDone, 20_000, "no save is under way");
+    await eventually(isDone, 20_000, "no background save is in progress");
   }
 }
 
@@ -158,8 +158,8 @@ async function persistenceInfo(client: Client): Promise<string[]> {
   return text.split("\r\n").filter((line) => !/_time|_cow_|_fork_perc|_save_keys_/.test(line));
 }
 
-describe("the words of SAVE, BGSAVE and SHUTDOWN", () => {
-  test("while the disk takes everything", async () => {
+describe("SAVE, BGSAVE and SHUTDOWN reply like Redis", () => {
+  test("when saving succeeds", async () => {
     const flags = { save: "3600 1000" };
     const servers = [
       await startRedis(scope, flags),
@@ -185,7 +185,7 @@ describe("the words of SAVE, BGSAVE and SHUTDOWN", () => {
       await expectEqual(pair, "CONFIG", "GET", name);
   });
 
-  test("while the disk takes nothing", async () => {
+  test("when saving fails", async () => {
     const flags = { save: "3600 1" };
     const servers = [
       await startRedis(scope, flags),
@@ -219,7 +219,11 @@ describe("the words of SAVE, BGSAVE and SHUTDOWN", () => {
       child.kill("SIGTERM");
       const refusals = (): number =>
         child.output.split("Error trying to save the DB, can't exit.").length - 1;
-      await eventually(() => refusals() === 4, 10_000, "the signal is refused as SHUTDOWN was");
+      await eventually(
+        () => refusals() === 4,
+        10_000,
+        "SIGTERM fails to save, like the three SHUTDOWN commands",
+      );
     }
     await same("GET", "a");
     for (const { dir } of servers) rmSync(join(dir, "dump.rdb"), { recursive: true });
@@ -239,7 +243,7 @@ describe("the words of SAVE, BGSAVE and SHUTDOWN", () => {
   });
 });
 
-describe("what cannot be loaded stops the start, and stays as it is", () => {
+describe("an RDB file that cannot be loaded aborts startup and is left unchanged", () => {
   async function refused(dir: string): Promise<string> {
     const path = join(dir, "dump.rdb");
     const before = readFileSync(path);
@@ -254,7 +258,7 @@ describe("what cannot be loaded stops the start, and stays as it is", () => {
     return complaint[0]!;
   }
 
-  test("damage of every kind", async () => {
+  test("truncated file, wrong checksum, wrong signature or unknown version", async () => {
     const server = await redis({}, tempDir(scope));
     const client = await server.connect();
     await client.pipeline(Array.from({ length: 50 }, (_, i) => ["SET", `key:${i}`, "value"]));
@@ -263,13 +267,13 @@ describe("what cannot be loaded stops the start, and stays as it is", () => {
     const path = join(server.dir, "dump.rdb");
     const whole = readFileSync(path);
     const damage: [string, Uint8Array][] = [
-      ["the input ends in the middle", whole.subarray(0, whole.length >> 1)],
-      ["the input ends in the middle", whole.subarray(0, whole.length - 1)],
-      ["the input ends in the middle", whole.subarray(0, 0)],
-      ["the input ends in the middle", whole.subarray(0, 5)],
-      ["wrong checksum", Buffer.concat([whole.subarray(0, -1), Buffer.of(whole.at(-1)! ^ 1)])],
-      ["wrong signature", Buffer.concat([Buffer.from("RODIS"), whole.subarray(5)])],
-      ["cannot read RDB version 9999", Buffer.concat([Buffer.from("REDIS9999"), whole.subarray(9)])],
+      ["unexpected end of file", whole.subarray(0, whole.length >> 1)],
+      ["unexpected end of file", whole.subarray(0, whole.length - 1)],
+      ["unexpected end of file", whole.subarray(0, 0)],
+      ["unexpected end of file", whole.subarray(0, 5)],
+      ["Wrong RDB checksum", Buffer.concat([whole.subarray(0, -1), Buffer.of(whole.at(-1)! ^ 1)])],
+      ["Wrong signature", Buffer.concat([Buffer.from("RODIS"), whole.subarray(5)])],
+      ["Can't handle RDB format version 9999", Buffer.concat([Buffer.from("REDIS9999"), whole.subarray(9)])],
     ];
     for (const [reason, bytes] of damage) {
       writeFileSync(path, bytes);
@@ -277,7 +281,7 @@ describe("what cannot be loaded stops the start, and stays as it is", () => {
     }
   });
 
-  test("keys of other databases, in a cluster", async () => {
+  test("keys outside database 0 in cluster mode", async () => {
     const server = await ours({ save: "1000 1" }, tempDir(scope));
     const client = await server.connect();
     await client.ok("SELECT", 3);
@@ -286,21 +290,21 @@ describe("what cannot be loaded stops the start, and stays as it is", () => {
     const port = String(await freePort());
     const ended = await run([process.execPath, MAIN, "server", "--port", port], { cwd: server.dir });
     expect(ended.code).toBe(1);
-    expect(ended.output).toContain("database 3 is beyond the 1 this server has");
+    expect(ended.output).toContain("database 3 is out of range: this server has 1 (");
   });
 });
 
-describe("a replica that comes back with its file needs no copy", () => {
+describe("a restart from an RDB file allows a partial resync", () => {
   const pairs: [string, Start, Start][] = [
-    ["ours of redis-server", redis, ours],
-    ["redis-server of ours", ours, redis],
-    ["ours of ours", ours, ours],
+    ["slotmesh replica, redis-server master", redis, ours],
+    ["redis-server replica, slotmesh master", ours, redis],
+    ["slotmesh replica, slotmesh master", ours, ours],
   ];
 
   const syncs = async (client: Client, which: string): Promise<number> =>
     Number(new RegExp(`${which}:(\\d+)`).exec(await client.text("INFO", "stats"))![1]);
 
-  test.each(pairs)("%s", async (_, startMaster, startReplica) => {
+  test.each(pairs)("the replica restarts: %s", async (_, startMaster, startReplica) => {
     const master = await startMaster({ "repl-diskless-sync-delay": 0 }, tempDir(scope));
     const writes = await master.connect();
     await fill(writes);
@@ -323,7 +327,7 @@ describe("a replica that comes back with its file needs no copy", () => {
     expect(await syncs(writes, "sync_partial_ok")).toBe(1);
   });
 
-  test.each(pairs)("nor when its master comes back: %s", async (_, startMaster, startReplica) => {
+  test.each(pairs)("the master restarts: %s", async (_, startMaster, startReplica) => {
     const flags = { save: "3600 1", "repl-diskless-sync-delay": 0, "shutdown-timeout": 10 };
     const first = await startMaster(flags, tempDir(scope));
     const writes = await first.connect();
@@ -350,7 +354,7 @@ describe("a replica that comes back with its file needs no copy", () => {
   });
 });
 
-test("SHUTDOWN waits for replicas that lag, and can be called off meanwhile", async () => {
+test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async () => {
   const flags = { "repl-diskless-sync-delay": 0, "shutdown-timeout": 30 };
   for (const start of [redis, ours]) {
     const master = await start(flags, tempDir(scope));
@@ -376,7 +380,7 @@ test("SHUTDOWN waits for replicas that lag, and can be called off meanwhile", as
     // aborting.
     const held = async (): Promise<boolean> =>
       (await client.text("CLIENT", "LIST")).match(/ flags=b /g)?.length === 3;
-    await eventually(held, 10_000, "both that asked and the writer wait");
+    await eventually(held, 10_000, "both SHUTDOWN clients and the writer are blocked");
     expect(await client.ask("SHUTDOWN", "ABORT")).toBe("OK");
     expect((await asked).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     expect((await alsoAsked).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
@@ -386,7 +390,7 @@ test("SHUTDOWN waits for replicas that lag, and can be called off meanwhile", as
     const again = await master.connect();
     again.write("SHUTDOWN\r\n");
     const waits = (): boolean => master.child.output.split("Waiting for replicas before").length === 3;
-    await eventually(waits, 10_000, "it waits again");
+    await eventually(waits, 10_000, "the second shutdown waits for replicas");
     replica.child.kill("SIGCONT");
     expect((await again.untilClosed(20_000)).toString()).toBe("");
     expect((await master.child.exited).code).toBe(0);
@@ -398,15 +402,15 @@ test("SHUTDOWN waits for replicas that lag, and can be called off meanwhile", as
   }
 });
 
-describe("a signal ends a server as shutdown-on-sigterm and shutdown-on-sigint say", () => {
+describe("signals follow shutdown-on-sigterm and shutdown-on-sigint", () => {
   const REFUSED = "Error trying to save the DB, can't exit.";
   test.each([
     ["SIGTERM", "nosave", "3600 1", true, "0, nothing saved"],
     ["SIGINT", "save", "", true, "0, saved"],
     ["SIGTERM", "nosave now", "3600 1", true, "0, nothing saved"],
-    ["SIGINT", "default", "3600 1", false, "goes on"],
+    ["SIGINT", "default", "3600 1", false, "keeps running"],
     ["SIGTERM", "save force", "", false, "0, nothing saved"],
-  ] as const)("%s, %s, save points %j, a disk that works: %p", async (signal, how, save, works, expected) => {
+  ] as const)("%s, %s, save points %j, saving works: %p", async (signal, how, save, works, expected) => {
     const flags = { save, [`shutdown-on-${signal.toLowerCase()}`]: how };
     for (const startOne of [redis, ours]) {
       const server = await startOne(flags, tempDir(scope));
@@ -418,10 +422,10 @@ describe("a signal ends a server as shutdown-on-sigterm and shutdown-on-sigint s
       await eventually(
         () => !child.isRunning || child.output.includes(REFUSED),
         10_000,
-        "the signal is taken",
+        "the server exits or logs that it cannot",
       );
       const saved = works && existsSync(path) ? "saved" : "nothing saved";
-      const outcome = child.isRunning ? "goes on" : `${(await child.exited).code}, ${saved}`;
+      const outcome = child.isRunning ? "keeps running" : `${(await child.exited).code}, ${saved}`;
       expect(`${name}: ${outcome}`).toBe(`${name}: ${expected}`);
     }
   });

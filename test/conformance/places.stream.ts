@@ -93,7 +93,7 @@ export const nearScores: Compare = (theirs, ours) => {
     return x === y || Math.abs(p - q) <= slackOf(Math.abs(p)) || (/^[$,]/.test(x) && /^[$,]/.test(y));
   };
   if (a!.length === b!.length && a!.every((line, i) => isNear(line, b![i]!))) return undefined;
-  return sameBytes(theirs, ours) ?? "more than the last digit differs";
+  return sameBytes(theirs, ours) ?? "the scores differ by more than the tolerance";
 };
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];

@@ -32,8 +32,8 @@ async function takenPort(): Promise<number> {
   return (other.address() as { port: number }).port;
 }
 
-describe("a unix socket", () => {
-  test("serves clients, says who they are and is gone with its server", async () => {
+describe("a Unix socket", () => {
+  test("serves clients, appears in CLIENT LIST and MONITOR, and is removed on shutdown", async () => {
     const servers = await both({
       unixsocket: "./a b.sock",
       unixsocketperm: "700",
@@ -73,7 +73,7 @@ describe("a unix socket", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  test("is enough: port 0 is none", async () => {
+  test("keeps serving when port 0 disables TCP", async () => {
     await same(await both({ unixsocket: "s" }), async (server) => {
       const client = await server.connect({ path: join(server.dir, "s") });
       const told = [
@@ -88,7 +88,7 @@ describe("a unix socket", () => {
     });
   });
 
-  test("takes no other file's place", async () => {
+  test("does not replace a regular file", async () => {
     const dir = tempDir(scope);
     writeFileSync(join(dir, "precious"), "data");
     const flags = ["--dir", dir, "--unixsocket", "precious", "--port", String(await freePort())];
@@ -101,24 +101,24 @@ describe("a unix socket", () => {
       ...flags,
     ]);
     expect(code).toBe(1);
-    expect(output).toContain("precious: It is there already, and no socket");
+    expect(output).toContain("precious: The path exists and is not a socket");
     expect(statSync(join(dir, "precious")).size).toBe(4);
   });
 
-  test("stays with the node that serves it", async () => {
+  test("cannot be taken over from a running node", async () => {
     const first = await startSlotmesh(scope, { "cluster-enabled": "no", unixsocket: "s" });
     const path = join(first.dir, "s");
     const flags = ["--cluster-enabled", "no", "--port", "0", "--unixsocket", path];
     const ended = await run([process.execPath, MAIN, "server", ...flags], { cwd: tempDir(scope) });
     expect(ended).toMatchObject({
       code: 1,
-      output: `slotmesh: cannot open the unix socket ${path}: another process uses it\n`,
+      output: `slotmesh: Failed opening Unix socket ${path}: the socket is in use by another process\n`,
     });
     expect(await (await first.connect({ path })).ask("PING")).toBe("PONG");
   });
 });
 
-test("CONFIG SET moves the port and the addresses, or leaves all as it was", async () => {
+test("CONFIG SET changes port and bind, and rolls back completely on failure", async () => {
   const taken = await takenPort();
   await same(await both(), async (server) => {
     const client = await server.connect();
@@ -154,7 +154,7 @@ test("CONFIG SET moves the port and the addresses, or leaves all as it was", asy
   });
 });
 
-test.skipIf(Bun.which("ss") === null)("tcp-backlog is how many may wait to be accepted", async () => {
+test.skipIf(Bun.which("ss") === null)("tcp-backlog sets the length of the accept queue", async () => {
   const backlog = await same(await both({ "tcp-backlog": 33 }), async (server) => {
     const { output } = await run(["ss", "-ltnH", `sport = :${server.port}`]);
     return output.split(/\s+/)[2];
@@ -162,7 +162,7 @@ test.skipIf(Bun.which("ss") === null)("tcp-backlog is how many may wait to be ac
   expect(backlog).toBe("33");
 });
 
-test("in a cluster the bus stays where it is, and peers hear of the port", async () => {
+test("changing the port in cluster mode keeps the bus port, and peers learn the new client port", async () => {
   const [peer, node] = await Promise.all([
     startRedis(scope, { "cluster-enabled": "yes" }),
     startSlotmesh(scope),
@@ -172,15 +172,15 @@ test("in a cluster the bus stays where it is, and peers hear of the port", async
   const id = await here.text("CLUSTER", "MYID");
   const lineThere = async (): Promise<string> =>
     (await there.text("CLUSTER", "NODES")).split("\n").find((line) => line.startsWith(id)) ?? "";
-  await eventually(async () => (await lineThere()).includes(" connected"), 15_000, "they have met");
+  await eventually(async () => (await lineThere()).includes(" connected"), 15_000, "the handshake completes");
   const port = await freePort();
   await here.ok("CONFIG", "SET", "port", port);
   const place = `${id} 127.0.0.1:${port}@${node.port + 10_000}`;
-  await eventually(async () => (await lineThere()).startsWith(place), 15_000, "the peer knows the port");
+  await eventually(async () => (await lineThere()).startsWith(place), 15_000, "the peer lists the new port");
   await eventually(
     async () => (await lineThere()).includes(" connected"),
     15_000,
-    "the peer reaches the bus",
+    "the peer's bus link is connected",
   );
   expect(await here.text("CLUSTER", "NODES")).toContain(place);
 });

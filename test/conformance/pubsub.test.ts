@@ -15,13 +15,13 @@ const clustered = judged("cluster");
 const words = (text: string): Words => text.split(" ").map((word) => word.replaceAll("_", " "));
 const all = (text: string): readonly Words[] => text.split("\n").map((line) => words(line.trim()));
 
-describe("confirmations and messages", () => {
+describe("subscription confirmations and messages", () => {
   for (const protocol of [2, 3] as const)
     for (const [name, subject] of [
       ["alone", alone],
-      ["in a cluster", clustered],
+      ["cluster", clustered],
     ] as const)
-      test(`of subscribers of RESP${protocol}, ${name}`, () =>
+      test(`match Redis's for RESP${protocol} subscribers, ${name}`, () =>
         sameDialogue(subject.servers, { a: protocol, b: 2, c: 3, teller: protocol }, async (party) => {
           await party.say("a", ...all("SUBSCRIBE x y x\nPSUBSCRIBE x* q?\nSSUBSCRIBE {s}1 {s}2\nPING"));
           await party.say("b", ...all("SUBSCRIBE x\nPING\nPING hello"));
@@ -54,7 +54,7 @@ describe("confirmations and messages", () => {
           await party.count("pubsub");
         }));
 
-  test("long ones, and many in one write", () =>
+  test("match Redis's for large messages and long pipelines", () =>
     sameDialogue(alone.servers, { a: 2, b: 3, c: 3, teller: 3 }, async (party) => {
       await party.say("a", ["SUBSCRIBE", "x"]);
       await party.say("b", ["PSUBSCRIBE", "*"]);
@@ -65,7 +65,7 @@ describe("confirmations and messages", () => {
     }));
 });
 
-describe("a connection that is subscribed", () => {
+describe("a subscribed connection", () => {
   const tried = all(`GET k
     SET
     NOSUCH
@@ -94,7 +94,7 @@ describe("a connection that is subscribed", () => {
     SUNSUBSCRIBE y
     PING`);
   for (const kind of ["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"])
-    test(`may not do everything in RESP2, may in RESP3: ${kind}`, () =>
+    test(`is restricted to a few commands in RESP2 but not in RESP3: ${kind}`, () =>
       sameDialogue(alone.servers, { old: 2, back: 3, other: 2 }, async (party) => {
         await party.say("old", [kind, "x"], ...tried);
         await party.say("back", [kind, "x"], ["GET", "k"], ["HELLO", "2", "SETNAME", "n"], ...tried);
@@ -104,7 +104,7 @@ describe("a connection that is subscribed", () => {
         await party.say("other", ["PUBLISH", "x", "1"], ["SPUBLISH", "x", "1"]);
       }));
 
-  test("that publishes to itself reads the message before the reply", () =>
+  test("receives its own message before the PUBLISH reply", () =>
     sameDialogue(alone.servers, { self: 3, other: 3 }, async (party) => {
       await party.say("other", ["SUBSCRIBE", "x"]);
       await party.say(
@@ -113,7 +113,7 @@ describe("a connection that is subscribed", () => {
       );
     }));
 
-  test("hears messages whatever CLIENT REPLY says", () =>
+  test("receives messages regardless of CLIENT REPLY", () =>
     sameDialogue(alone.servers, { self: 3, old: 2, other: 2 }, async (party) => {
       await party.say(
         "self",
@@ -125,7 +125,7 @@ describe("a connection that is subscribed", () => {
       await party.say("old", ...all("RESET\nCLIENT REPLY OFF\nSUBSCRIBE x y\nPING\nUNSUBSCRIBE x y\nRESET"));
     }));
 
-  test("within a transaction: confirmations are among its replies", () =>
+  test("receives confirmations inside the EXEC reply when it subscribes in a transaction", () =>
     sameDialogue(alone.servers, { a: 2, b: 3, other: 2 }, async (party) => {
       await party.say("other", ["SUBSCRIBE", "x"]);
       await party.say("b", ["SUBSCRIBE", "z"]);
@@ -137,7 +137,7 @@ describe("a connection that is subscribed", () => {
     }));
 });
 
-test("CLIENT LIST, CLIENT KILL and INFO tell subscribers apart", async () => {
+test("CLIENT LIST, CLIENT KILL and INFO identify subscribers", async () => {
   await sameDialogue(alone.servers, { a: 2, b: 3, other: 2 }, async (party) => {
     await party.say("a", ...all("SUBSCRIBE x y\nSSUBSCRIBE s"));
     await party.say("b", ["PSUBSCRIBE", "x*"], ["CLIENT", "INFO"]);
@@ -148,7 +148,7 @@ test("CLIENT LIST, CLIENT KILL and INFO tell subscribers apart", async () => {
   });
 });
 
-test("patterns are of bytes", () =>
+test("patterns match bytes, not characters", () =>
   sameDialogue(alone.servers, { a: 2, teller: 2 }, async (party) => {
     const patterns = ["h?llo", "h[^e]llo", "h[a-c]llo", "\\*", "*\xff", "[\x80-\xff]*", ""];
     for (const pattern of patterns) {
@@ -159,8 +159,8 @@ test("patterns are of bytes", () =>
     }
   }));
 
-describe("invalid keys for a connection of RESP2", () => {
-  test("are messages of a channel of their own, if it is subscribed to anything", () =>
+describe("tracking invalidations redirected to a RESP2 connection", () => {
+  test("arrive on __redis__:invalidate if the connection has any subscription", () =>
     sameDialogue(alone.servers, { reader: 2, reader3: 3, old: 2, other: 2 }, async (party) => {
       for (const who of ["reader", "reader3"])
         await party.say(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$old"], ["MGET", "k", "l", "m"]);
@@ -180,7 +180,7 @@ describe("invalid keys for a connection of RESP2", () => {
       await party.say("other", ["SET", "l", "1"]);
     }));
 
-  test("are told to it by prefix too", () =>
+  test("also arrive in BCAST mode", () =>
     sameDialogue(alone.servers, { reader: 2, old: 2, other: 2 }, async (party) => {
       await party.say("old", ["SUBSCRIBE", "__redis__:invalidate"]);
       await party.say("reader", ["CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", "$old"]);

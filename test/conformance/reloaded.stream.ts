@@ -27,7 +27,7 @@ const FROM_AOF: Probe = {
     await client.ok("CONFIG", "SET", "appendonly", "yes");
     const isWhole = async (): Promise<boolean> =>
       /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
-    await eventually(isWhole, 10_000, "the file has a base");
+    await eventually(isWhole, 10_000, "the initial AOF rewrite finishes");
     return reloaded(client, "LOADAOF");
   },
 };

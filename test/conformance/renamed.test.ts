@@ -70,7 +70,7 @@ test.each([
   await same(({ client }) => raw(client, line));
 });
 
-test("a request that holds bytes of any kind", async () => {
+test("a new command name can contain arbitrary bytes", async () => {
   await same(async ({ client }) => [
     await client.ask(Buffer.from("CFG \xff", "latin1"), "GET", "rename-command"),
     await client.ask(Buffer.from("CFG \xff", "latin1"), "SET", "rename-command", "x"),
@@ -78,7 +78,7 @@ test("a request that holds bytes of any kind", async () => {
   ]);
 });
 
-test("COMMAND INFO looks for the new name and tells the old one", async () => {
+test("COMMAND INFO looks up the new name and reports the original name", async () => {
   const told = await same(async ({ client }) => {
     const names = ["get", "fetch", "client|id", "klient|id", "klient|nope", "del", "expire"];
     const rows = (await client.ask("COMMAND", "INFO", ...names)) as (readonly unknown[] | null)[];
@@ -87,7 +87,7 @@ test("COMMAND INFO looks for the new name and tells the old one", async () => {
   expect(told[1]).toBe("get");
 });
 
-test("replicas are told what the client said, and where the server words it the real name", async () => {
+test("commands propagate under the name that the client used, and rewritten commands under the original name", async () => {
   const told = await same(async ({ client, next }) => {
     await client.reply("SET", "a", "1");
     await client.reply("evenmore", "a", "1");
@@ -98,7 +98,7 @@ test("replicas are told what the client said, and where the server words it the 
   expect(told).toContain("dEl");
 });
 
-test("monitors see what the client said", async () => {
+test("MONITOR shows the name that the client used", async () => {
   await same(async ({ client }) => {
     const monitor = await servers[parties.findIndex((party) => party.client === client)]!.connect();
     await monitor.ok("MONITOR");
@@ -108,7 +108,7 @@ test("monitors see what the client said", async () => {
   });
 });
 
-test("a replica of ours that renamed a command still understands its master", async () => {
+test("a slotmesh replica applies its master's commands even if it renamed or disabled them", async () => {
   const master = await startSlotmesh(scope, { "cluster-enabled": "no" });
   const flags = { "cluster-enabled": "no", replicaof: `127.0.0.1 ${master.port}` };
   const replica = await startSlotmesh(scope, flags, {
@@ -130,7 +130,7 @@ test.each([
   ['"rename-command GTE x"', "No such command in rename-command"],
   ['"rename-command GET set"', "Target command name already exists"],
   ['"rename-command GET"', "Bad directive or wrong number of arguments"],
-])("%s is refused", async (line, reason) => {
+])("%s is rejected at startup", async (line, reason) => {
   const words = line.slice(1, -1).split(" ");
   const args = [`--${words.join(" ")}`];
   const last = (output: string): string =>

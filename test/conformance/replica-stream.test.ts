@@ -76,7 +76,7 @@ test.each(scripts)("%s", async (script) => {
   for (const { client, next } of parties) {
     for (const line of script.split("; ")) {
       const untilMs = Date.now() + SHORT_MS * 2;
-      if (line === "~") await eventually(() => Date.now() > untilMs, 15_000, "short lives are over");
+      if (line === "~") await eventually(() => Date.now() > untilMs, 15_000, "the short TTLs elapse");
       else await client.reply(...line.split(" "));
     }
     told.push(withoutTimes(await next()));

@@ -27,7 +27,7 @@ async function expectEqual(...request: (string | number)[]): Promise<string> {
   return expected.raw.toString();
 }
 
-describe("while nobody follows anybody", () => {
+describe("a master without replicas", () => {
   const requests: (string | number)[][] = [
     ["ROLE"],
     ["ROLE", "x"],
@@ -70,13 +70,13 @@ describe("while nobody follows anybody", () => {
     },
   );
 
-  test("INFO replication has the same lines", async () => {
+  test("INFO replication has the same fields", async () => {
     const lines = async (client: Client): Promise<string[]> => [...(await replicationInfo(client)).keys()];
     expect(await lines(subject)).toEqual(await lines(judge));
   });
 });
 
-test("while they follow one master, they tell the same of it, and it of them", async () => {
+test("slotmesh and redis-server report the same state as replicas of one master, and after losing it", async () => {
   // Disable periodic PINGs: one could reach the replicas at different times and make their offsets differ.
   const masterServer = await startRedis(scope, {
     "repl-diskless-sync-delay": 0,
@@ -96,7 +96,7 @@ test("while they follow one master, they tell the same of it, and it of them", a
   await eventually(
     async () => (await master.text("INFO", "replication")).match(/^slave\d:.*state=online/gm)?.length === 2,
     10_000,
-    "the master tells of both",
+    "the master lists both replicas as online",
   );
   const info = async (client: Client): Promise<[string, string | undefined][]> => {
     const changing = new Set(["master_last_io_seconds_ago"]);
@@ -115,7 +115,7 @@ test("while they follow one master, they tell the same of it, and it of them", a
       return true;
     },
     10_000,
-    "INFO tells the same",
+    "both replicas report the same INFO replication",
   );
   await expectEqual("ROLE");
   await expectEqual("SET", "a", "3");
@@ -152,7 +152,7 @@ test("while they follow one master, they tell the same of it, and it of them", a
   await expectEqual("REPLICAOF", "NO", "ONE");
 }, 90_000);
 
-test("a replica that clients may write to deletes their keys when those expire, and no others", async () => {
+test("a writable replica expires the keys that its own clients wrote, and keeps the other keys", async () => {
   const master = await startRedis(scope);
   const client = await master.connect();
   const found = [];
@@ -170,24 +170,24 @@ test("a replica that clients may write to deletes their keys when those expire, 
     await writer.ok("SET", "own", 1, "PX", 1);
     await writer.ok("SET", "longer", 1, "PX", 100_000);
     await writer.ok("SET", "for ever", 1);
-    await eventually(hasExpired, 20_000, "its own key is deleted");
+    await eventually(hasExpired, 20_000, "the locally written key expires");
     await eventually(
       async () => (await writer.ask("EXISTS", "theirs")) === 1,
       20_000,
-      "the master's is there",
+      "the master's key is replicated",
     );
     found.push(await writer.ask("DBSIZE"));
   }
   expect(found).toEqual([3, 3]);
 }, 60_000);
 
-test("a replica whose master has yet to answer says that they shake hands", async () => {
+test("ROLE reports handshake while the replica waits for the PSYNC reply", async () => {
   const master = await startRedis(scope, { "repl-diskless-sync-delay": 1000 });
   for (const start of [startRedis, startSubject]) {
     const replica = await start(scope, { "cluster-enabled": "no" });
     const client = await replica.connect();
     await client.ok("REPLICAOF", "127.0.0.1", master.port);
     const state = async (): Promise<unknown> => ((await client.ask("ROLE")) as unknown[])[3];
-    await eventually(async () => (await state()) === "handshake", 20_000, "it waits for PSYNC's answer");
+    await eventually(async () => (await state()) === "handshake", 20_000, "ROLE reports handshake");
   }
 }, 60_000);

@@ -79,13 +79,13 @@ function anyRequests(random: Random, ...before: Words): readonly Words[] {
   });
 }
 
-test("requests of any words are routed as redis-server routes them", () =>
+test("requests with random arguments are routed as in redis-server", () =>
   seeded((random) => expectSameRoutes(anyRequests(random))));
 
-test("COMMAND tells their keys as redis-server tells them", () =>
+test("COMMAND GETKEYSANDFLAGS returns the same keys as redis-server for random arguments", () =>
   seeded((random) => expectSameReplies(anyRequests(random, "COMMAND", "GETKEYSANDFLAGS"))));
 
-test("a place to store at is a key wherever it stands", async () => {
+test("a destination key counts for routing in any position", async () => {
   await expectSameRoutes([
     ["GEORADIUS", "13.425827", "38.141764", "100000", "Mi", "STORE", "{g}3"],
     ["GEORADIUS", "{a}1", "1", "2", "3", "m", "STORE", "{a}2", "STOREDIST", "{c}1"],

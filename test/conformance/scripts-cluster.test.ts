@@ -22,7 +22,7 @@ beforeAll(async () => {
 
 const GETS = "return {redis.call('get', 'b'), redis.call('get', 'c')}";
 
-test("the slots are those of the keys", async () => {
+test("key a hashes to the unassigned slot", async () => {
   for (const client of clients) {
     expect(await client.ask("CLUSTER", "KEYSLOT", "a")).toBe(ELSEWHERE);
   }

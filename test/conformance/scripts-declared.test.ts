@@ -51,16 +51,16 @@ beforeAll(async () => {
 }, 60_000);
 
 test.each<readonly [state: string, begin: readonly Argument[][], end: readonly Argument[][]]>([
-  ["all is well", [], []],
-  ["there is no memory", [["CONFIG", "SET", "maxmemory", 1]], [["CONFIG", "SET", "maxmemory", 0]]],
+  ["on a healthy master", [], []],
+  ["over maxmemory", [["CONFIG", "SET", "maxmemory", 1]], [["CONFIG", "SET", "maxmemory", 0]]],
   [
-    "replicas are missing",
+    "with fewer replicas than min-replicas-to-write",
     [["CONFIG", "SET", "min-replicas-to-write", 1]],
     [["CONFIG", "SET", "min-replicas-to-write", 0]],
   ],
-  ["it is a replica", [["REPLICAOF", "127.0.0.1", 1]], [["REPLICAOF", "NO", "ONE"]]],
+  ["on a replica", [["REPLICAOF", "127.0.0.1", 1]], [["REPLICAOF", "NO", "ONE"]]],
   [
-    "it is a replica that may not serve what is old",
+    "on a stale replica with replica-serve-stale-data no",
     [
       ["CONFIG", "SET", "replica-serve-stale-data", "no"],
       ["REPLICAOF", "127.0.0.1", 1],
@@ -70,7 +70,7 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
       ["CONFIG", "SET", "replica-serve-stale-data", "yes"],
     ],
   ],
-])("%s", async (_, begin, end) => {
+])("script flags have the same effect %s", async (_, begin, end) => {
   const told = await Promise.all(
     clients.map(async (client) => {
       const ask = async (...request: readonly Argument[]): Promise<string> =>
@@ -87,7 +87,7 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
   expect(told[1]).toEqual(told[0]!);
 });
 
-test("while writes are paused", async () => {
+test("CLIENT PAUSE WRITE pauses the same scripts", async () => {
   const told = await Promise.all(
     [pair.servers.theirs, pair.servers.ours].map(async (server, i) => {
       const client = clients[i]!;

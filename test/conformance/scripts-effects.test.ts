@@ -14,7 +14,7 @@ const SETS = "redis.call('set','a',1) redis.call('set','b',2)";
 /** Builds an EVAL request for a script and its keys. */
 const run = (script: string, ...keys: string[]): Words => ["EVAL", script, String(keys.length), ...keys];
 
-describe("replicas are told", () => {
+describe("script effects replication", () => {
   const scope = fileScope();
   const parties: StreamListener[] = [];
 
@@ -29,14 +29,26 @@ describe("replicas are told", () => {
   }, 60_000);
 
   test.each<readonly [string, readonly Words[]]>([
-    ["of one change as of any", [run("redis.call('set','a',1)")]],
-    ["of several at once", [run(SETS), run("redis.call('get','a')"), ["SET", "c", "3"]]],
-    ["of those within a transaction", [["MULTI"], run(SETS), ["INCR", "a"], ["EXEC"]]],
-    ["of what a script did before it failed", [run(`${SETS} error('x')`), run(`${SETS} redis.call('incr')`)]],
-    ["of members really popped", [["SADD", "s", "x"], run("return redis.call('spop',KEYS[1])", "s")]],
-    ["in which database", [run("redis.call('select',3) redis.call('set','a',1)"), ["SET", "a", "2"]]],
+    ["a single write propagates like a plain command", [run("redis.call('set','a',1)")]],
+    ["several writes propagate atomically", [run(SETS), run("redis.call('get','a')"), ["SET", "c", "3"]]],
     [
-      "of databases that are emptied, though nothing is in them",
+      "a script's writes propagate as part of the enclosing transaction",
+      [["MULTI"], run(SETS), ["INCR", "a"], ["EXEC"]],
+    ],
+    [
+      "writes made before a script error propagate",
+      [run(`${SETS} error('x')`), run(`${SETS} redis.call('incr')`)],
+    ],
+    [
+      "SPOP propagates the members that it removed",
+      [["SADD", "s", "x"], run("return redis.call('spop',KEYS[1])", "s")],
+    ],
+    [
+      "writes propagate to the database that the script selected",
+      [run("redis.call('select',3) redis.call('set','a',1)"), ["SET", "a", "2"]],
+    ],
+    [
+      "FLUSHDB and FLUSHALL propagate even if the databases are empty",
       [
         ["SELECT", "9"],
         ["SET", "a", "1"],
@@ -50,18 +62,21 @@ describe("replicas are told", () => {
         ["SET", "b", "1"],
       ],
     ],
-    ["nothing it shall not", [run(`redis.set_repl(redis.REPL_NONE) ${SETS}`), ["SET", "c", "3"]]],
+    ["REPL_NONE suppresses propagation", [run(`redis.set_repl(redis.REPL_NONE) ${SETS}`), ["SET", "c", "3"]]],
     [
-      "what it shall",
+      "redis.set_repl selects which writes reach replicas",
       [
         run("redis.call('set','a',1) redis.set_repl(redis.REPL_AOF) redis.call('set','b',1)"),
         run("redis.set_repl(redis.REPL_AOF) redis.call('set','b',1) redis.set_repl(redis.REPL_ALL)"),
         run("redis.set_repl(redis.REPL_REPLICA) redis.call('set','b',1)"),
       ],
     ],
-    ["of messages", [run("redis.call('publish','c','m')"), run(`redis.call('publish','c','m') ${SETS}`)]],
     [
-      "nothing of scripts themselves",
+      "PUBLISH propagates",
+      [run("redis.call('publish','c','m')"), run(`redis.call('publish','c','m') ${SETS}`)],
+    ],
+    [
+      "SCRIPT LOAD and SCRIPT FLUSH do not propagate",
       [
         ["SCRIPT", "LOAD", "return 1"],
         ["SCRIPT", "FLUSH"],
@@ -84,8 +99,8 @@ const pair = judged("alone");
 const same = (dialogue: (party: Party) => Promise<void>): Promise<void> =>
   sameInBoth(pair.servers, (protocol) => ({ a: protocol, b: protocol, c: 2 }), dialogue);
 
-describe("clients", () => {
-  test("a script within a transaction, and one that writes what others watch", () =>
+describe("script effects on clients", () => {
+  test("a script runs inside a transaction, and its writes abort another client's WATCH", () =>
     same(async (party) => {
       await party.ask("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
       await party.ask("b", run(SETS));
@@ -108,7 +123,7 @@ describe("clients", () => {
       );
     }));
 
-  test("a script serves those who wait, once it has ended", () =>
+  test("blocked clients are served after the script ends", () =>
     same(async (party) => {
       await party.wait("b", ["BLPOP", "queue", "0"]);
       await party.ask("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
@@ -120,7 +135,7 @@ describe("clients", () => {
       await party.settled();
     }));
 
-  test("keyspace notifications of a script", () =>
+  test("a script's writes emit keyspace notifications", () =>
     same(async (party) => {
       await party.ask("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
       await party.ask("b", ["PSUBSCRIBE", "__key*"]);
@@ -129,7 +144,7 @@ describe("clients", () => {
       await party.ask("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
     }));
 
-  test("clients that cache keys", () =>
+  test("a script's reads are tracked and its writes send invalidations", () =>
     same(async (party) => {
       await party.ask(
         "b",
@@ -144,7 +159,7 @@ describe("clients", () => {
       await party.settled();
     }));
 
-  test("the database and the version that a script chose are its own", () =>
+  test("SELECT and redis.setresp in a script do not affect the caller", () =>
     same(async (party) => {
       await party.ask(
         "a",
@@ -155,12 +170,12 @@ describe("clients", () => {
       await party.say("a", ["CLIENT", "REPLY", "SKIP"], run("return redis.call('set','y',1)"), ["GET", "y"]);
     }));
 
-  test("monitors and the slow log", () =>
+  test("MONITOR and the slow log show scripts as Redis does", () =>
     same(async (party) => {
       party.blot(/\+[\d.]+ \[(\d+) [\d.:]+\]/g, "<$1>");
       party.blot(/\+[\d.]+ (?=\[\d+ lua\])/g, "");
       party.blot(/\*6(?:\\r\\n:\d+){3}/g, "*6");
-      party.blot(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "an address");
+      party.blot(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "<address>");
       await party.say("b", ["MONITOR"]);
       await party.say("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
       await party.ask(
@@ -183,7 +198,7 @@ describe("clients", () => {
       await party.say("c", ["CONFIG", "SET", "slowlog-log-slower-than", "10000"]);
     }));
 
-  test("statistics", () =>
+  test("commandstats and errorstats count scripts and the commands that they call", () =>
     same(async (party) => {
       await party.ask("c", ["CONFIG", "RESETSTAT"]);
       await party.ask(
@@ -199,10 +214,10 @@ describe("clients", () => {
     }));
 });
 
-describe("time", () => {
+describe("command durations", () => {
   const scope = fileScope();
 
-  test("what a script takes by itself is not told as the time of a command that it calls", async () => {
+  test("time spent in Lua is not charged to a command that the script calls", async () => {
     const client = await (await startSubject(scope)).connect();
     const work = "local n = 0 for i = 1, 2e7 do n = n + i end";
     const usOf = async (name: string): Promise<number> =>
@@ -215,6 +230,6 @@ describe("time", () => {
       await client.ask("EVAL", `${work} redis.call('get', KEYS[1]) ${work}`, 1, "a");
       return (await usOf("get")) < (await usOf("eval")) / 4;
     };
-    await eventually(isToldApart, 30_000, "GET takes less than a quarter of the script");
+    await eventually(isToldApart, 30_000, "GET takes less than a quarter of the script's time");
   });
 });

@@ -34,7 +34,7 @@ const lines = readFileSync(`${import.meta.dir}/scripts.txt`, "utf8")
   .trimEnd()
   .split("\n");
 
-describe("a script by itself", () => {
+describe("scripts without keys or arguments", () => {
   test.each(lines)("%s", (line) => same("EVAL", line.replaceAll("\\n", "\n").replaceAll("\\0", "\0"), 0));
 });
 
@@ -81,7 +81,7 @@ test.each<readonly Argument[]>([
   ["EVAL", "#!lua flags=no-cluster\nreturn 1", 0],
 ])("%s %s %s", (...request) => same(...request));
 
-test("a script that wants too much memory ends with an error, and all others run as before", async () => {
+test("a script that exceeds lua-memory-limit fails, and cached scripts still run", async () => {
   const { subject } = clients[0]!;
   await subject.ok("CONFIG", "SET", "lua-memory-limit", "16mb");
   const sha = await subject.text("SCRIPT", "LOAD", "return 'well'");

@@ -45,7 +45,7 @@ const SAFE_FOR_DANGEROUS = ["maybe", "-1", "1.5", "x", "9223372036854775808"] as
 const samePairs: Compare = (theirs, ours) => {
   const [a, b] = [pairsOf(theirs), pairsOf(ours)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
-  return theirs.value.kind === ours.value.kind && a === b ? undefined : "other pairs";
+  return theirs.value.kind === ours.value.kind && a === b ? undefined : "the name-value pairs differ";
 };
 
 function pairsOf({ value: reply }: Reply): string | undefined {

@@ -7,7 +7,7 @@ conformance("sets", setStep, { steps: 5000 });
 
 const pair = judged("alone");
 
-test("what SPOP leaves of integers is an intset when Redis makes a new set of it, and only then", async () => {
+test("after SPOP with a count, a set of integers becomes an intset exactly when it does in Redis", async () => {
   const limits = [0, 3, 8, 512];
   const requests = limits.flatMap((before) =>
     limits.flatMap((behind) =>

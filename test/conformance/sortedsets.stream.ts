@@ -197,7 +197,7 @@ function intersectionSize(random: Random): Draw {
 const scanned: Compare = (theirs, ours) => {
   const [a, b] = [shownBy(theirs), shownBy(ours)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
-  return a === b ? undefined : "it shows something else";
+  return a === b ? undefined : "the cursor or the members differ";
 };
 
 /**

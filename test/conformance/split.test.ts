@@ -41,10 +41,10 @@ function cuts(random: Random, length: number): number[] {
 }
 
 for (const mode of ["alone", "cluster"] as const) {
-  describe(`requests cut anywhere, ${mode}`, () => {
+  describe(`request framing, ${mode}`, () => {
     const pair = judged(mode);
 
-    test("in random pieces", async () => {
+    test("requests split at random offsets get the same replies", async () => {
       await seeded(async (random) => {
         const [theirs, ours] = [await pair.servers.theirs.connect(), await pair.servers.ours.connect()];
         for (let round = 0; round < 25; round++) {
@@ -61,7 +61,7 @@ for (const mode of ["alone", "cluster"] as const) {
       });
     });
 
-    test("byte by byte, several connections taking turns", async () => {
+    test("requests sent byte by byte on interleaved connections get the same replies", async () => {
       await seeded(async (random) => {
         const theirs = await pair.servers.theirs.connect();
         const ours = await Promise.all(Array.from({ length: 4 }, () => pair.servers.ours.connect()));
@@ -79,7 +79,7 @@ for (const mode of ["alone", "cluster"] as const) {
       });
     });
 
-    test("a hundred thousand requests in one write", async () => {
+    test("100 000 requests in one write are answered in order", async () => {
       const count = 100_000;
       const bytes = Buffer.concat(Array.from({ length: count }, (_, i) => encodeRequest(["ECHO", i])));
       const client = await pair.servers.ours.connect();
@@ -87,16 +87,16 @@ for (const mode of ["alone", "cluster"] as const) {
       for (let i = 0; i < count; i++) {
         const { value: echoed } = await client.read();
         if (echoed.kind !== "bulk" || echoed.bytes.toString() !== String(i))
-          throw new Error(`reply ${i} is another's`);
+          throw new Error(`reply ${i} does not match request ${i}`);
       }
     });
   });
 }
 
-describe("a long value", () => {
+describe("a large value", () => {
   const pair = judged("cluster");
 
-  test("sixty-four megabytes in one value, there and back", async () => {
+  test("a 64 MiB value survives a SET and GET round trip", async () => {
     const big = Buffer.alloc(64 * 1024 * 1024);
     for (let i = 0; i < big.length; i += 4096) big.writeUInt32LE(i, i);
     for (const server of [pair.servers.theirs, pair.servers.ours]) {
@@ -104,7 +104,7 @@ describe("a long value", () => {
       await client.ok("SET", "big", big);
       expect(await client.ask("STRLEN", "big")).toBe(big.length);
       const { value: back } = await client.reply("GET", "big");
-      if (back.kind !== "bulk") throw new Error(`GET gave ${back.kind}`);
+      if (back.kind !== "bulk") throw new Error(`expected a bulk reply to GET, got ${back.kind}`);
       expect(back.bytes.equals(big)).toBe(true);
       await client.ask("DEL", "big");
       client.close();

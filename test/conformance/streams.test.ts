@@ -8,7 +8,7 @@ import { streamStep } from "./streams.stream.ts";
 conformance("streams", streamStep, { steps: 5000 });
 
 examples({
-  "the greatest of all IDs, read by a group": [
+  "XREADGROUP with the maximum ID": [
     "XADD s 1-1 a b",
     "XGROUP CREATE s g 0",
     "XREADGROUP GROUP g ann STREAMS s 18446744073709551615-18446744073709551615",
@@ -20,7 +20,7 @@ examples({
 
 const scope = fileScope();
 
-test("nodes that begin smaller than those before them, which redis-server does not survive", async () => {
+test("lowering stream-node-max-bytes on an existing stream is safe, although it can crash redis-server", async () => {
   const client = await (await startSlotmesh(scope)).connect();
   const value = "1234567890123456789012345678";
   await client.ok("CONFIG", "SET", "stream-node-max-bytes", 60);

@@ -6,7 +6,7 @@ import { stringStep } from "./strings.stream.ts";
 
 conformance("strings", stringStep, { steps: 5000 });
 
-describe("LCS of strings whose table would not fit", () => {
+describe("LCS at the memory limit for its table", () => {
   const pair = judged("alone");
   test.each([11_584, 11_585])("%d bytes", async (length) => {
     const [theirs, ours] = await Promise.all(
@@ -20,9 +20,9 @@ describe("LCS of strings whose table would not fit", () => {
   });
 });
 
-describe("the length a string may grow to", () => {
+describe("the maximum string length", () => {
   const pair = judged("alone");
-  test("is what proto-max-bulk-len says", async () => {
+  test("follows proto-max-bulk-len", async () => {
     const script = [
       "CONFIG SET proto-max-bulk-len 1mb",
       "SETBIT a 8388607 1",

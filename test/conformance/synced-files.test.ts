@@ -58,9 +58,9 @@ describe.each(servers)("%s", (_name, start) => {
     await attachReplica(replica, master);
     // The RDB file can still have its temporary name when the link comes up.
     const isWritten = (): boolean => !readdirSync(replica.dir).some((name) => /temp-|\.tmp-/.test(name));
-    await eventually(isWritten, 10_000, "no file is being written");
+    await eventually(isWritten, 10_000, "no temporary file remains");
     const path = join(replica.dir, "dump.rdb");
-    if (left === "none") await eventually(() => !existsSync(path), 10_000, "the file is gone");
+    if (left === "none") await eventually(() => !existsSync(path), 10_000, "dump.rdb is deleted");
     await replica.stop("SIGKILL");
     expect(existsSync(path)).toBe(left !== "none");
     const again = await (await start({ save: "" }, replica.dir)).connect();

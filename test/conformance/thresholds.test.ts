@@ -44,7 +44,7 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => runner.close());
 
-test("every command that writes is in a walk", () => {
+test("the generators cover every write command except MIGRATE", () => {
   const walked = new Set(WALKS.flatMap(([{ commands }]) => Object.keys(commands)));
   const missing = commandTable.commands
     .filter(({ command }) => command.flags.includes("write"))
@@ -95,14 +95,14 @@ function* pairsOf(
 const KNOWN: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
   ...Object.fromEntries(
     [1014, 1015, 1016].map((size) => [
-      `one element of ${size} bytes taken out from the end`,
+      `LREM from the tail removes the only element, of ${size} bytes`,
       [
         ["RPUSH", "k", "x".repeat(size)],
         ["LREM", "k", -2, "x".repeat(size)],
       ],
     ]),
   ),
-  "elements of 20 bytes taken out": [
+  "LREM removes 45 elements of 20 bytes": [
     ...Array.from({ length: 45 }, () => ["RPUSH", "k", "twenty bytes of text"]),
     ["RPUSH", "k", "abcd"],
     ["RPUSH", "k", "twenty more of text."],

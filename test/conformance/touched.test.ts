@@ -86,7 +86,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
 
 for (const [name, lines] of Object.entries(COMMANDS)) {
   describe(name, () => {
-    test("what makes the EXEC fail of those who watch a key", async () => {
+    test("the same commands abort a transaction that watches a key", async () => {
       const commands = all(lines);
       const [theirs, ours] = await Promise.all(
         [pair.servers.theirs, pair.servers.ours].map(async (server) => {
@@ -108,7 +108,7 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
       expect(ours).toEqual(theirs!);
     });
 
-    test("what those are told who cache keys, listen to all, or are notified", async () => {
+    test("the same commands send tracking invalidations and keyspace notifications", async () => {
       for (const server of [pair.servers.theirs, pair.servers.ours]) {
         const client = await server.connect();
         await client.ok("CONFIG", "SET", "notify-keyspace-events", "KEAn");
@@ -128,7 +128,7 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
   });
 }
 
-test("every command that writes is among them", () => {
+test("the cases cover every write command except MIGRATE", () => {
   const named = new Set(Object.values(COMMANDS).flatMap(all).map(([name]) => name!.toLowerCase())); // prettier-ignore
   const missing = commandTable.commands
     .filter(({ command }) => command.flags.includes("write"))

@@ -24,7 +24,7 @@ async function same(flags: Flags, dialogue: (a: Server, b: Server) => Promise<un
   expect(heard[1]).toEqual(heard[0]);
 }
 
-test("clients of a replica are told of a new copy, of its master's writes and of keys that die there", () =>
+test("a replica sends invalidations for a full sync, replicated writes and expired keys", () =>
   same({ "cluster-enabled": "no", "repl-diskless-sync-delay": 0 }, async (master, replica) => {
     const writer = await master.connect();
     await writer.ok("SET", "k", "theirs");
@@ -33,7 +33,11 @@ test("clients of a replica are told of a new copy, of its master's writes and of
     await party.say("listener", ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"]);
     await party.say("reader", ["REPLICAOF", "127.0.0.1", String(master.port)]);
     const witness = await replica.connect();
-    await eventually(async () => (await witness.ask("GET", "k")) === "theirs", 20_000, "the copy is there");
+    await eventually(
+      async () => (await witness.ask("GET", "k")) === "theirs",
+      20_000,
+      "the full sync finishes",
+    );
     await party.say("reader", ["MGET", "k", "l", "e"]);
     // Wait until each write is replicated before sending the next, so that the replica does not batch them.
     const writes = [
@@ -55,7 +59,7 @@ test("clients of a replica are told of a new copy, of its master's writes and of
 
 // Not compared with Redis 7.0, which sends no invalidation here and leaves clients with stale values. Later
 // versions send one.
-test("clients are told of the keys of a slot that moves away", async () => {
+test("a node sends invalidations for the keys of a slot that it loses", async () => {
   const flags = { "cluster-enabled": "yes" };
   const [loser, winner] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [old, fresh] = [await loser.connect(), await winner.connect()];
@@ -63,7 +67,11 @@ test("clients are told of the keys of a slot that moves away", async () => {
   await old.ok("CLUSTER", "MEET", "127.0.0.1", String(winner.port));
   const isOk = async (client: typeof old): Promise<boolean> =>
     /cluster_state:ok[^]*cluster_known_nodes:2/.test(await client.text("CLUSTER", "INFO"));
-  await eventually(async () => (await isOk(old)) && (await isOk(fresh)), 20_000, "both know each other");
+  await eventually(
+    async () => (await isOk(old)) && (await isOk(fresh)),
+    20_000,
+    "both nodes know each other and report cluster_state:ok",
+  );
   const [reader, listener] = [await loser.connect({ protocol: 3 }), await loser.connect({ protocol: 3 })];
   for (const key of ["{k}b", "{k}a", "stays"]) await old.ok("SET", key, "1");
   await reader.ok("CLIENT", "TRACKING", "ON");

@@ -72,15 +72,15 @@ const WRITES: readonly Words[] = [
 ];
 const READ: Words = ["MGET", "k", "k2", "k3", "nope", "q"];
 
-describe("what a write tells", () => {
+describe("invalidations caused by writes", () => {
   for (const [name, options] of [
     ["readers", []],
-    ["readers that do not want their own", ["NOLOOP"]],
-    ["listeners to everything", ["BCAST"]],
-    ["listeners to some prefixes", ["BCAST", "PREFIX", "k2", "PREFIX", "no", "PREFIX", "q"]],
-    ["listeners that do not want their own", ["BCAST", "NOLOOP"]],
+    ["NOLOOP", ["NOLOOP"]],
+    ["BCAST", ["BCAST"]],
+    ["BCAST with prefixes", ["BCAST", "PREFIX", "k2", "PREFIX", "no", "PREFIX", "q"]],
+    ["BCAST with NOLOOP", ["BCAST", "NOLOOP"]],
   ] as const) {
-    test(`${name}: one that writes itself, and one that does not`, () =>
+    test(`${name}: the writer and other clients receive the same invalidations as in Redis`, () =>
       same({ writer: 3, other: 3, old: 2 }, async (party) => {
         for (const who of ["writer", "other", "old"])
           await party.say(who, ["CLIENT", "TRACKING", "ON", ...options]);
@@ -91,7 +91,7 @@ describe("what a write tells", () => {
       }));
   }
 
-  test("one who is told for another: before the reply to its own write, at once otherwise", () =>
+  test("a REDIRECT target receives invalidations before the reply to its own write, and immediately for other writes", () =>
     same({ reader: 3, old: 2, teller: 3, other: 2 }, async (party) => {
       for (const who of ["reader", "old"])
         await party.say(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$teller"]);
@@ -106,7 +106,7 @@ describe("what a write tells", () => {
       }
     }));
 
-  test("a pipeline of reads and writes is answered and told in order", () =>
+  test("replies and invalidations of a pipeline arrive in order", () =>
     same({ both: 3, teller: 3, reader: 3 }, async (party) => {
       await party.say("both", ["CLIENT", "TRACKING", "ON"]);
       await party.say(
@@ -149,7 +149,7 @@ const REDIRECTED: Words = ["CLIENT", "GETREDIR"];
 const tracking = (...words: readonly string[]): Words => ["CLIENT", "TRACKING", ...words];
 const caching = (word: string): Words => ["CLIENT", "CACHING", word];
 
-describe("what can be asked for", () => {
+describe("CLIENT TRACKING options", () => {
   const asked: readonly string[] = [
     "on bcast prefix a prefix ab",
     "on bcast prefix a prefix a",
@@ -192,7 +192,7 @@ describe("what can be asked for", () => {
     "",
   ];
   for (const protocol of [2, 3] as const)
-    test(`options that go together and that do not, RESP${protocol}`, () =>
+    test(`valid and invalid combinations get the same replies, RESP${protocol}`, () =>
       same({ me: protocol, other: 3 }, async (party) => {
         for (const words of asked) {
           const request = tracking(...words.split(" ").filter((word) => word !== ""));
@@ -200,7 +200,7 @@ describe("what can be asked for", () => {
         }
       }));
 
-  test("CLIENT CACHING is about the next command that is not CLIENT's", () =>
+  test("CLIENT CACHING applies to the next command other than CLIENT", () =>
     same({ me: 3, other: 3 }, async (party) => {
       await party.say("me", caching("yes"), INFO, REDIRECTED, tracking("ON"), caching("yes"), caching("no"));
       await party.say("me", REDIRECTED, tracking("ON", "OPTIN"), caching("no"), caching("maybe"), INFO);
@@ -233,7 +233,7 @@ describe("what can be asked for", () => {
       }
     }));
 
-  test("RESET and HELLO 2 end what was told; what was read before OFF may still be told after ON", () =>
+  test("RESET and HELLO 2 stop invalidations, and keys read before OFF can be invalidated after ON", () =>
     same({ me: 3, other: 2 }, async (party) => {
       await party.say("me", tracking("ON"), ["GET", "k"], ["GET", "l"], ["HELLO", "2"]);
       await party.say("other", ["SET", "k", "1"]);
@@ -249,25 +249,25 @@ describe("what can be asked for", () => {
     }));
 });
 
-test("what has no room any more is told though nobody says anything", async () => {
+test("exceeding tracking-table-max-keys sends an invalidation without a further request", async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const [client, other] = [await server.connect(), await server.connect()];
     await client.ask("HELLO", "3");
     await client.ok(...tracking("ON"));
     await client.ask("MGET", "k", "l");
     await other.ok("CONFIG", "SET", "tracking-table-max-keys", "1");
-    await eventually(() => client.received.includes("invalidate"), 5000, "a key is given up");
+    await eventually(() => client.received.includes("invalidate"), 5000, "an invalidation arrives");
     await other.ok("CONFIG", "SET", "tracking-table-max-keys", "1000000");
     client.close();
     const isGone = async (): Promise<boolean> =>
       (await other.text("INFO", "clients")).includes("tracking_clients:0");
-    await eventually(isGone, 5000, "it is gone");
+    await eventually(isGone, 5000, "the tracking client has disconnected");
   }
 });
 
-test("what has no room any more is told before a request is queued", () =>
+test("exceeding tracking-table-max-keys sends an invalidation before the next QUEUED reply", () =>
   same({ me: 3, other: 2 }, async (party) => {
-    party.blot(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "one of them");
+    party.blot(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "<key>");
     await party.say("other", ["DEBUG", "PAUSE-CRON", "1"]);
     await party.ask("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
     await party.ask("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
@@ -279,7 +279,7 @@ test("what has no room any more is told before a request is queued", () =>
     );
   }));
 
-test("what is evicted for a request is told before its reply", () =>
+test("invalidations for evicted keys arrive before the reply of the request that triggered eviction", () =>
   same({ both: 3, other: 3 }, async (party) => {
     const evicting = (policy: string, tenacity: string): Words => [
       "CONFIG",
@@ -309,7 +309,7 @@ test("what is evicted for a request is told before its reply", () =>
     await party.say("both", evicting("noeviction", "10"));
   }));
 
-test("GETREDIR names who is told", async () => {
+test("CLIENT GETREDIR returns the redirect target's ID", async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const [me, other] = [await server.connect(), await server.connect()];
     const id = await other.ask("CLIENT", "ID");
@@ -322,7 +322,7 @@ test("GETREDIR names who is told", async () => {
   }
 });
 
-describe("what is remembered", () => {
+describe("the tracking table", () => {
   const reads: readonly Words[] = [
     ["GET", "k"],
     ["EXISTS", "k", "k"],
@@ -345,7 +345,7 @@ describe("what is remembered", () => {
     ["GET", "k", "extra"],
     ["COMMAND", "GETKEYS", "GET", "k"],
   ];
-  test("keys of commands that read, whether they succeed or not", () =>
+  test("records the keys of read-only commands, even if the command fails", () =>
     same({ me: 3, other: 2 }, async (party) => {
       await party.say("me", ["SET", "k", "v"], tracking("ON"));
       for (const read of reads) {
@@ -354,7 +354,7 @@ describe("what is remembered", () => {
       }
     }));
 
-  test("INFO counts clients, keys and prefixes", () =>
+  test("INFO counts tracking clients, keys and prefixes", () =>
     same({ me: 3, you: 3, other: 2 }, async (party) => {
       const count = (): Promise<void> => party.count("tracking_");
       await count();
@@ -377,7 +377,7 @@ describe("what is remembered", () => {
       await count();
     }));
 
-  test("no more keys than tracking-table-max-keys", () =>
+  test("is limited by tracking-table-max-keys", () =>
     same({ me: 3, you: 3, other: 2 }, async (party) => {
       await party.say("me", tracking("ON"));
       await party.say("you", tracking("ON", "REDIRECT", "$me"));
@@ -395,9 +395,9 @@ describe("what is remembered", () => {
     }));
 });
 
-describe("how the end of keys and connections is told", () => {
+describe("invalidations on expiry, flush and disconnect", () => {
   for (const options of [[], ["NOLOOP"], ["BCAST"], ["BCAST", "NOLOOP"]])
-    test(`expiry, found and looked for: ${options.join(" ") || "readers"}`, () =>
+    test(`lazy and active expiry invalidate keys: ${options.join(" ") || "default mode"}`, () =>
       same({ me: 3, other: 2 }, async (party) => {
         await party.say("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
         await party.say("me", tracking("ON", ...options));
@@ -411,7 +411,7 @@ describe("how the end of keys and connections is told", () => {
         await party.holds(1);
       }));
 
-  test("FLUSHALL and FLUSHDB, to the flusher, its peers and those they redirect to", () =>
+  test("FLUSHALL and FLUSHDB notify the caller, other tracking clients and redirect targets", () =>
     same({ me: 3, old: 2, peer: 3, target: 3, broadcast: 3, quiet: 3 }, async (party) => {
       for (const who of ["me", "peer"]) await party.say(who, tracking("ON"), ["GET", "k"]);
       await party.say("quiet", tracking("ON", "NOLOOP"), ["GET", "k"]);
@@ -424,7 +424,7 @@ describe("how the end of keys and connections is told", () => {
       await party.say("me", ["SET", "k", "1"]);
     }));
 
-  test("a connection that was to be told is gone", () =>
+  test("a closed redirect target is reported as tracking-redir-broken", () =>
     same({ me: 3, old: 2, target: 3, other: 2 }, async (party) => {
       for (const who of ["me", "old"])
         await party.say(who, tracking("ON", "REDIRECT", "$target"), ["GET", "k"], INFO);
@@ -447,7 +447,7 @@ describe("how the end of keys and connections is told", () => {
       await party.say("me", INFO);
     }));
 
-  test("a connection that tracked is killed, and what it had read is forgotten quietly", () =>
+  test("killing a tracking client removes its tracking state", () =>
     same({ me: 3, also: 3, other: 2 }, async (party) => {
       await party.say("me", tracking("ON", "BCAST"));
       await party.say("also", tracking("ON"), ["GET", "k"]);
@@ -456,7 +456,7 @@ describe("how the end of keys and connections is told", () => {
       await party.say("also", ["GET", "k"]);
     }));
 
-  test("replies that are muted do not mute what is pushed", () =>
+  test("CLIENT REPLY OFF and SKIP do not suppress invalidations", () =>
     same({ me: 3, other: 2 }, async (party) => {
       const silent: Words = ["CLIENT", "REPLY", "OFF"];
       const loud: Words = ["CLIENT", "REPLY", "ON"];
@@ -473,7 +473,7 @@ describe("how the end of keys and connections is told", () => {
     }));
 });
 
-describe("by chance", () => {
+describe("random requests", () => {
   const KEYS = ["a", "ab", "abc", "b", "{a}b", "\xff\0"];
 
   function request(random: Random): Words {
@@ -515,7 +515,7 @@ describe("by chance", () => {
   }
 
   for (const mode of ["alone", "cluster"] as const)
-    test(`three connections that read, write and switch tracking, ${mode}`, async () => {
+    test(`three connections read, write and change tracking options, ${mode}`, async () => {
       const seed = pickSeed();
       const random = new Random(seed);
       const script = Array.from({ length: 400 }, () => ({

@@ -109,13 +109,13 @@ describe("one connection", () => {
     );
   }
 
-  test("requests word by word and inline, each in its own packet", () =>
+  test("a transaction works when each request arrives in its own packet", () =>
     same(async (party) => {
       for (const line of all("MULTI; SET k 1; GET k; NOSUCH; EXEC; MULTI; GET k; EXEC"))
         await party.ask("a", line);
     }));
 
-  test("CLIENT REPLY among the requests", () =>
+  test("CLIENT REPLY works before and inside a transaction", () =>
     same(async (party) => {
       await party.say("a", ...all("MULTI; CLIENT REPLY SKIP; PING; EXEC; PING; PING"));
       await party.say("a", ...all("CLIENT REPLY OFF; MULTI; PING; SET k 1; EXEC; CLIENT REPLY ON; GET k"));
@@ -125,7 +125,7 @@ describe("one connection", () => {
     }));
 
   const seed = pickSeed();
-  test(`a transaction of many requests of all sizes, seed ${seed}`, () =>
+  test(`a transaction runs 1000 requests of varying size, seed ${seed}`, () =>
     same(async (party) => {
       const random = new Random(seed);
       const queued: Words[] = Array.from({ length: 1000 }, (_, i) => {
@@ -137,7 +137,7 @@ describe("one connection", () => {
 });
 
 describe("several connections", () => {
-  test("what others do to a watched key", () =>
+  test("another client's change to a watched key aborts EXEC", () =>
     same(async (party) => {
       for (const write of all("SET k 1; SET j 1; DEL j; DEL k; APPEND k x; FLUSHALL; PING; EXPIRE k -1")) {
         await party.ask("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
@@ -148,7 +148,7 @@ describe("several connections", () => {
       }
     }));
 
-  test("a transaction touches what others watch", () =>
+  test("a transaction's writes abort other clients' transactions that watch the keys", () =>
     same(async (party) => {
       await party.ask("a", ...all("WATCH k; MULTI; GET k"));
       await party.ask("b", ...all("MULTI; SET j 1; EXEC"));
@@ -158,7 +158,7 @@ describe("several connections", () => {
       await party.ask("a", ["EXEC"]);
     }));
 
-  test("nothing is done before EXEC, and nothing of one who leaves", () =>
+  test("queued commands do not run before EXEC and are discarded on disconnect", () =>
     same(async (party) => {
       await party.ask("a", ...all("MULTI; SET k 1"));
       await party.ask("b", ...all("GET k"));
@@ -167,7 +167,7 @@ describe("several connections", () => {
       await party.ask("a", ...all("EXEC; GET l"));
     }));
 
-  test("CLIENT LIST and KILL", () =>
+  test("CLIENT LIST shows the transaction state, and CLIENT KILL closes a client in MULTI", () =>
     same(async (party) => {
       await party.ask("a", ...all("MULTI; GET k; GET k"));
       await party.ask("b", ...all("WATCH k; SET k 1"));
@@ -184,7 +184,7 @@ describe("several connections", () => {
 /** Matches the CLIENT LIST fields for the query buffer, argument memory, output buffer and socket events. */
 const BUFFERS = /( qbuf=\S+).*( argv-mem=\S+).*( obl=\S+ oll=\S+ omem=\S+).*( events=\S+)/;
 
-test("what CLIENT LIST tells of requests that run, that wait and that are incomplete", () =>
+test("CLIENT LIST reports the buffers of running, blocked and incomplete requests", () =>
   same(async (party) => {
     await party.note(["CLIENT", "LIST"], BUFFERS);
     await party.note(["CLIENT", "INFO"], BUFFERS);
@@ -197,8 +197,8 @@ test("what CLIENT LIST tells of requests that run, that wait and that are incomp
     );
   }));
 
-describe("refusals", () => {
-  test("memory that ran out before, while queueing and at EXEC", () =>
+describe("transactions are rejected", () => {
+  test("over maxmemory, when queueing and at EXEC", () =>
     same(async (party) => {
       await party.ask("b", ["SET", "big", "x".repeat(100_000)]);
       await party.freed();
@@ -214,7 +214,7 @@ describe("refusals", () => {
       await party.ask("b", ...all("CONFIG SET maxmemory 0; GET k"));
     }));
 
-  test("writes on a replica, and what was queued before it became one", () =>
+  test("on a replica, including writes queued before REPLICAOF", () =>
     same(async (party) => {
       await party.ask("a", ...all("MULTI; SET k 1; GET k"));
       await party.ask("b", ...all("MULTI; GET k"));
@@ -227,7 +227,7 @@ describe("refusals", () => {
       await party.ask("c", ...all("MULTI; REPLICAOF NO ONE; CONFIG SET replica-serve-stale-data yes; EXEC"));
     }));
 
-  test("what is said before the password", () =>
+  test("before authentication", () =>
     same(async (party) => {
       await party.ask("c", ...all("CONFIG SET requirepass secret"));
       await party.join("d", 2);
@@ -235,7 +235,7 @@ describe("refusals", () => {
       await party.ask("c", ["CONFIG", "SET", "requirepass", ""]);
     }));
 
-  test("too few replicas", () =>
+  test("with fewer replicas than min-replicas-to-write", () =>
     same(async (party) => {
       await party.ask("a", ...all("MULTI; SET k 1"));
       await party.ask("c", ...all("CONFIG SET min-replicas-to-write 1"));
@@ -245,8 +245,8 @@ describe("refusals", () => {
     }));
 });
 
-describe("what watches a transaction go by", () => {
-  test("counters of commands and of errors", () =>
+describe("observing a transaction", () => {
+  test("commandstats and errorstats count its commands and errors", () =>
     same(async (party) => {
       await party.ask("a", ["CONFIG", "RESETSTAT"]);
       await party.ask(
@@ -258,7 +258,7 @@ describe("what watches a transaction go by", () => {
       for (const name of ["ERR", "EXECABORT"]) await party.count(`errorstat_${name}:`);
     }));
 
-  test("tracking: its own writes and others', read inside and outside", () =>
+  test("client tracking covers reads and writes inside and outside it", () =>
     same(async (party) => {
       await party.join("d", 3);
       await party.join("e", 3);
@@ -277,7 +277,7 @@ describe("what watches a transaction go by", () => {
       await party.say("e", ...all("SET k 2; SET l 2"));
     }));
 
-  test("MONITOR", () =>
+  test("MONITOR shows its commands", () =>
     same(async (party) => {
       await party.join("m", 2);
       await party.say("m", ["MONITOR"]);
@@ -291,7 +291,7 @@ describe("what watches a transaction go by", () => {
 });
 
 describe("in a cluster", () => {
-  test("keys of several slots", () =>
+  test("keys in different slots fail with CROSSSLOT", () =>
     same(async (party) => {
       await party.ask("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
       await party.ask("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
@@ -302,7 +302,7 @@ describe("in a cluster", () => {
       await party.ask("a", ...all("MULTI; SELECT 1; CLUSTER KEYSLOT k; CLUSTER COUNTKEYSINSLOT 12706; EXEC"));
     }, clustered.servers));
 
-  test("a slot that goes between queueing and EXEC, and one that moves", () =>
+  test("EXEC fails if the slot became unassigned after queueing, and slot commands work inside MULTI", () =>
     same(async (party) => {
       const id = "0123456789012345678901234567890123456789";
       await party.ask("b", ...all("SET k 1; WATCH k"));

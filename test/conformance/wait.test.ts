@@ -62,7 +62,7 @@ async function answers(master: Server): Promise<unknown[]> {
   return all;
 }
 
-test("WAIT waits for what its own connection has written or seen", async () => {
+test("WAIT waits only for writes up to the connection's previous command", async () => {
   const [theirs, ours] = await Promise.all([
     startRedis(scope, { "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 3600 }),
     startSubject(scope, { "cluster-enabled": "no", "repl-ping-replica-period": 3600 }),
