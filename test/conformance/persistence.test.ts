@@ -64,11 +64,11 @@ describe("RDB files are interchangeable with redis-server's", () => {
     ["redis-server to slotmesh", redis, ours],
     ["slotmesh to slotmesh", ours, ours],
   ];
-  const cases = ways.flatMap(([retryContext, from, to]) =>
-    forms.map(([form, flags]) => ({ retryContext, form, from, to, flags })),
+  const cases = ways.flatMap(([direction, from, to]) =>
+    forms.map(([form, flags]) => ({ direction, form, from, to, flags })),
   );
 
-  test.each(cases)("$way, $form", async ({ from, to, flags }) => {
+  test.each(cases)("$direction, $form", async ({ from, to, flags }) => {
     const dir = tempDir(scope);
     const writer = await from({ ...flags, save: "3600 1" }, dir);
     const client = await writer.connect();

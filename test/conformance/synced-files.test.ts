@@ -23,24 +23,27 @@ const servers: readonly [string, Start][] = [
 ];
 
 /** Contents of dump.rdb after the sync: the master's data, the replica's earlier save, or no file. */
-type Left = "copy" | "older" | "none";
-const COUNTS: Readonly<Record<Left, number>> = { copy: KEYS, older: 1, none: 0 };
+type Left = "synced" | "unchanged" | "absent";
+const COUNTS: Readonly<Record<Left, number>> = { synced: KEYS, unchanged: 1, absent: 0 };
 
 const cases: readonly { settings: Readonly<Record<string, string>>; holdsData: boolean; left: Left }[] = [
-  { settings: { "rdb-del-sync-files": "no" }, holdsData: false, left: "copy" },
-  { settings: { "rdb-del-sync-files": "no" }, holdsData: true, left: "copy" },
-  { settings: { "rdb-del-sync-files": "yes" }, holdsData: false, left: "none" },
-  { settings: { "rdb-del-sync-files": "yes" }, holdsData: true, left: "none" },
-  { settings: { "rdb-del-sync-files": "yes", save: "3600 1000000" }, holdsData: true, left: "copy" },
-  { settings: { "repl-diskless-load": "on-empty-db" }, holdsData: false, left: "older" },
-  { settings: { "repl-diskless-load": "on-empty-db" }, holdsData: true, left: "copy" },
-  { settings: { "repl-diskless-load": "swapdb" }, holdsData: true, left: "older" },
+  { settings: { "rdb-del-sync-files": "no" }, holdsData: false, left: "synced" },
+  { settings: { "rdb-del-sync-files": "no" }, holdsData: true, left: "synced" },
+  { settings: { "rdb-del-sync-files": "yes" }, holdsData: false, left: "absent" },
+  { settings: { "rdb-del-sync-files": "yes" }, holdsData: true, left: "absent" },
+  { settings: { "rdb-del-sync-files": "yes", save: "3600 1000000" }, holdsData: true, left: "synced" },
+  { settings: { "repl-diskless-load": "on-empty-db" }, holdsData: false, left: "unchanged" },
+  { settings: { "repl-diskless-load": "on-empty-db" }, holdsData: true, left: "synced" },
+  { settings: { "repl-diskless-load": "swapdb" }, holdsData: true, left: "unchanged" },
 ];
 
 describe.each(servers)("%s", (_name, start) => {
   const named = cases.map((each) => {
     const told = Object.entries(each.settings).flat().join(" ");
-    return [`${told}, ${each.holdsData ? "over data" : "empty"}: ${each.left}`, each] as const;
+    return [
+      `${told}, ${each.holdsData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.left}`,
+      each,
+    ] as const;
   });
   test.each(named)("%s", async (_title, { settings, holdsData, left }) => {
     const [master, replica] = [await start({ "repl-diskless-sync-delay": 0 }), await start({ save: "" })];
@@ -60,9 +63,9 @@ describe.each(servers)("%s", (_name, start) => {
     const isWritten = (): boolean => !readdirSync(replica.dir).some((name) => /temp-|\.tmp-/.test(name));
     await eventually(isWritten, 10_000, "no temporary file remains");
     const path = join(replica.dir, "dump.rdb");
-    if (left === "none") await eventually(() => !existsSync(path), 10_000, "dump.rdb is deleted");
+    if (left === "absent") await eventually(() => !existsSync(path), 10_000, "dump.rdb is deleted");
     await replica.stop("SIGKILL");
-    expect(existsSync(path)).toBe(left !== "none");
+    expect(existsSync(path)).toBe(left !== "absent");
     const again = await (await start({ save: "" }, replica.dir)).connect();
     expect(await again.ask("DBSIZE")).toBe(COUNTS[left]);
   });

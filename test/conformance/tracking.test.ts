@@ -74,7 +74,7 @@ const READ: Words = ["MGET", "k", "k2", "k3", "nope", "q"];
 
 describe("invalidations caused by writes", () => {
   for (const [name, options] of [
-    ["readers", []],
+    ["default mode", []],
     ["NOLOOP", ["NOLOOP"]],
     ["BCAST", ["BCAST"]],
     ["BCAST with prefixes", ["BCAST", "PREFIX", "k2", "PREFIX", "no", "PREFIX", "q"]],
