@@ -1,5 +1,5 @@
-// Data directories that each release wrote open with their whole contents. The expected contents come from a redis-server
-// that runs the commands which wrote them.
+// Checks that the data directories written by each earlier release still load completely. The expected
+// contents come from a redis-server that runs the same commands that wrote the data.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
@@ -35,7 +35,7 @@ beforeAll(async () => {
   redis = await (await startRedis(scope)).connect();
 });
 
-/** Returns the redis-server's client, with only what the commands wrote. */
+/** Resets the redis-server, runs the commands on it, and returns its client. */
 async function redisAfter(commands: readonly Command[]): Promise<Client> {
   await apply(redis, [["SELECT", 0], ["FLUSHALL"], ["FUNCTION", "FLUSH"], ...commands]);
   return redis;
@@ -58,13 +58,13 @@ async function startFromFile(
   return await connect(port, password);
 }
 
-/** A flat list of names and values as an object. */
+/** Converts a flat list of names and values to an object. */
 function fieldsOf(reply: unknown): Record<string, string> {
   const words = reply as string[];
   return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]!]] : [])));
 }
 
-/** The id and configEpoch in the `myself` line of a stored nodes.conf. */
+/** Returns the node ID and configEpoch from the `myself` line of a stored nodes.conf. */
 function storedIdentity(release: Release, file: string): { id: string; configEpoch: number } {
   const lines = readFileSync(storedPath(release, file), "utf8").split("\n");
   const words = lines.find((line) => line.includes("myself"))!.split(" ");

@@ -1,5 +1,5 @@
-// The commands that wrote the stored data of each release, and a reader for everything that a server contains.
-// Do not change the commands of a release: its files cannot follow.
+// The commands that wrote the stored test data of each release, and functions that read a server's entire
+// contents. Do not change the commands of a release: its stored files would no longer match them.
 import type { Client } from "../support/client.ts";
 import type { Argument, Plain } from "../support/resp.ts";
 import type { Release } from "./subject.ts";
@@ -39,11 +39,14 @@ const LATER_TYPES: readonly Command[] = [
   ["SETBIT", "bitmap", 100, 1],
 ];
 
-/** Commands with one key each, which a cluster accepts. */
+/** Returns the single-key commands, which a cluster also accepts. */
 export const keyCommands = (release: Release): readonly Command[] =>
   release === "6c12dee" ? COLLECTIONS : [...COLLECTIONS, ...LATER_TYPES];
 
-/** The commands for a standalone server: `keyCommands`, a second database, and what else the release can store. */
+/**
+ * Returns the commands for a standalone server: `keyCommands`, a key in a second database and, if the release
+ * supports them, a consumer group and a function library.
+ */
 export function serverCommands(release: Release): readonly Command[] {
   const later: readonly Command[] = [
     ["XGROUP", "CREATE", "stream", "workers", 0],
@@ -59,7 +62,7 @@ export function serverCommands(release: Release): readonly Command[] {
   ];
 }
 
-/** Written after the AOF's base, so they are in its incremental file. */
+/** Commands that ran after the AOF rewrite, so they are in the incremental file. */
 export const INCREMENT_COMMANDS: readonly Command[] = [
   ["DEL", "integer"],
   ["MULTI"],
@@ -69,7 +72,9 @@ export const INCREMENT_COMMANDS: readonly Command[] = [
   ["EVAL", "redis.call('set', KEYS[1], 'a') redis.call('append', KEYS[1], 'b')", 1, "scripted"],
 ];
 
-/** Written last, and cut from the incremental file: only the journal has them. */
+/**
+ * Commands that ran last and were truncated from the incremental file, so they are only in the AOF's journal.
+ */
 export const JOURNAL_COMMANDS: readonly Command[] = [
   ["SET", "journaled", "kept"],
   ["SREM", "set:strings", "x"],
@@ -110,7 +115,7 @@ async function valueOf(client: Client, key: string, type: string): Promise<unkno
   }
 }
 
-/** Every key of the selected database, with its type, expiry time and value. */
+/** Returns every key of the selected database with its type, expiry time and value. */
 export async function keysOf(client: Client): Promise<Record<string, unknown>> {
   const keys: Record<string, unknown> = {};
   for (const key of (await client.ask("KEYS", "*")) as string[]) {
@@ -124,7 +129,7 @@ export async function keysOf(client: Client): Promise<Record<string, unknown>> {
   return keys;
 }
 
-/** All databases of a standalone server, and its functions. */
+/** Returns the contents of all databases of a standalone server, and its function libraries. */
 export async function contentsOf(client: Client, release: Release): Promise<unknown> {
   const databases: unknown[] = [];
   for (let index = 0; index < 16; index++) {

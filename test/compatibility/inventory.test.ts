@@ -1,4 +1,4 @@
-// Every command and directive that a release had is still there.
+// Checks that every command and directive of each earlier release still exists.
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";

@@ -25,7 +25,10 @@ function put(path: string, data: string | Uint8Array): void {
   writeFileSync(path, data);
 }
 
-/** Stores all files of `dir` but its logs. @param ports the ports to replace with placeholders */
+/**
+ * Copies all files of `dir` except logs into the repository. @param ports the ports to replace with
+ * placeholders
+ */
 export function store(release: Release, name: string, dir: string, ports: readonly number[] = []): void {
   for (const file of filesIn(dir).filter((each) => !each.endsWith(".log"))) {
     const bytes = readFileSync(join(dir, file));

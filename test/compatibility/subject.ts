@@ -1,4 +1,5 @@
-// The checkout that the compatibility tests run: this one, or the built checkout that SLOTMESH_CHECKOUT names.
+// Helpers that start the slotmesh under test in the compatibility tests: this checkout by default, or the
+// built checkout that SLOTMESH_CHECKOUT names.
 import { copyFileSync, mkdirSync, symlinkSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import type { Scope } from "../support/cleanup.ts";
@@ -16,7 +17,7 @@ export const START_MS = 60_000;
 
 type Words = readonly (string | number)[];
 
-/** Runs a command of slotmesh to completion. */
+/** Runs a slotmesh command to completion. */
 export const runSlotmesh = (args: Words, options?: SpawnOptions): ReturnType<typeof run> =>
   run([...SLOTMESH, ...args.map(String)], options);
 

@@ -13,12 +13,15 @@ import { store, storedPath } from "./stored.ts";
 import { consecutivePorts, type Release, RELEASES, START_MS, startNode, startSupervisor } from "./subject.ts";
 
 const STANDALONE = { "cluster-enabled": "no" };
-/** Replaces the boot id in the AOF's journal, so that every machine reads the journal as one from before a reboot. */
+/**
+ * A boot ID that replaces the real one in the AOF's journal, so that every machine treats the journal as
+ * written before a reboot.
+ */
 const OTHER_BOOT_ID = "00000000-0000-4000-8000-000000000000";
 
 const scope = new Scope();
 
-/** dump.rdb, and a configuration file after CONFIG REWRITE. */
+/** Stores a dump.rdb and a configuration file after CONFIG REWRITE. */
 async function writeServer(release: Release): Promise<void> {
   const config = ["# An operator's comment", "cluster-enabled no", "maxmemory 64mb"];
   const server = await startNode(scope, ["server"], {}, { config });
@@ -39,7 +42,7 @@ async function writeServer(release: Release): Promise<void> {
   store(release, "server", server.dir, [server.port]);
 }
 
-/** The names of the commands, and every directive with its default. */
+/** Stores the command names, and every directive with its default. */
 async function writeInventory(release: Release): Promise<void> {
   const client = await (await startNode(scope, ["server"])).connect();
   const commands = ((await client.ask("COMMAND", "LIST")) as string[]).toSorted();
@@ -53,7 +56,7 @@ async function writeInventory(release: Release): Promise<void> {
   writeFileSync(storedPath(release, "directives.txt"), `${directives.join("\n")}\n`);
 }
 
-/** The directory of `slotmesh cluster` with two shards, after a failover in the first. */
+/** Stores the directory of a `slotmesh cluster` with two shards, after a failover in the first shard. */
 async function writeCluster(release: Release): Promise<void> {
   const dir = tempDir(scope);
   const ports = await consecutivePorts(4);
@@ -76,7 +79,7 @@ async function writeCluster(release: Release): Promise<void> {
   store(release, "cluster", dir, ports);
 }
 
-/** An AOF as a machine crash leaves it: the last acknowledged writes are only in the journal. */
+/** Stores an AOF in the state after a machine crash: the last acknowledged writes are only in the journal. */
 async function writeAof(release: Release): Promise<void> {
   const server = await startNode(scope, ["server"], {
     ...STANDALONE,
@@ -104,7 +107,10 @@ async function writeAof(release: Release): Promise<void> {
   store(release, "aof", server.dir);
 }
 
-/** A nodes.conf whose last slot change is only in its journal. The journal has a hash of the file, so the ports stay. */
+/**
+ * Stores a nodes.conf whose last slot change is only in its journal. The journal contains a hash of the file,
+ * so the ports are not replaced with placeholders.
+ */
 async function writeNodesJournal(release: Release): Promise<void> {
   const server = await startNode(scope, ["server"], { save: "" });
   const client = await server.connect();
@@ -117,7 +123,10 @@ async function writeNodesJournal(release: Release): Promise<void> {
   store(release, "nodes-journal", server.dir);
 }
 
-/** The configuration file of one of two Sentinels after a failover. Ports: old master, new master, this Sentinel, the other. */
+/**
+ * Stores the configuration file of one of two Sentinels after a failover. The ports are, in order: old
+ * master, new master, this Sentinel, the other Sentinel.
+ */
 async function writeSentinel(release: Release): Promise<void> {
   const [all, dir] = [tempDir(scope), tempDir(scope)];
   const ports = await consecutivePorts(4);
@@ -144,7 +153,10 @@ async function writeSentinel(release: Release): Promise<void> {
   store(release, "sentinel", dir, ports);
 }
 
-/** Whether a node uses a journal depends on timing. The writer throws if it was not used, and runs again. */
+/**
+ * Wraps a writer so that it is retried until it succeeds. Whether a node uses its journal depends on timing,
+ * and the writer throws if the journal was not used.
+ */
 const retried =
   (write: (release: Release) => Promise<void>) =>
   async (release: Release): Promise<void> => {

@@ -29,7 +29,7 @@ function modeOf(command: string): Mode {
     : "once";
 }
 
-/** Waits until all members of the cluster know the result of the command, and serve clients. */
+/** Waits until all cluster nodes agree on the result of the command and serve clients. */
 async function settleCluster(terminal: Terminal, command: string): Promise<void> {
   const added = /add-node (?:127\.0\.0\.1:)?(\d+)/.exec(command)?.[1] ?? "8001";
   const members = await eventually(async () => {
@@ -41,8 +41,9 @@ async function settleCluster(terminal: Terminal, command: string): Promise<void>
 }
 
 /**
- * Waits until the sentinels agree about the first master. On a busy machine their short timeout would fail over healthy
- * masters, so it applies only to a master that the tutorial has just stopped.
+ * Waits until the Sentinels agree on the address of the first master. A short `down-after-milliseconds` would
+ * fail over healthy masters on a busy machine, so it is set only for a master that the tutorial has just
+ * stopped.
  */
 async function settleSentinels(terminal: Terminal, isMasterStopped: boolean): Promise<void> {
   const sentinels = await Promise.all([26379, 26380, 26381].map((port) => Client.open(terminal.port(port))));
@@ -91,7 +92,7 @@ test(
       const { command } = step;
       await terminal.run(step, modeOf(command));
 
-      // Wait for the effects that are complete by the time a reader has typed the next command.
+      // Wait for effects that would be complete by the time a person has typed the next command.
       const stopped = /^redis-cli -p (\d+) shutdown/.exec(command)?.[1];
       if (stopped !== undefined) await untilFree(terminal.port(Number(stopped)));
       hasSentinels ||= command.includes("--sentinels");

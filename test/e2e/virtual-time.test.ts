@@ -1,4 +1,5 @@
-// Time that a test puts forward: what the nodes of this process do after hours, within a moment.
+// Tests the virtual clock of embedded nodes: `clock.advance()` lets a test simulate hours of timeouts without
+// waiting for them.
 import { expect, test } from "bun:test";
 import { startCluster, startSentinels, startServer } from "../../src/embed/index.ts";
 import { Client } from "../support/client.ts";
@@ -24,13 +25,13 @@ test("keys expire, and waits run out", async () => {
   const [after] = (await client.ask("TIME")) as readonly string[];
   expect(Number(after) - Number(before)).toBeWithin(3600, 3700);
   await server.clock.advance(HOUR_MS);
-  expect(await client.ask("DBSIZE")).toBe(0); // without anybody asking for the key
+  expect(await client.ask("DBSIZE")).toBe(0); // deleted by active expiry, without an access to the key
   client.close();
   await expect(server.clock.advance(-1)).rejects.toThrow("not -1");
 });
 
 test("a master that is gone is replaced, and nobody else", async () => {
-  await using cluster = await startCluster(); // which waits for 15 seconds
+  await using cluster = await startCluster(); // the default cluster-node-timeout is 15 seconds
   const { nodes } = cluster;
   await cluster.clock.advance(24 * HOUR_MS);
   await cluster.until("ok");
@@ -43,7 +44,7 @@ test("a master that is gone is replaced, and nobody else", async () => {
   await cluster.clock.advance(6000);
   expect(replica.role).toBe("master");
   await cluster.until("failed over");
-  expect(nodes.filter(({ role }) => role === "master").length).toBe(4); // one of them dead
+  expect(nodes.filter(({ role }) => role === "master").length).toBe(4); // includes the killed master
 });
 
 test("who waits for a cluster does so by their own time", async () => {

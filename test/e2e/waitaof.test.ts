@@ -1,4 +1,5 @@
-// WAITAOF over real links: replicas of ours tell what they have on disk, and an older redis-server does not mind.
+// Tests WAITAOF with real processes. slotmesh replicas report the offset that they have fsynced, and a Redis
+// 7.0 master, which has no WAITAOF, still accepts their acknowledgements.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { attachReplica } from "../support/replication.ts";

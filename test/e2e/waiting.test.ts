@@ -1,5 +1,5 @@
-// Clients that wait, as job queues use them: over a cluster that loses a master, by the thousand, and on servers that
-// replicate to one another.
+// Tests blocking commands as job queues use them: on a cluster that loses a master, with a thousand blocked
+// clients, and with replication between slotmesh and redis-server.
 import { describe, expect, test } from "bun:test";
 import { Cluster } from "ioredis";
 import { fileScope } from "../support/cleanup.ts";
@@ -26,16 +26,16 @@ describe("a queue of jobs on a cluster", () => {
     const promoter = promote(ports, () => isOver);
     const safe = new Set<string>();
     for (let i = 0; i < JOBS; i++) {
-      // Once a master is lost its replica is alone, and nothing more is killed.
+      // After the failover the new master has no replica to wait for, and no other node is killed.
       const copies = i <= JOBS / 2 ? 1 : 0;
       if (await add(ports, `job:${i}`, i % 10 === 0, copies)) safe.add(`job:${i}`);
       if (i !== JOBS / 2) continue;
       await servers.find(({ port }) => port === owner)?.stop("SIGKILL");
-      // Not before: a busy machine would have others replaced.
+      // Lower the timeout only now. Earlier, it could fail over healthy masters on a busy machine.
       for (const { port, child } of servers)
         if (child.isRunning) await ask({ port }, "CONFIG", "SET", "cluster-node-timeout", "1500");
     }
-    expect(safe.size).toBeGreaterThan(JOBS / 3); // none is added while there is no master
+    expect(safe.size).toBeGreaterThan(JOBS / 3); // adding jobs fails while the slot has no master
     const cluster = connect(ports);
     await eventually(
       async () => {
@@ -52,7 +52,7 @@ describe("a queue of jobs on a cluster", () => {
   }, 180_000);
 });
 
-/** Port of the master that has the queue, as far as is known. */
+/** Port of the master that owns the queue's slot, or 0 if it is unknown. */
 let owner = 0;
 
 function connect(ports: readonly number[]): Cluster {
@@ -60,12 +60,15 @@ function connect(ports: readonly number[]): Cluster {
     ports.map((port) => ({ host: "127.0.0.1", port })),
     { slotsRefreshTimeout: 5000, clusterRetryStrategy: () => 100, redisOptions: { connectTimeout: 2000 } },
   );
-  cluster.on("error", () => {}); // a node that was killed
+  cluster.on("error", () => {}); // connection errors from the killed node are expected
   scope.defer(() => cluster.disconnect());
   return cluster;
 }
 
-/** What fails while a master is replaced is tried again. */
+/**
+ * Runs an operation that may fail during a failover. On failure, waits briefly and returns undefined so that
+ * the caller retries.
+ */
 async function patiently<T>(run: () => Promise<T>): Promise<T | undefined> {
   try {
     return await run();
@@ -75,7 +78,7 @@ async function patiently<T>(run: () => Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Takes jobs and does them, until it is over. */
+/** Runs a worker that takes and completes jobs until `isOver` returns true. */
 async function work(ports: readonly number[], isOver: () => boolean): Promise<void> {
   const cluster = connect(ports);
   while (!isOver()) {
@@ -86,7 +89,7 @@ async function work(ports: readonly number[], isOver: () => boolean): Promise<vo
   cluster.disconnect();
 }
 
-/** Jobs whose time has come are to be done. */
+/** Moves delayed jobs to the waiting list until `isOver` returns true. */
 async function promote(ports: readonly number[], isOver: () => boolean): Promise<void> {
   const cluster = connect(ports);
   while (!isOver()) {
@@ -97,12 +100,15 @@ async function promote(ports: readonly number[], isOver: () => boolean): Promise
   cluster.disconnect();
 }
 
-/** What a worker took and never did is done by another. */
+/** Moves a job that a worker took but has not completed back to the waiting list. */
 async function requeue(cluster: Cluster): Promise<void> {
   await patiently(() => cluster.lmove(ACTIVE, WAITING, "RIGHT", "LEFT"));
 }
 
-/** Adds a job, in a transaction. @returns whether so many replicas have it */
+/**
+ * Adds a job in a transaction. Returns true if the job must survive a failover: it is not delayed, and enough
+ * replicas acknowledged it.
+ */
 async function add(
   ports: readonly number[],
   job: string,
@@ -123,7 +129,7 @@ async function add(
       ]);
       const [ran, waited] = [replies[3]!.value, replies[4]!.value];
       if (ran.kind === "error") throw new Error(ran.text);
-      // A job that waits for its time may be in nobody's hands but the promoter's when the master dies.
+      // A delayed job may be lost: when the master dies, `promote` may have popped it and not pushed it yet.
       return !isDelayed && waited.kind === "integer" && Number(waited.text) >= copies;
     } finally {
       client.close();
@@ -135,7 +141,7 @@ async function add(
   }
 }
 
-/** A node that is alive knows who owns the queue's slot. */
+/** Returns the port of the node that accepts writes to the queue's slot. */
 async function findOwner(ports: readonly number[]): Promise<number> {
   for (const port of ports) {
     const moved = await ask({ port }, "SET", "{q}owner", "sought").catch(() => "");

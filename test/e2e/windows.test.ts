@@ -1,4 +1,5 @@
-// `slotmesh cluster` and `slotmesh chaos` with the signal and socket behaviour of Windows injected.
+// Tests `slotmesh cluster` and `slotmesh chaos` with a preloaded script that simulates the signal and socket
+// behaviour of Windows.
 import { beforeAll, expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";

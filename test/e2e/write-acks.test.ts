@@ -1,4 +1,6 @@
-// cluster-write-acks over real links: what waits for replicas, what does not, and what becomes of it when they are gone.
+// Tests `cluster-write-acks` with real processes. With this setting, a master buffers its replies until
+// enough replicas have acknowledged the writes. Covers which replies are buffered and what happens to them
+// when the replica or the master fails.
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -11,7 +13,10 @@ import { isInProgress, slotMigrations, untilMigrationEnds } from "../support/ato
 const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
 
-/** A script is suspended after so many instructions, not calls: with slow calls alone its node would stand still for a second. */
+/**
+ * A Lua busy loop. A script yields after a number of instructions, not of calls, so a loop of only slow calls
+ * would stall the node for a second.
+ */
 const SPIN = "for i = 1, 10000 do end";
 
 let scope: Scope;
@@ -20,7 +25,7 @@ let replica: Server;
 
 const FLAGS = { "cluster-write-acks": 1, "repl-diskless-sync-delay": 0, "cluster-node-timeout": 1000 };
 
-/** One master with one replica. */
+/** Starts a cluster of two nodes: a master with all slots, and the node that will become its replica. */
 async function start(flags: Record<string, string | number>): Promise<void> {
   scope = new Scope();
   const all = { ...FLAGS, ...flags };
@@ -37,7 +42,7 @@ async function follow(): Promise<void> {
   await untilWritable();
 }
 
-/** Each test of a group has a master of its own, whose replica follows. */
+/** Gives each test of the current group a new master with an attached replica. */
 function followInEach(flags: Record<string, string | number>): void {
   beforeEach(async () => {
     await start(flags);
@@ -52,7 +57,7 @@ async function untilWritable(): Promise<void> {
   await eventually(async () => (await client.ask("SET", "x", "1")) === "OK", LIMIT_MS, "it can be written");
 }
 
-/** While the replica stands still. */
+/** Runs `work` while the replica is stopped with SIGSTOP. */
 async function whileStopped<T>(work: () => Promise<T>): Promise<T> {
   replica.child.kill("SIGSTOP");
   try {
@@ -62,7 +67,7 @@ async function whileStopped<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Whether a reply has come by the time that others, asked later, have come. */
+/** Returns true if `reply` has arrived after 20 PING round trips on another connection. */
 async function hasCome(reply: Promise<unknown>): Promise<boolean> {
   const client = await master.connect();
   for (let i = 0; i < 20; i++) await client.ask("PING");

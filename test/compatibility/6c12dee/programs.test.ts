@@ -1,4 +1,4 @@
-// The library, flags and exit codes of 6c12dee.
+// Checks that the library API, flags and exit codes of release 6c12dee still work.
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";

@@ -1,4 +1,5 @@
-// The library, commands, flags, routes and exit codes that b2bb7648 added.
+// Checks that the library API, commands, flags, HTTP routes and exit codes that release b2bb7648 added still
+// work.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";

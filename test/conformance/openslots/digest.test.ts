@@ -1,5 +1,6 @@
-// DEBUG DIGEST-VALUE, by which redis-cli tells whether two nodes hold the same value: the same for ours as for
-// redis-server, for all types, around the sizes at which the encoding changes, and after the value has moved.
+// Tests DEBUG DIGEST-VALUE, which redis-cli uses to check whether two nodes have the same value. slotmesh
+// must return the same digest as redis-server for strings, lists, sets, hashes and sorted sets, at sizes
+// around the encoding thresholds, and after MIGRATE.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -22,7 +23,7 @@ type Request = readonly (string | number)[];
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 const around = (edge: number): number[] => [edge - 1, edge, edge + 1];
 
-/** Values by what they are, as the requests that make them under the key `k`. */
+/** Yields each test value as a label and the requests that create it under the key `k`. */
 function* values(): Generator<readonly [string, readonly Request[]]> {
   for (const text of [
     "",
@@ -86,7 +87,7 @@ test("every value has the digest it has in redis-server, and keeps it when it mo
     }
     const expected = await digests(redis, "k");
     expect(await digests(ours, "k"), name).toBe(expected);
-    // There and back: what arrives may be encoded otherwise than what was built up here.
+    // Migrate in both directions: a restored value may have a different encoding than one built by commands.
     await ours.reply("DEL", "k");
     await redis.ok("MIGRATE", "127.0.0.1", ports[1], "k", 0, 5000);
     expect(await digests(ours, "k"), `${name}, from redis-server`).toBe(expected);

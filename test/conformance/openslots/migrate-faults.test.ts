@@ -1,6 +1,6 @@
-// MIGRATE to a target that does not do what it should: it refuses, answers in part, says nothing, breaks off, or has
-// died since it was last asked. What the client is told, which keys are left, and how often the target is tried must be
-// what redis-server makes of the same target.
+// Tests MIGRATE against a fake target that misbehaves: it returns errors, replies only in part, never
+// replies, or closes the connection during or between requests. The client's reply, the keys left on the
+// source and the number of attempts must match those of redis-server with the same target.
 import { beforeAll, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
@@ -20,28 +20,36 @@ beforeAll(async () => {
 
 interface Scene {
   readonly answerTo: Responder;
-  /** Words after MIGRATE, for `$P` the port of the target and for `$KEYS` all keys; the keys 1 to 5 are there. */
+  /**
+   * Arguments of each MIGRATE request. `$P` is the target's port and `$KEYS` is all keys, which are named 1,
+   * 2, 3 and so on.
+   */
   readonly requests: readonly string[];
-  /** How many there are, if not five: of some hundreds not all are written at once. */
+  /** Number of keys. Default: 5. With hundreds of keys, the source sends them in more than one write. */
   readonly keyCount?: number;
-  /** What it does as soon as somebody has connected. */
+  /** Called when the target accepts a connection. */
   readonly greet?: (socket: Socket) => void;
-  /** Between two requests. */
+  /** Called between two MIGRATE requests. */
   between?(target: FakeTarget): void;
-  /** How often it tries: a node of ours may have noticed that a kept connection is dead, and then has a try more. */
+  /**
+   * Set if the number of attempts is not compared. slotmesh may detect that a cached connection is closed
+   * before using it, which leaves it one more attempt.
+   */
   readonly tries?: "vary";
 }
 
 const ALL = "127.0.0.1 $P '' 0 5000 KEYS 1 2 3 4 5";
-/** The target is this process, which must have said what it says before that is over. */
+/**
+ * MIGRATE with a short timeout. The target runs in this process and must send its replies within that time.
+ */
 const IMPATIENT = "127.0.0.1 $P '' 0 400 KEYS 1 2 3 4 5";
 const MANY = "127.0.0.1 $P '' 0 5000 KEYS $KEYS";
-/** On a busy machine it may try three times, for five seconds each. */
+/** Reply timeout. On a busy machine MIGRATE may make three attempts of five seconds each. */
 const REPLY_MS = 25_000;
 const full = (socket: Socket): void => void socket.end("-ERR max number of clients reached\r\n");
 const ok: Responder = () => "+OK\r\n";
 
-/** Says OK but for some requests. */
+/** Returns a responder that replies +OK to every request except those in `exceptions`. */
 function but(exceptions: Readonly<Record<string, string | typeof HANG_UP | undefined>>): Responder {
   return (request) => (Object.hasOwn(exceptions, request) ? exceptions[request] : "+OK\r\n");
 }
@@ -144,7 +152,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
   },
   "it answers SELECT and three keys before it is asked, and nothing then": {
     answerTo: () => undefined,
-    requests: [MANY.replace("5000", "500")], // a greeting may take its time
+    requests: [MANY.replace("5000", "500")], // leaves time for the replies sent on connect
     keyCount: 1000,
     greet: (socket) => void socket.write("+OK\r\n+OK\r\n-ERR no\r\n+OK\r\n"),
   },
@@ -154,10 +162,13 @@ const SCENES: Readonly<Record<string, Scene>> = {
   },
 };
 
-/** Where this process stands still for so long, an impatient source may give up on an answer that was to come. */
+/**
+ * If this process stalls for this long, a MIGRATE with a short timeout may expire before the fake target
+ * replies.
+ */
 const STANDSTILL_MS = 200;
 
-/** Does it anew when this process stood still meanwhile, as it may on a busy machine. */
+/** Runs `work`, and runs it again if this process stalled meanwhile, which can happen on a busy machine. */
 async function withoutStandstill<T>(work: () => Promise<T>): Promise<T> {
   for (;;) {
     let lastMs = performance.now();

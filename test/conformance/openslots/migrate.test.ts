@@ -1,5 +1,9 @@
-// MIGRATE between two servers outside of cluster mode: redis-server to redis-server is the judge of ours to ours, and
-// of both mixtures. Every option, every refusal in its order, and what both ends hold and tell afterwards.
+// Tests MIGRATE between two standalone servers. A pair of redis-servers is the reference for a slotmesh pair
+// and for both mixed pairs. Covers every option, the order of the argument checks, and the keys and events on
+// both servers afterwards.
+//
+// In the scripts, `a` is the source and `b` is the target. The script syntax is defined in
+// ../harness/talk.ts.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
@@ -125,7 +129,10 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a: migrate 127.0.0.1 1 k 0 20000 | set k v | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k | migrate 127.0.0.1 1 k 0 20000`,
 };
 
-/** All that the scene says on each connection, and counters it leaves behind. */
+/**
+ * Runs a scenario and returns its transcript: the requests and replies of all connections, and the source's
+ * counters.
+ */
 async function hear(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) => Promise<void>)) {
   await ends.empty();
   await ends.link("a").ok("CONFIG", "RESETSTAT");
@@ -140,7 +147,7 @@ async function hear(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) =
   return talk.end();
 }
 
-/** What INFO counts of the source, where time and chance have no part in it. */
+/** Returns the source's INFO counters that do not depend on timing or randomness. */
 async function counters(ends: Ends): Promise<string> {
   const text = await ends.link("a").text("INFO", "everything");
   const counted =

@@ -1,5 +1,6 @@
-// Replicas of both ends of a slot's move: what they serve READONLY clients, and what monitors see at all four nodes.
-// Then what lasts: a node that is forgotten or restarted while a slot is open, and a cluster that is down.
+// Compares slotmesh with redis-server during a key-by-key slot migration from master `a` to master `b`, whose
+// replicas are `ra` and `rb`. Covers READONLY clients of the replicas, MONITOR on all four nodes, CLUSTER
+// FORGET of the target, and a cluster that is down. A slot is "open" while it is MIGRATING or IMPORTING.
 import { fileScope } from "../../support/cleanup.ts";
 import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
 
@@ -80,9 +81,9 @@ scene("the other end is forgotten", async (talk, ends) => {
   ${OPEN}
   a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
   a: cluster setslot 3300 stable | get {b}2`);
-  // Nodes that are forgotten come back when they are met: the ban is lifted by nothing else before its minute is over.
+  // CLUSTER MEET brings a forgotten node back. Nothing else lifts the one-minute ban early.
   await ends.link("a").ok("CLUSTER", "MEET", "127.0.0.1", ends.server("b").port);
-  // Ours have all forgotten the replica, as those since Redis 7.2 would.
+  // slotmesh propagates CLUSTER FORGET like Redis 7.2, so every node has forgotten the replica.
   for (const name of ["a", "ra", "b"] as const)
     await ends.link(name).ok("CLUSTER", "MEET", "127.0.0.1", ends.server("rb").port);
   await ends.untilAgreed();

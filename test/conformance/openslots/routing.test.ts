@@ -1,4 +1,6 @@
-// Where requests for the keys of an open slot are served, and what they are told where they are not.
+// Compares request routing (ASK, MOVED, TRYAGAIN) with redis-server for the keys of an open slot: a slot that
+// is MIGRATING on the source `a` and IMPORTING on the target `b`. Keys with the hash tag {b} are in that
+// slot, 3300.
 import { fileScope } from "../../support/cleanup.ts";
 import { bothEnds, OPEN } from "../harness/open-slots.ts";
 

@@ -1,5 +1,6 @@
-// Scripts and functions over the keys of an open slot: those they name decide where they run, as with any request, and those
-// they use are looked at one call at a time.
+// Compares scripts and functions with redis-server for the keys of an open slot (MIGRATING on `a`, IMPORTING
+// on `b`). The declared keys route the script like any other request. The keys that it accesses are checked
+// on each `redis.call`.
 import { fileScope } from "../../support/cleanup.ts";
 import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
 

@@ -1,5 +1,6 @@
-// CLUSTER SETSLOT and its kin at both ends of a slot's move and at their replicas: every refusal in its order, every
-// change that is accepted, and what CLUSTER NODES, SLOTS, SHARDS and INFO tell afterwards, epochs included.
+// Compares CLUSTER SETSLOT and related commands with redis-server on the source `a` and the target `b` of a
+// slot migration, and on their replicas. Covers the errors and their order, the accepted changes, and the
+// output of CLUSTER NODES, SLOTS, SHARDS and INFO afterwards, including epochs.
 import { fileScope } from "../../support/cleanup.ts";
 import { bothEnds } from "../harness/open-slots.ts";
 

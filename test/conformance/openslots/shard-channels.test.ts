@@ -1,4 +1,5 @@
-// Sharded channels of a slot that moves: who may subscribe and publish at either end, and who is told to leave.
+// Compares sharded Pub/Sub with redis-server while the channel's slot migrates from `a` to `b`: which node
+// accepts SSUBSCRIBE and SPUBLISH, and which subscribers are unsubscribed by the server.
 import { fileScope } from "../../support/cleanup.ts";
 import { bothEnds } from "../harness/open-slots.ts";
 

@@ -1,5 +1,6 @@
-// Who is told what, at both ends, when keys of an open slot arrive and leave: WATCH, tracking, notifications, and the
-// replicas' stream. Keys arrive by RESTORE-ASKING and leave by DEL here, and by MIGRATE, which is both.
+// Compares the side effects of a key-by-key slot migration with redis-server, on the source `a` and the
+// target `b`: WATCH, client tracking, keyspace notifications and the replication stream. Keys are moved
+// either with RESTORE-ASKING and DEL, or with MIGRATE, which does both.
 import { fileScope } from "../../support/cleanup.ts";
 import { listenToStream, type StreamListener } from "../../support/stream-listener.ts";
 import type { Ends, NodeName } from "../harness/ends.ts";
@@ -10,10 +11,10 @@ const scope = fileScope();
 const flags = { "repl-ping-replica-period": 3600 };
 const scene = bothEnds(scope, { flags });
 
-/** Far in the future, so that both worlds tell the same time. */
+/** A fixed expiry time far in the future, so that both clusters propagate the same timestamp. */
 const AT = 4_000_000_000_000;
 
-/** `$name` stands for the payload of a key of the source. */
+/** Dumps `key` on the source and makes the payload available to scripts as `$name`. */
 async function dump(talk: Talk, ends: Ends, name: string, key: string): Promise<void> {
   const { value } = await ends.link("a").reply("DUMP", key);
   if (value.kind !== "bulk") throw new Error(`${key} is not there`);
@@ -116,7 +117,10 @@ async function listenToBoth(ends: Ends): Promise<Readonly<Record<"a" | "b", Stre
   return { a: await listen("a", "{c}mark"), b: await listen("b", "{a}mark") };
 }
 
-/** What the replicas of both were told; moments that are near are each world's own. */
+/**
+ * Adds both replication streams to the transcript. Masks timestamps near the current time, which differ
+ * between runs.
+ */
 async function noteStreams(talk: Talk, { a, b }: Awaited<ReturnType<typeof listenToBoth>>): Promise<void> {
   for (const [name, stream] of [
     ["a", a],
@@ -183,7 +187,7 @@ scene("keys that expire while the slot is open", async (talk, ends) => {
   await talk.play(`
   a: watch {c}1 | set {c}2 x px 1 | debug sleep 0.01 | watch {c}2 | multi | ping | exec | dbsize | unwatch`);
   await hear();
-  // The order in which the cycle meets what has expired is each server's own.
+  // Active expiry is enabled only now, because the order in which it deletes keys differs between servers.
   await talk.play(`
   a: debug set-active-expire 1
   b: debug set-active-expire 1`);

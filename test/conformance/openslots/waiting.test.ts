@@ -1,4 +1,5 @@
-// Clients that wait for keys of a slot while it is opened, moved, closed or dropped, at either end.
+// Compares blocking commands with redis-server while their slot is opened for migration, assigned to the
+// target or deleted. Clients block on the source `a` or on the target `b`.
 import { fileScope } from "../../support/cleanup.ts";
 import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { Talk } from "../harness/talk.ts";

@@ -1,4 +1,5 @@
-// Where keys land: our distribution beside the real Twemproxy, whose shards are counted here.
+// Checks that the proxy maps keys to the same shards as Twemproxy. Twemproxy runs in front of fake shards
+// that reply with their own index.
 import { expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -16,7 +17,10 @@ const scope = fileScope();
 const md5 = (bytes: Uint8Array): Uint8Array => createHash("md5").update(bytes).digest();
 const KEYS = Number(process.env["SLOTMESH_KEYS"] ?? 4000);
 
-/** Lines of `servers`: with names of their own, of any letters, and without, on ports and on unix sockets, and with weights of all sizes. */
+/**
+ * Variants of the `servers` setting: with and without names (including non-ASCII ones), on TCP ports and Unix
+ * sockets, and with small and large weights.
+ */
 const SERVERS: readonly ((places: readonly string[]) => readonly string[])[] = [
   ([a, b, c]) => [`${a}:1`, `${b}:1`, `${c}:1`],
   ([a, b, c, d]) => [`${a}:1 b`, `${b}:2 long-name`, `${c}:5 a`, `${d}:1 c0`],

@@ -1,4 +1,5 @@
-// One shard is slow, and the client's next requests go elsewhere, or the client itself: nothing may be overtaken or lost.
+// Checks that the proxy neither reorders nor loses a client's requests. Typically one shard stalls while the
+// client sends further requests to another shard or disconnects.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -10,7 +11,7 @@ import { type Server, startRedis } from "../../support/servers.ts";
 const scope = fileScope();
 let shards: Server[];
 let proxy: RunningProxy;
-/** One of each shard. */
+/** One key per shard, by shard index. */
 const keys: string[] = [];
 
 beforeAll(async () => {
@@ -25,7 +26,10 @@ beforeAll(async () => {
   }
 });
 
-/** Has the first shard answer nothing until all this is done, one after the other, and has come to the proxy. */
+/**
+ * Stops the first shard with SIGSTOP, runs the actions in order, and resumes the shard. A round trip through
+ * the proxy after each action ensures that the proxy has received what the action sent.
+ */
 async function whileSlow(...acts: readonly (() => unknown)[]): Promise<void> {
   const { pid } = shards[0]!.child;
   const witness = await proxy.connect();
@@ -48,7 +52,7 @@ test("a client that leaves takes nothing from a list any more", async () => {
     client.close();
   });
   const other = await proxy.connect();
-  expect(await other.ask("GET", keys[0]!)).toBe("1"); // the slow shard has answered
+  expect(await other.ask("GET", keys[0]!)).toBe("1"); // the stalled shard has replied by now
   await direct.ask("RPUSH", `{${keys[1]}}list`, "precious");
   expect(await direct.ask("LLEN", `{${keys[1]}}list`)).toBe(1);
   const isAlone = async (): Promise<boolean> => !(await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
@@ -129,7 +133,7 @@ test("a subscriber hears a message once, also after its shard was lost", async (
   await other.reply("SUBSCRIBE", channel);
   const isHeard = async (): Promise<boolean> => (await speaker.ask("PUBLISH", channel, "test")) === 1;
   await eventually(isHeard, 5000, "the proxy is subscribed again, once");
-  await Bun.sleep(200); // a connection too many would be made by now
+  await Bun.sleep(200); // long enough for a duplicate connection to appear
   expect(await speaker.ask("PUBLISH", channel, "last")).toBe(1);
 });
 

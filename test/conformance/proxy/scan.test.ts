@@ -1,4 +1,5 @@
-// SCAN through the proxy while shards come and slots move: all keys that are there all the time are shown.
+// Tests SCAN through the proxy while shards are added and slots migrate. SCAN must return every key that
+// exists during the whole iteration.
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
@@ -12,7 +13,10 @@ import { redisCli, startRedis } from "../../support/servers.ts";
 const scope = fileScope();
 const KEYS = Array.from({ length: 3000 }, (_, i) => `key${i}`);
 
-/** A whole iteration. @param between runs before each step but the first */
+/**
+ * Runs a full SCAN iteration and returns the keys. @param between called before each SCAN request except the
+ * first
+ */
 async function scanned(
   client: Client,
   options: readonly (string | number)[],
@@ -73,7 +77,8 @@ test("slots of a cluster move to a master that was walked before, the last of th
       await from!.ok("MIGRATE", "127.0.0.1", nodes[first]!.port, `{${tag}}key-${name}`, 0, 5000);
     for (const each of [from!, to!]) each.close();
   };
-  // What moved in the second in which it began is listed by the slot, and the proxy has only just heard of all of them.
+  // The proxy lists a slot separately if its owner changed in the second in which the scan began. A new proxy
+  // has only just learned all owners, so wait until that second is over.
   const begins = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
   const isListing = (cursor: bigint): boolean => ((cursor >> 14n) & 1n) === 1n;
   await eventually(

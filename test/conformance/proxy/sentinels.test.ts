@@ -1,4 +1,4 @@
-// Sentinels that serve nobody without a password.
+// Tests the proxy with Sentinels that require authentication.
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";

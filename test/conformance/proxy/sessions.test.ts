@@ -1,4 +1,5 @@
-// What belongs to a connection, through the proxy and at one redis-server: the same bytes.
+// Tests commands that depend on connection state, such as MULTI, SELECT, AUTH, CLIENT and SUBSCRIBE. The
+// proxy must return the same bytes as a single redis-server.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -17,7 +18,7 @@ beforeAll(async () => {
   proxy = await startProxy(scope, { fan_out: true, servers: serverLines(shards) });
 });
 
-/** `name: request` line by line. @returns each with its reply */
+/** Runs lines of the form `connection: request`. Returns each line followed by its reply. */
 async function play(port: number, protocol: 2 | 3, lines: readonly string[]): Promise<string[]> {
   const clients = new Map<string, Client>();
   const told: string[] = [];

@@ -1,4 +1,5 @@
-// Settings of a pool, each beside Twemproxy with the same file.
+// Tests the settings of a proxy pool. Some tests also run Twemproxy with the same settings and compare the
+// results.
 import { expect, test } from "bun:test";
 import { readFileSync, statSync } from "node:fs";
 import { connect } from "node:net";
@@ -17,10 +18,10 @@ import { startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-/** Enough for each shard to get some. */
+/** Enough keys that every shard gets some. */
 const KEYS = Array.from({ length: 100 }, (_, i) => `key${i}`);
 
-/** Starts ours and, where it is installed, Twemproxy. */
+/** Starts the slotmesh proxy and, if it is installed, Twemproxy. Returns their ports. */
 async function both(settings: PoolSettings): Promise<number[]> {
   const ours = await startProxy(scope, settings);
   if (!hasNutcracker) return [ours.port];
@@ -54,7 +55,7 @@ test("clients and shards may be on unix sockets", async () => {
     5000,
     "it is heard",
   );
-  // What was killed leaves its socket behind.
+  // A killed proxy leaves its socket file behind. The next proxy must start anyway.
   await proxy.child.stop("SIGKILL");
   const next = await startProxy(scope, { listen, servers: serverLines(shards) });
   await (await open()).ok("SET", "key", 1);
@@ -125,7 +126,7 @@ test("a client's requests keep their order however many server_connections there
   const long = "x".repeat(2_000_000);
   const writeAndRead = async (client: Client, n: number): Promise<unknown> => {
     const requests = KEYS.slice(0, 5).flatMap((key) => [
-      ["SET", `${key}-${n}`, long], // read in many pieces: what goes another way overtakes it
+      ["SET", `${key}-${n}`, long], // takes many reads, so a request on another connection would overtake it
       ["STRLEN", `${key}-${n}`],
       ["SET", `${key}-${n}`, n],
       ["GET", `${key}-${n}`],
@@ -153,7 +154,7 @@ test.each(SOCKET_RUNTIMES)(
     const [greedy, other] = await Promise.all([proxy.connect(), proxy.connect()]);
     await other.ok("SET", "small", 1);
     await other.ok("SET", "large", "x".repeat(1_000_000));
-    // Many small answers let it have many requests under way.
+    // After many small replies, the proxy allows this client many requests in flight.
     for (let i = 0; i < 2; i++) await greedy.pipeline(Array.from({ length: 5000 }, () => ["GET", "small"]));
     greedy.pause();
     greedy.write("GET large\r\n".repeat(250));
@@ -215,7 +216,7 @@ test("redis_auth is asked of clients as redis-server asks, and said to shards th
     expect(await client.ask("AUTH", "wrong")).toMatch(/^-/);
     expect(await client.ask("SET", "key", 1)).toMatch(/^-NOAUTH/);
     await client.ok("AUTH", requirepass);
-    // One shard wants the password, the other has none.
+    // One shard requires the password, and the other has none.
     for (const key of KEYS) await client.ok("SET", key, 1);
   }
   const [listener, speaker] = await Promise.all(
@@ -236,12 +237,12 @@ test("timeout is for connections too, and preconnect makes them before clients c
     Promise.all(watchers.map(async (one) => (await one.text("CLIENT", "LIST")).trim().includes("\n")));
   const servers = serverLines(shards);
   const proxy = await startProxy(scope, { timeout: 300, servers });
-  expect(await hasClients()).toEqual([true, false]); // the first has told which commands there are
+  expect(await hasClients()).toEqual([true, false]); // the proxy has sent COMMAND to the first shard
   await startProxy(scope, { preconnect: true, servers });
   await eventually(async () => !(await hasClients()).includes(false), 5000, "each has a connection");
   const { pid } = shards[1]!.child;
   process.kill(pid, "SIGSTOP");
-  // More than may wait to be accepted: the next attempt is not even refused.
+  // Overfill the accept queue, so that the next connection attempt hangs instead of being refused.
   const knockers = Array.from({ length: 4 }, () =>
     connect(shards[1]!.port, "127.0.0.1").on("error", () => {}),
   );

@@ -1,4 +1,5 @@
-// `stats_port` beside that of Twemproxy: the same names, and after the same events the same numbers.
+// Compares the proxy's `stats_port` output with Twemproxy's: the same field names, and the same values after
+// the same events.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -19,7 +20,7 @@ async function numbersOf(statsPort: number): Promise<Numbers> {
   return JSON.parse((await client.untilClosed()).toString()) as Numbers;
 }
 
-/** `pool.shard-0.requests` and so on, each with its value. */
+/** Flattens the statistics into pairs of a dotted path, such as `pool.shard-0.requests`, and a value. */
 const flat = (numbers: Numbers, path = ""): (readonly [string, number | string])[] =>
   Object.entries(numbers).flatMap(([name, value]) =>
     typeof value === "object" ? flat(value, `${path}${name}.`) : [[path + name, value] as const],
@@ -50,7 +51,10 @@ test.skipIf(!hasNutcracker)(
     expect([...second!.keys()].toSorted()).toEqual([...first!.keys()].toSorted());
 
     const before = [first!, second!];
-    /** What has changed since the beginning, but for the connections themselves: they are shared in another way. */
+    /**
+     * Returns each proxy's counter changes since the start. Omits `client_connections` and `fragments`, which
+     * the two proxies count differently.
+     */
     const changes = async (): Promise<string[][]> =>
       (await told()).map((now, i) =>
         [...now]
@@ -61,7 +65,10 @@ test.skipIf(!hasNutcracker)(
           })
           .toSorted(),
       );
-    /** @param expected how one of the changes begins; Twemproxy tells each only after a while */
+    /**
+     * Polls until both proxies report the same changes, because Twemproxy updates its statistics with a
+     * delay. @param expected the prefix of one of the changes
+     */
     const alike = async (expected: string): Promise<void> => {
       let last: string[][] = [];
       const isSo = async (): Promise<boolean> => {

@@ -1,4 +1,5 @@
-// Three redis-servers behind the proxy answer as one does, byte for byte.
+// Sends random request sequences to the proxy in front of three redis-servers, standalone or as a cluster.
+// The replies must match those of a single redis-server byte for byte.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -26,7 +27,7 @@ type Request = readonly (string | number)[];
 
 const TAGS = ["{a}", "{b}", "{c}"];
 
-/** A request whose reply does not depend on a server's own order of things. */
+/** Returns a random request whose reply does not depend on a server's internal ordering. */
 function request(random: Random): Request {
   const key = (kind: string, tag = ""): string => `${tag}${kind}${random.below(12)}`;
   const some = <T>(make: () => T): T[] => Array.from({ length: random.between(1, 6) }, make);
@@ -75,7 +76,7 @@ function request(random: Random): Request {
   ])();
 }
 
-/** Now and then several as a transaction. */
+/** Returns one random request or, occasionally, a transaction. */
 function requests(random: Random): Request[] {
   if (!random.chance(0.1)) return [request(random)];
   const tag = random.pick(TAGS);

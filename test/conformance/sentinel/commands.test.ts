@@ -1,5 +1,5 @@
-// A sentinel of ours and a real one that watch the same master: the same commands, the same answers, and the same state
-// files, as far as those can be.
+// Compares a slotmesh Sentinel with a Redis Sentinel that monitors the same master: the replies to the same
+// commands, the command table and the INFO fields.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Command } from "../../../src/commands/row.ts";
 import { sentinelTable } from "../../../src/sentinel/commands/rows.ts";
@@ -37,7 +37,7 @@ beforeAll(async () => {
   }
 });
 
-/** Numbers that are times, ids and ports differ between any two sentinels. */
+/** Masks the times, IDs and ports in a reply, which differ between any two Sentinels. */
 function comparable(text: string): string {
   return text
     .replaceAll(/[0-9a-f]{40}/g, "ID")
@@ -45,7 +45,7 @@ function comparable(text: string): string {
       /(\$\d+\\r\\n(?:last-[a-z-]+|info-refresh|role-reported-time|link-pending-commands)\\r\\n)\$\d+\\r\\n\d+/g,
       "$1TIME",
     )
-    .replaceAll(/\$\d+\\r\\n(master|sentinel)(,disconnected)?(?=\\r)/g, "$1") // a connection is made anew
+    .replaceAll(/\$\d+\\r\\n(master|sentinel)(,disconnected)?(?=\\r)/g, "$1") // a link may be reconnecting
     .replaceAll(/(\$2\\r\\nid\\r\\n):\d+/g, "$1ID")
     .replaceAll(/127\.0\.0\.1:\d+/g, "ADDRESS")
     .replaceAll(/(\$4\\r\\nport\\r\\n)\$\d+\\r\\n\d+/g, "$1PORT");
@@ -108,7 +108,7 @@ describe("the command table", () => {
     const ours = sentinelTable(() => {
       throw new Error("nothing is run");
     }).commands.map(({ command }) => command);
-    // redis-server 7.0 knows QUIT without having it in its table.
+    // Redis Sentinel 7.0 accepts QUIT but does not list it in its command table.
     expect(namesOf(ours.filter(({ name }) => name !== "quit"))).toEqual(namesOf(theirs));
     for (const row of theirs) {
       const own = ours.find(({ name }) => name === row.name)!;

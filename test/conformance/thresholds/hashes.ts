@@ -1,4 +1,5 @@
-// Hashes around their thresholds: entries and lengths of a listpack, bytes of an entry, integers, doublings of the table.
+// Generates test scripts for hashes around their size thresholds: the listpack limits on entry count and
+// value length, the size of the key's entry in the keyspace, integer encodings, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import type { Args, Scene, Walk } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
@@ -6,7 +7,7 @@ import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 const ENTRIES = ["0", "1", "2", "3", "8", "16", "128", "128", "512", "100000"] as const;
 const VALUES = ["0", "1", "16", "64", "64", "255", "300", "4096", "100000"] as const;
 
-/** A field: mostly one of a few, so that commands meet them. */
+/** Returns a field name. Most are predictable (`f<i>`), so that later commands hit existing fields. */
 const field = (random: Random, i: number): string =>
   random.weighted([
     [8, () => `f${i}`],
@@ -35,7 +36,10 @@ function pairsOf(random: Random, count: number): readonly (readonly [string, str
   });
 }
 
-/** All at once, one by one, or with more that goes again. */
+/**
+ * Returns requests that build the hash: all fields at once, one by one, or with extra fields that are then
+ * deleted.
+ */
 function builds(random: Random, key: string, pairs: readonly (readonly [string, string])[]): Args[] {
   if (pairs.length === 0) return [];
   const all = pairs.flat();

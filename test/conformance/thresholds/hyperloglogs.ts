@@ -1,8 +1,9 @@
-// HyperLogLogs around the size at which they become dense, which is low here so that few elements reach it.
+// Generates test scripts for HyperLogLogs around the conversion from the sparse to the dense encoding.
+// `hll-sparse-max-bytes` is mostly set low, so that a few elements reach the limit.
 import type { Random } from "../../support/random.ts";
 import type { Args, Scene, Walk } from "./script.ts";
 
-/** Each takes about three bytes until runs are joined. */
+/** Returns random elements. Each adds about three bytes to the sparse encoding until adjacent runs merge. */
 const elements = (random: Random, count: number): string[] =>
   Array.from({ length: count }, () => `e${random.below(100_000)}`);
 

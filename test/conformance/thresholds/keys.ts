@@ -1,5 +1,5 @@
-// Keys of every type around its thresholds, under the commands that care for no type: values move, are copied, stored over
-// others and deleted as wholes.
+// Generates test scripts for the generic key commands, which rename, copy, overwrite, expire or delete whole
+// values. The values are lists, hashes, sets, sorted sets and strings around their size thresholds.
 import type { Random } from "../../support/random.ts";
 import { hashes } from "./hashes.ts";
 import { lists } from "./lists.ts";
@@ -14,12 +14,15 @@ const TYPES = [lists, hashes, sets, sortedSets, strings] as const;
 const two = (random: Random, { key, other }: Scene): string[] =>
   random.pick([[key, other], [other, key], [key, key], [key, `${key}.longer`]]); // prettier-ignore
 
-/** Moments of expiry lie so far apart that none is the later one by the time that passes between two requests. */
+/**
+ * Returns a generator of expiry commands. The times are far apart, so that the delay between two requests
+ * cannot change the outcome of GT or LT.
+ */
 const expire = (name: string, far: number) => (random: Random, scene: Scene): Args => [name, scene.key, random.chance(0.1) ? -1 : Math.floor(far * (1 + random.unit())), ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"]])]; // prettier-ignore
 
 const restore = (name: string) => (random: Random, scene: Scene): Args => [name, random.pick([scene.key, scene.other]), random.pick([0, 100_000_000]), random.pick(DUMPS), ...random.pick([[], ["REPLACE"]])]; // prettier-ignore
 
-/** A string of one letter and a set of three integers, as DUMP gives them, and nothing that can be loaded. */
+/** RESTORE payloads: a one-letter string, a set of three integers, and an invalid payload. */
 const DUMPS = [
   "0001610a00bffeef9b8f367db4",
   "0b0e02000000030000000100020003000a00a5025ce26d6e4d1b",

@@ -1,4 +1,5 @@
-// Lists around their thresholds: bytes of one listpack inside an entry, bytes and elements of nodes, lengths of elements.
+// Generates test scripts for lists around their size thresholds: the size up to which a single listpack is
+// stored inline with its key, the byte and element limits of list nodes, and element lengths.
 import type { Random } from "../../support/random.ts";
 import type { Args, Scene, Walk } from "./script.ts";
 import {
@@ -13,7 +14,7 @@ import {
 
 const MOST = 300;
 
-/** Elements whose listpack takes `bytes`, as exactly as lengths allow. */
+/** Returns elements whose listpack is as close to `bytes` in size as element lengths allow. */
 function elementsOf(random: Random, bytes: number): string[] {
   const room = bytes - LISTPACK_EMPTY;
   const style = random.below(5);
@@ -24,7 +25,7 @@ function elementsOf(random: Random, bytes: number): string[] {
     const taken = listpackBytes(element.length);
     if (used + taken > room - 2) break;
     elements.push(element);
-    used += taken; // an integer takes less: the size is then just below
+    used += taken; // an integer needs less space, which leaves the size just below the target
     if (style === 4 && elements.length >= 4) break;
   }
   if (room - used < 2) return elements;
@@ -40,7 +41,10 @@ function elementOf(random: Random, style: number): string {
   return textOf(random, lengthOf(random, 600));
 }
 
-/** A push of all, pushes one by one from either end, or one that was longer before. */
+/**
+ * Returns requests that build the list: one push, single pushes at either end, or a longer list that is then
+ * shortened.
+ */
 function builds(random: Random, key: string, elements: readonly string[]): Args[] {
   if (elements.length === 0) return [];
   const middle = elements.length >> 1;
@@ -56,7 +60,7 @@ function builds(random: Random, key: string, elements: readonly string[]): Args[
   ]); // prettier-ignore
 }
 
-/** An element to add, mostly small, or of a length at some threshold. */
+/** Returns an element to add. Most are small, and many have a length at a threshold. */
 const operand = (random: Random, { parts }: Scene): string =>
   random.weighted([
     [3, () => textOf(random, lengthOf(random, 80))],

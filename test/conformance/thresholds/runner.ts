@@ -1,5 +1,6 @@
-// Sends scripts to redis-server and to ours, many in one write, and compares all that comes back; then each restores what
-// both have dumped. Where they part, the scripts of that write run again one by one, to tell which of them it was.
+// Runs the generated threshold test scripts on redis-server and on slotmesh, and compares every reply.
+// Scripts are pipelined in batches. After each batch, both servers restore the DUMP payloads of both. If a
+// batch shows a difference, its scripts run again one by one to find the one that causes it.
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
@@ -11,9 +12,9 @@ import { type Args, configSet, type Script } from "./script.ts";
 
 const FLAGS = { "cluster-enabled": "no" };
 const SCRIPTS_TOGETHER = 25;
-/** How long one write may take to be answered; a server that takes longer is taken to hang. */
+/** Timeout for all replies to one batch. A server that takes longer is considered hung. */
 const PATIENCE_MS = 8000;
-/** Faults after which going on teaches nothing. */
+/** The run stops after this many failures. */
 const ENOUGH = 8;
 
 interface Side {
@@ -35,7 +36,7 @@ export class Runner {
     return new Runner(scope, await sideOf(theirs), await sideOf(ours));
   }
 
-  /** Whether there is nothing left to learn. */
+  /** True once the failure limit is reached. */
   get hasEnough(): boolean {
     return this.faults.length >= ENOUGH;
   }
@@ -48,7 +49,7 @@ export class Runner {
     }
   }
 
-  /** Empties both servers and forgets what was at fault. */
+  /** Flushes both servers and clears the recorded failures. */
   async begin(): Promise<void> {
     this.faults.length = 0;
     await this.#empty();
@@ -63,7 +64,9 @@ export class Runner {
     this.ours.client.close();
   }
 
-  /** Runs scripts together; tells how the servers part, if they do. */
+  /**
+   * Runs scripts as one batch. Returns a description of the first difference, or undefined if there is none.
+   */
   async #compare(scripts: readonly Script[]): Promise<string | undefined> {
     const requests = scripts.flatMap(requestsOf);
     const [theirs, ours] = await Promise.all([
@@ -74,7 +77,7 @@ export class Runner {
     return fault ?? (await this.#restore(scripts, theirs, ours));
   }
 
-  /** Both servers restore what both have dumped. */
+  /** Restores the DUMP payloads of both servers on both servers, and returns the first difference. */
   async #restore(
     scripts: readonly Script[],
     theirs: readonly Reply[],
@@ -105,7 +108,7 @@ export class Runner {
     return partingOf(restores, restored, restoredOurs);
   }
 
-  /** Finds out which of some scripts is at fault, on a server of ours that has seen none of them. */
+  /** Finds and records the scripts of a batch that fail on their own, using a fresh slotmesh server. */
   async #blame(scripts: readonly Script[], together: string): Promise<void> {
     const before = this.faults.length;
     await this.#renew();
@@ -123,7 +126,10 @@ export class Runner {
     await this.#renew();
   }
 
-  /** Runs a script request by request: a server that ends takes with it what it had not sent. */
+  /**
+   * Runs a script one request at a time, because a server that crashes loses the replies that it has not sent
+   * yet.
+   */
   async #compareStepwise(script: Script): Promise<string | undefined> {
     const requests = requestsOf(script);
     for (const [i, request] of requests.entries()) {
@@ -136,7 +142,9 @@ export class Runner {
     return undefined;
   }
 
-  /** Another server of ours, and connections on which nothing is still to come. */
+  /**
+   * Replaces the slotmesh server, opens new connections with no pending replies, and flushes both servers.
+   */
   async #renew(): Promise<void> {
     this.close();
     this.theirs = await sideOf(this.theirs.server);
@@ -154,12 +162,16 @@ function requestsOf({ settings, requests, dumped }: Script): readonly Request[] 
   return [
     { args: configSet(settings) },
     ...requests,
-    // Bytes need not be the same: a table has no order, and a list keeps to the settings it was made under.
+    // The payloads may differ: a hash table has no defined order, and a list keeps the settings it was
+    // created with.
     ...(dumped === undefined ? [] : [{ args: ["DUMP", dumped], compare: () => undefined }]),
   ];
 }
 
-/** Replies until the connection fails or is silent, which leaves the list short. */
+/**
+ * Pipelines the requests and returns their replies. The list is incomplete if the connection fails or times
+ * out.
+ */
 async function send(client: Client, requests: readonly Request[]): Promise<Reply[]> {
   const replies: Reply[] = [];
   const endAtMs = performance.now() + PATIENCE_MS;
@@ -191,7 +203,7 @@ function partingOf(
   return undefined;
 }
 
-/** How many requests before a difference are shown. */
+/** Number of requests shown before a difference. */
 const SHOWN = 25;
 
 function recent(requests: readonly Request[], at: number): string {
@@ -199,7 +211,10 @@ function recent(requests: readonly Request[], at: number): string {
   return shown.map(({ args }) => `      ${show(args)}`).join("\n");
 }
 
-/** A request with long arguments told by their beginnings and lengths, and many of them by how many they are. */
+/**
+ * Formats a request. Long arguments are shortened to a prefix and a length, and long argument lists to a
+ * prefix and a count.
+ */
 function show(args: Args): string {
   const shown = args.slice(0, 14).map((arg) => {
     const word = String(arg);

@@ -1,5 +1,7 @@
-// A walk over thresholds is made of scripts. Each builds a value of a size at a threshold, runs commands that may cross
-// it, and looks at the value after each. What a walk is for a type is its `Walk`; `scriptOf` draws one script of it.
+// Builds the random scripts of the threshold tests. A threshold is a size at which a value changes its
+// encoding or layout. A script is a list of requests: it builds a value at a threshold, runs commands that
+// may cross the threshold, and reads the value after each command. Each data type provides a
+// `ScriptGenerator`, from which `generateScript` builds one script.
 import type { Random } from "../../support/random.ts";
 import type { Argument } from "../../support/resp.ts";
 import type { Compare, Request } from "../harness/step.ts";
@@ -7,21 +9,24 @@ import { keyName, lengthOf, textOf } from "../harness/sizes.ts";
 
 export type Args = readonly Argument[];
 
-/** Directives by name. */
+/** Configuration values by directive name. */
 export type Settings = Readonly<Record<string, string>>;
 
 export interface Scene {
   readonly key: string;
-  /** Another key, of the same type or free. */
+  /** A second key, which has the same type or does not exist. */
   readonly other: string;
-  /** Which threshold the value at `key` stands at. */
+  /** Size of the value at `key`, taken from the generator's `sizes` or `rareSizes`. */
   readonly size: number;
   readonly build: readonly Args[];
-  /** What the value is made of: elements, fields or members. */
+  /** The elements, fields or members of the value. */
   readonly parts: readonly string[];
 }
 
-/** A command that leaves something to chance: how its replies may differ, and what can be looked at afterwards. */
+/**
+ * A command with a random result, such as SPOP: how to compare its replies, and which reads are still
+ * deterministic afterwards.
+ */
 export interface Drawn {
   readonly args: Args;
   readonly compare: Compare;
@@ -32,15 +37,15 @@ export type CommandWalk = (random: Random, scene: Scene) => Args | Drawn;
 
 export interface Walk {
   readonly name: string;
-  /** Sizes a value is built to, in whatever the type counts. */
+  /** Sizes of the initial value, in the type's own unit (bytes or elements). */
   readonly sizes: readonly number[];
-  /** Sizes that take long to build; they come now and then. */
+  /** Sizes that are slow to build and are therefore used only occasionally. */
   readonly rareSizes: readonly number[];
   readonly settings: (random: Random) => Settings;
   readonly scene: (random: Random, size: number, key: string, other: string) => Scene;
-  /** By name of the command, in lower case: a request about the scene. */
+  /** Request generators by lower-case command name. */
   readonly commands: Readonly<Record<string, CommandWalk>>;
-  /** Requests that read the value; their replies have one order. */
+  /** Returns requests that read the value. Their replies must have a defined order. */
   readonly looks: (random: Random, scene: Scene) => readonly Args[];
 }
 
@@ -48,11 +53,11 @@ export interface Script {
   readonly name: string;
   readonly settings: Settings;
   readonly requests: readonly Request[];
-  /** The key to dump when all has run. */
+  /** The key to DUMP at the end of the script. */
   readonly dumped: string | undefined;
 }
 
-/** What is in force where a walk says nothing else. */
+/** The settings that apply unless a generator overrides them. */
 export const DEFAULTS: Settings = {
   "list-max-listpack-size": "-2",
   "list-compress-depth": "0",
@@ -66,10 +71,10 @@ export const DEFAULTS: Settings = {
   "stream-node-max-bytes": "4096",
 };
 
-/** Commands that would wait if there were nothing to take. */
+/** True for commands that may block on an empty key. The prefix also matches BITOP and BITFIELD. */
 const isBlocking = (name: string): boolean => name.startsWith("b");
 
-/** How often a script changes the settings while its value is there, and how often it dumps it. */
+/** Probabilities that a script changes the settings while its value exists, and that it dumps the value. */
 const CHANGES = 0.15;
 const DUMPS = 0.25;
 
@@ -78,7 +83,10 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
   const scene = walk.scene(random, size, keyName(random, "k"), keyName(random, "o"));
   const requests: Request[] = [];
   const push = (...args: readonly Args[]): void => void requests.push(...args.map((one) => ({ args: one })));
-  /** Runs a command; false = it left something to chance, and the servers may part. */
+  /**
+   * Appends a command and its reads. Returns false if the result is random, so that the servers' values may
+   * now differ.
+   */
   const run = (name: string): boolean => {
     const drawn = walk.commands[name]!(random, scene);
     if ("args" in drawn) {
@@ -92,7 +100,8 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
   push(...neighbours(random, scene), ...scene.build);
   if (random.chance(0.2)) push(["PEXPIRE", scene.key, 100_000_000]);
   const change = (): void => {
-    // Nodes of streams keep their size while there are any: see `resized` in streams.stream.ts.
+    // Keep the stream node size constant while a stream exists. See `resized` in streams.stream.ts for the
+    // reason.
     const { "stream-node-max-bytes": _, ...changed } = walk.settings(random);
     if (Object.keys(changed).length > 0 && random.chance(CHANGES)) push(configSet(changed));
   };
@@ -120,7 +129,10 @@ function looksAt(random: Random, walk: Walk, scene: Scene): readonly Args[] {
   ];
 }
 
-/** Other keys around the one at hand in memory, of about its size; what a script left is deleted. */
+/**
+ * Returns requests that delete the previous script's keys and write other keys of about the same size as the
+ * tested value, so that it has neighbours in memory.
+ */
 function neighbours(random: Random, { key, other, size }: Scene): readonly Args[] {
   const near = (): string => textOf(random, Math.max(1, Math.min(size, 2000) + random.between(-16, 16)));
   return [

@@ -1,4 +1,5 @@
-// Sets around their thresholds: widths and entries of an intset, bytes of an entry, doublings of the table.
+// Generates test scripts for sets around their size thresholds: the integer widths and the entry limit of an
+// intset, the size of the key's entry in the keyspace, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import { sameShape } from "../harness/compare.ts";
 import type { Args, Drawn, Scene, Walk } from "./script.ts";
@@ -57,13 +58,13 @@ const known = (random: Random, { parts }: Scene): string =>
 const several = (random: Random, scene: Scene): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, scene));
 
-/** Two or three sets, each of which may be the same or missing. */
+/** Returns one to three source keys, which may repeat or be missing. */
 const inputs = (random: Random, { key, other }: Scene): string[] =>
   random.pick([[key, other], [other, key], [key], [key, key], [key, "none"], ["none", key], [other, "none", key]]); // prettier-ignore
 
 const store = (name: string) => (random: Random, scene: Scene): Args => [name, random.pick([scene.key, scene.other]), ...inputs(random, scene)]; // prettier-ignore
 
-/** Which members stay is chance, and with them what the encoding is. */
+/** Returns an SPOP. The remaining members are random, and so is the resulting encoding. */
 function pop(random: Random, { key, size }: Scene): Drawn {
   const count = random.pick([[], [1], [size - 1], [size >> 1], [size], [size + 100], [6], [2]]);
   return { args: ["SPOP", key, ...count], compare: sameShape, looks: [["SCARD", key]] };

@@ -1,5 +1,6 @@
-// Sorted sets around their thresholds: entries and lengths of a listpack, bytes of an entry, scores as integers and as
-// text, nodes of the tree, doublings of the table.
+// Generates test scripts for sorted sets around their size thresholds: the listpack limits on entry count and
+// member length, the size of the key's entry in the keyspace, scores encoded as integers or as text, tree
+// node capacity, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import type { Args, Scene, Walk } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
@@ -9,7 +10,10 @@ const VALUES = ["0", "1", "16", "64", "64", "255", "300", "100000"] as const;
 
 const SCORES = ["0", "-0", "1.5", "0.1", "inf", "-inf", "1e17", "1e16", "-1e17", "4503599627370496", "9007199254740993", "1e-7", "1e300", "3.0", "99999999999999990"] as const; // prettier-ignore
 
-/** Sorted sets whose members have one score and keep it: of others, ranges of members are not defined. */
+/**
+ * Fixtures whose members all have, and keep, the same score. Lexicographic ranges are defined only for such
+ * sorted sets.
+ */
 const lexical = new WeakSet<Scene>();
 
 const scoreIn = (random: Random, scene: Scene): string => (lexical.has(scene) ? "0" : score(random));
@@ -33,7 +37,7 @@ const member = (random: Random): string =>
 const STYLES = 5;
 const ONE_SCORE = 1;
 
-/** Scores and members: rising, equal, or in any order. */
+/** Returns score-member pairs. `style` selects ascending, equal or random scores. */
 function cellsOf(
   random: Random,
   count: number,
@@ -85,7 +89,10 @@ const popCount = (random: Random, { size }: Scene): number =>
 const target = (random: Random, scene: Scene): string =>
   lexical.has(scene) || random.chance(0.6) ? scene.other : scene.key;
 
-/** Small scores are places by the south-western corner of the map. */
+/**
+ * Returns a search radius in km. Read as geohashes, small scores are positions near longitude -180, latitude
+ * -85.
+ */
 const radius = (random: Random): number => random.pick([0, 1, 1000, 50_000]);
 
 const combined = (name: string) => (random: Random, scene: Scene): Args => {

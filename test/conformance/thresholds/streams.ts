@@ -1,16 +1,17 @@
-// Streams around the numbers of entries and bytes at which a listpack is full, with a group that has been given half of them.
+// Generates test scripts for streams around the entry and byte limits of a listpack node. Each stream has a
+// consumer group that has read half of the entries.
 import type { Random } from "../../support/random.ts";
 import { around, textOf } from "../harness/sizes.ts";
 import type { Args, Scene, Walk } from "./script.ts";
 
-/** Entries have the IDs 1-0 to `size`-0. */
+/** Returns a random entry ID. The initial entries have the IDs 1-0 to `size`-0. */
 const id = (random: Random, { size }: Scene): string =>
   `${random.pick([1, size >> 1, Math.max(1, size - 1), size, size + 1, random.between(1, size + 1)])}-0`;
 
 const ids = (random: Random, scene: Scene): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 10]) }, () => id(random, scene));
 
-/** Beyond all that was there. */
+/** Returns an XADD ID above all initial entries. */
 const next = ({ size }: Scene): string => `${size + 1000}-*`;
 
 const least = (random: Random, scene: Scene): Args => [

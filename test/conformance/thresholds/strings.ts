@@ -1,4 +1,5 @@
-// Strings around their thresholds: integers, 44 bytes, the two forms of an entry, size classes of blocks, room to grow.
+// Generates test scripts for strings around their size thresholds: the integer encoding, the 44-byte embstr
+// limit, the two layouts of a keyspace entry, the allocator's size classes, and spare capacity for appends.
 import type { Random } from "../../support/random.ts";
 import type { Args, Scene, Walk } from "./script.ts";
 import { around, INTEGERS, integer, lengthOf, textOf } from "../harness/sizes.ts";
@@ -10,7 +11,10 @@ const content = (random: Random, size: number): string => {
   return textOf(random, size);
 };
 
-/** Set so, put together by APPEND or SETRANGE, or one that was longer or an integer before. */
+/**
+ * Returns requests that build the string: with SET, APPEND or SETRANGE, or by overwriting another string, an
+ * integer or a list.
+ */
 function builds(random: Random, key: string, value: string): Args[] {
   return random.weighted<Args[]>([
     [4, () => [["SET", key, value]]],
@@ -23,7 +27,7 @@ function builds(random: Random, key: string, value: string): Args[] {
   ]); // prettier-ignore
 }
 
-/** A value whose length is about that of what is there, or at a threshold of its own. */
+/** Returns a new value: about as long as the current one, an integer, or of a length at another threshold. */
 const near = (random: Random, { size }: Scene): string =>
   random.weighted([
     [3, () => textOf(random, Math.max(0, size + random.between(-5, 5)))],
@@ -32,7 +36,7 @@ const near = (random: Random, { size }: Scene): string =>
     [0.1, () => textOf(random, lengthOf(random, 70_000))],
   ]);
 
-/** What is added to an end: little, or as much as brings it to a threshold. */
+/** Returns text to append: a few bytes, a threshold length, the current length, or an integer. */
 const added = (random: Random, { size }: Scene): string =>
   random.weighted([
     [4, () => textOf(random, random.between(0, 5))],

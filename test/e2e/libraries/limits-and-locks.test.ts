@@ -1,4 +1,4 @@
-// rate-limiter-flexible and redlock, which count and lock by short scripts.
+// Runs rate-limiter-flexible and redlock against slotmesh. Both libraries are built on short Lua scripts.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Cluster, Redis } from "ioredis";
 import { BurstyRateLimiter, RateLimiterRedis, type RateLimiterRes } from "rate-limiter-flexible";
@@ -56,7 +56,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     const redlock = new Redlock([client], { retryCount: 0 });
     const patient = new Redlock([client], { retryCount: -1, retryDelay: 10 });
     const lock = await redlock.lock("{order}:17", 60_000);
-    // Its promises are not of the language.
+    // redlock does not return native promises, so they are wrapped for `rejects`.
     await expect(Promise.resolve(redlock.lock("{order}:17", 60_000))).rejects.toThrow(/Exceeded 0 attempts/);
     const next = patient.lock("{order}:17", 60_000);
     const longer = await lock.extend(600_000);

@@ -1,5 +1,6 @@
-// Scripts and functions that applications bring along. Clients send a script's digest alone, and the text once a node does not
-// know it: after SCRIPT FLUSH, and from a new master.
+// Tests application-defined Lua scripts and functions through ioredis and node-redis. The clients send
+// EVALSHA and fall back to the script's source when a node does not have it cached: after SCRIPT FLUSH, or
+// after a failover.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Cluster, Redis } from "ioredis";
 import { type CommandParser, createClient, createCluster, defineScript } from "redis";
@@ -13,7 +14,7 @@ import {
   startThreeMasters,
 } from "../../support/deployments.ts";
 
-/** Adds to a counter, and not beyond a limit. */
+/** Lua script that increments a counter up to a limit. */
 const ADD_UP_TO = `
 local sum = math.min(tonumber(redis.call('GET', KEYS[1]) or 0) + ARGV[1], tonumber(ARGV[2]))
 redis.call('SET', KEYS[1], sum)
@@ -28,7 +29,7 @@ function withAddUpTo(client: Redis | Cluster): WithScript {
   return client as unknown as WithScript;
 }
 
-/** How node-redis puts its request together and reads the reply. */
+/** node-redis options that build the request and convert the reply. */
 const withNumbers = {
   NUMBER_OF_KEYS: 1,
   parseCommand(parser: CommandParser, key: string, by: number, limit: number) {

@@ -1,4 +1,5 @@
-// What BullMQ's scripts write reaches a redis-server that is a replica, and the append-only file: both hold the same to the byte.
+// Checks that the writes of BullMQ's Lua scripts are propagated to a redis-server replica and to the AOF.
+// Both must produce the same DEBUG DIGEST as the master.
 import { expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
@@ -29,7 +30,7 @@ test("a queue is the same on a replica, and after a restart", async () => {
   );
   const children = ["paper", "ribbon"].map((name) => ({ name, queueName: "parts" }));
   await queues.flows().add({ name: "gift", queueName: "orders", children });
-  const rare = { stalledInterval: 3_600_000 }; // a key that says when to look for stalled jobs expires then
+  const rare = { stalledInterval: 3_600_000 }; // also the TTL of BullMQ's stalled-check key, which must not expire here
   queues.work("parts", async () => 1.5, rare);
   const prepare = async (job: Job): Promise<unknown> => {
     if (Number(job.id) % 3 === 0 && job.attemptsMade === 0) throw new Error("not today");

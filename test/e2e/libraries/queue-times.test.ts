@@ -1,4 +1,5 @@
-// BullMQ again: what happens later, again and again, at most so often, or because a worker is gone.
+// Tests BullMQ's time-based features against slotmesh: delays, retries, rate limits, schedulers and stalled
+// jobs. Also runs a queue across a cluster failover.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { fileURLToPath } from "node:url";
 import { fileScope } from "../../support/cleanup.ts";
@@ -64,7 +65,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
       expect(await queue.getRateLimitTtl()).toBeWithin(1, 3_600_001);
       await worker.close();
       expect(await queue.getJobCounts("completed", "waiting")).toEqual({ completed, waiting: 5 - completed });
-      await queue.removeRateLimitKey(); // an hour later
+      await queue.removeRateLimitKey(); // simulates the end of the one-hour window
     }
   });
 
@@ -112,7 +113,7 @@ describe("BullMQ on a cluster whose replicas take over", () => {
     const queues = new Queues(scope, place);
     const queue = queues.open("moving");
     const worker = queues.work("moving", async () => "done", { concurrency: 5 });
-    worker.on("error", () => {}); // the master that it waited at is a replica now
+    worker.on("error", () => {}); // the master on which the worker was blocked becomes a replica
     const add = (from: number) =>
       queue.addBulk(Array.from({ length: 50 }, (_, n) => ({ name: "job", data: { n: from + n } })));
     await add(0);
@@ -123,8 +124,8 @@ describe("BullMQ on a cluster whose replicas take over", () => {
     expect(done.map(({ data }) => data.n).toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: 100 }, (_, n) => n),
     );
-    // Without force the worker waits for the end of its blocking client, which may not know of the new master yet:
-    // ioredis 6.0.0 never ends a Cluster that is answered MOVED while it disconnects.
+    // Force the close. Otherwise the worker waits for its blocking client, which may not know the new master
+    // yet, and ioredis 6.0.0 never finishes closing a Cluster that receives MOVED while it disconnects.
     await worker.close(true);
     await queues.close();
   });

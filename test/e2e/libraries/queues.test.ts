@@ -1,4 +1,4 @@
-// BullMQ keeps its queues in scripts: some sixty of them, the longest of 40 KB.
+// Runs BullMQ against slotmesh. BullMQ implements its queues in about sixty Lua scripts of up to 40 KB.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";

@@ -1,4 +1,5 @@
-// What a web server keeps elsewhere: sessions of express-session by connect-redis, and Keyv's cache.
+// Runs two web libraries against slotmesh: connect-redis, the session store for express-session, and the Keyv
+// cache.
 import { beforeAll, describe, expect, test } from "bun:test";
 import KeyvRedis from "@keyv/redis";
 import { RedisStore } from "connect-redis";

@@ -1,4 +1,5 @@
-// Servers of Socket.IO that reach each other's clients through the database, by all three of its adapters.
+// Runs two Socket.IO servers that reach each other's clients through slotmesh, with each of Socket.IO's three
+// Redis adapters.
 import { createAdapter as createStreams } from "@socket.io/redis-streams-adapter";
 import { createAdapter, createShardedAdapter } from "@socket.io/redis-adapter";
 import { beforeAll, describe, expect, test } from "bun:test";
@@ -53,7 +54,7 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
       }
       await clients[1]!.emitWithAck("join", "sports");
       const [first, second] = servers;
-      // Each server has to know of the other before it can ask it for something.
+      // A server can query the other only after it has discovered it.
       await eventually(
         async () => (await first!.fetchSockets()).length === 2,
         20_000,
