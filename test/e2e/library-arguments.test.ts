@@ -1,4 +1,5 @@
-// Wrong options and arguments of the library, as JavaScript callers can pass them: each error names the mistake.
+// Passes invalid options and arguments to the library, as untyped JavaScript callers can. Each error must
+// name the mistake.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import {
@@ -16,7 +17,7 @@ import { tempDir } from "../support/temp.ts";
 const dir = tempDir(fileScope());
 writeFileSync(`${dir}/file`, "");
 
-/** Calls a function without its types. */
+/** Calls a function without type checking. */
 const call = (method: (...args: never[]) => unknown, ...args: readonly unknown[]): unknown =>
   Reflect.apply(method, undefined, args);
 

@@ -1,4 +1,5 @@
-// What one client may take: unread replies, connections, memory. Others must not notice.
+// Limits on the resources that clients use: output buffers, connections and memory. A client that exceeds a
+// limit must not affect other clients.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
@@ -109,7 +110,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     const clients = await Promise.all(["small", "spared", "large"].map(() => server.connect()));
     const [small, spared, large] = clients as [Client, Client, Client];
     await spared.ok("CLIENT", "NO-EVICT", "on");
-    /** A request of which all but the end has come. */
+    /** Sends an ECHO request without its last byte and CRLF, so that it stays in the query buffer. */
     const begin = (client: Client, bytes: number): void =>
       client.write(
         Buffer.concat([Buffer.from(`*2\r\n$4\r\nECHO\r\n$${bytes + 1}\r\n`), Buffer.alloc(bytes, "x")]),

@@ -1,5 +1,5 @@
-// A master of a cluster that runs a script for long: the others hear it all the time, and it stays what it is until the script has
-// ended.
+// A cluster master that runs a long script. It keeps sending heartbeats, so it is not marked as failed, and
+// it remains the master until the script ends.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -9,7 +9,7 @@ import type { Server } from "../support/servers.ts";
 
 const scope = fileScope();
 const NODE_TIMEOUT_MS = 2000;
-/** Writes until its witness has left; `last` says how often. */
+/** Increments KEYS[1] until the client named `witness` disconnects, then stores the count in KEYS[2]. */
 const SCRIPT = `
 local count = 0
 while redis.call('client', 'list'):find('name=witness') do
@@ -32,7 +32,10 @@ beforeAll(async () => {
   }
 }, 120_000);
 
-/** Has the master of {key} run the script meanwhile. @returns what it replied */
+/**
+ * Runs SCRIPT on `master`, which must own `{key}`, and keeps it running until `meanwhile` finishes.
+ * @returns the script's reply
+ */
 async function whileItRuns(master: NodeLine, meanwhile: () => Promise<unknown>): Promise<number> {
   const [runs, looks, witness] = [await connect(master), await connect(master), await connect(master)];
   await witness.ok("CLIENT", "SETNAME", "witness");

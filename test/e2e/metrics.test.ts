@@ -1,4 +1,4 @@
-// `metrics-port`: what a node tells Prometheus, by the names that redis_exporter made known.
+// The Prometheus endpoint on `metrics-port`. Metric names follow redis_exporter.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { exchange } from "../support/half-close.ts";

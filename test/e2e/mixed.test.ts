@@ -1,4 +1,5 @@
-// Real redis-servers and ours in one cluster: the bus speaks one language, so all of them must tell the same.
+// A cluster of both redis-server and slotmesh nodes. They share the cluster bus protocol, so all nodes must
+// report the same topology.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
@@ -26,7 +27,7 @@ describe.each([
 
   beforeAll(async () => {
     const started = await startNodes(scope, { ours: 3, redis: 3 });
-    // redis-cli makes masters of the first it is given.
+    // redis-cli makes the first nodes in its argument list the masters.
     servers = [...started.slice(rotate), ...started.slice(0, rotate)];
     ports = servers.map(({ port }) => port);
     created = await createWithCli(servers, 1);

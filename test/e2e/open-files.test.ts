@@ -1,5 +1,5 @@
-// Open files are few where the system says so, and strangers may take them all: a node keeps some for itself, says so,
-// and goes on to serve and to save.
+// Behaviour under a low open file limit (`ulimit -n`). A node reserves file descriptors for its own use and
+// lowers maxclients to fit, so it can still serve and save when idle connections take all the rest.
 import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -34,7 +34,10 @@ describe.if(isLinux)("open files", () => {
     isClosed: boolean;
   }
 
-  /** Connections that say `greeting` and then nothing, and that never close by themselves. */
+  /**
+   * Opens at least `count` connections, in batches of 50. Each sends `greeting`, then stays idle and never
+   * closes its side.
+   */
   async function idle(port: number, count: number, greeting = ""): Promise<Idler[]> {
     const open = (): Promise<Idler> =>
       new Promise((resolve, reject) => {
@@ -55,7 +58,7 @@ describe.if(isLinux)("open files", () => {
     return all;
   }
 
-  /** Whatever was done to it: it serves, and its files can be written and read. */
+  /** Asserts that the server still serves requests and can write dump.rdb and nodes.conf. */
   async function isSound(server: Server, client: Client): Promise<void> {
     expect(await client.ask("SET", "{a}k", "v")).toBe("OK");
     expect(await client.ask("GET", "{a}k")).toBe("v");
@@ -109,7 +112,7 @@ describe.if(isLinux)("open files", () => {
   });
 
   test("idle clients of a node of a cluster, one of whose nodes dies, take none it needs", async () => {
-    const config = ["cluster-enabled yes"]; // with a time-out that makes no link anew while they are counted
+    const config = ["cluster-enabled yes"]; // with the default node timeout, no link reconnects while the links are counted
     const [port = 0] = await freePorts(1);
     const few = await startSubject(scope, {}, { port, config, openFiles: 256 });
     const others = await startNodes(scope, { ours: 2 });
@@ -119,7 +122,7 @@ describe.if(isLinux)("open files", () => {
     await untilOk([port]);
     const operator = await few.connect();
     await operator.ok("CONFIG", "SET", "cluster-require-full-coverage", "no");
-    // Where both have connected one link is given up, which takes a moment.
+    // If two nodes connected to each other at once, one of the two links is closed shortly afterwards.
     const links = async (): Promise<string> => operator.text("INFO", "clients");
     await eventually(async () => (await links()).includes("cluster_connections:2\r\n"), 10_000);
     const idlers = await idle(port, 300);
@@ -130,7 +133,7 @@ describe.if(isLinux)("open files", () => {
     );
     const refused = idlers.filter(({ isClosed }) => isClosed);
     expect(new Set(refused.map(({ heard }) => heard))).toEqual(new Set([FULL]));
-    expect(idlers.length - refused.length).toBe(224 - 2 - 1); // less a link to each of the others, and the operator
+    expect(idlers.length - refused.length).toBe(224 - 2 - 1); // maxclients minus two bus links and the operator's connection
     others[0]!.child.kill("SIGKILL");
     for (const client of [operator, await others[1]!.connect()])
       await client.ok("CONFIG", "SET", "cluster-node-timeout", 1000);
@@ -238,7 +241,7 @@ describe.if(isLinux)("open files", () => {
     expect(new Set(refused.map(({ heard }) => heard))).toEqual(
       new Set(["-ERR max number of clients reached\r\n"]),
     );
-    // Each client that waits needs another connection to the shard.
+    // Each blocked client needs its own connection to the shard.
     waiter.write(encodeRequest(["BLPOP", "list", "0"]));
     const direct = await shard.connect();
     await eventually(

@@ -1,4 +1,5 @@
-// What operators did to slots outlives the node that was told, though nodes.conf itself is written a little later.
+// Slot changes (CLUSTER SETSLOT, ADDSLOTS, DELSLOTS) survive a crash right after the reply. The node records
+// them in a journal, and rewrites nodes.conf a little later.
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +12,7 @@ import { redisCli, type Server, startSlotmesh } from "../support/servers.ts";
 const scope = fileScope();
 const FLAGS = { "cluster-enabled": "yes" };
 
-/** What a node says of its own slots, the open ones last. */
+/** Returns the node's own slots from CLUSTER NODES, with importing and migrating slots last. */
 async function slotsOf(server: Server): Promise<readonly string[]> {
   const nodes = await nodesOf(server.port);
   return nodes.find(({ port }) => port === server.port)!.slots;
@@ -32,7 +33,7 @@ async function start(): Promise<{ servers: readonly Server[]; other: string }> {
 
 interface Told {
   readonly what: string;
-  /** Slots it is told of, one by one. */
+  /** The slots to change, with one command each. */
   readonly slots: readonly number[];
   readonly words: (slot: number) => readonly (string | number)[];
   readonly owned: readonly string[];

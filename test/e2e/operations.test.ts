@@ -1,5 +1,5 @@
-// `slotmesh rebalance`, `add-node` and `drain` as an operator runs them: what they say and how they end, when all goes well, when a
-// move fails, and when they are left half-way. The cluster plays a part here; reshaping.test.ts has a real one.
+// Output and exit codes of `slotmesh rebalance`, `add-node` and `drain`: on success, when a slot migration
+// fails, and when interrupted. These tests use a fake cluster; reshaping.test.ts uses a real one.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { FakeCluster } from "../support/fake-cluster.ts";
@@ -108,7 +108,8 @@ describe("rebalance", () => {
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
     cluster.keysOfSlot = (slot) => (slot < 4096 ? 29 : 9);
     await run(cluster, "rebalance", "--by=keys", "--yes");
-    // 30 for each of the first 4096, as an empty slot counts as one with a key, and 10 for the others.
+    // Every slot counts one extra key, so the load is 30 for each of the first 4096 slots and 10 for the
+    // rest.
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
     expect((await run(cluster, "rebalance", "--by", "keys")).output).toContain("Every master has its share.");
   });

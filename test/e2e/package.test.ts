@@ -1,4 +1,5 @@
-// The package as it is published: packed, installed into fresh projects and used there; and the executable.
+// Tests the published artifacts: the npm package, packed and installed into fresh projects, and the
+// standalone executable.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
@@ -14,7 +15,10 @@ const scope = fileScope();
 const dir = tempDir(scope);
 const PACKED = `${dir}/slotmesh.tgz`;
 
-/** Where a project lies, by what it is made of: several run other commands in the same one. */
+/**
+ * Installed project directories, keyed by packages and files. Projects that differ only in their command
+ * share a directory.
+ */
 const homes = new Map<string, Promise<string>>();
 
 function install({ packages, files }: Pick<Project, "packages" | "files">): Promise<string> {
@@ -109,7 +113,7 @@ test(
   async () => {
     const home = await install({ packages: [], files: {} });
     expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], home)).toMatch(/^slotmesh .*Node/);
-    // What npx runs. A signal meant for the cluster would end at npx, unless it came from a terminal.
+    // Run the script directly: npx does not forward signals to the cluster (a terminal signals both).
     await servesCluster(scope, [...NODE_ONLY, `${home}/node_modules/.bin/slotmesh`], home);
   },
   INSTALL_MS,

@@ -1,4 +1,5 @@
-// Data that outlives its process: whole servers and clusters, stopped in every way and started again.
+// RDB persistence across restarts. Servers and clusters are stopped by signals, SHUTDOWN, kill -9 or the
+// library, and then started again.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -23,7 +24,7 @@ afterEach(() => scope.close());
 
 const SAVES: Flags = { save: "3600 100000" };
 
-/** A server with one key. */
+/** Starts a server and sets `key` to `value`. */
 async function withKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Server; client: Client }> {
   const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
@@ -31,7 +32,7 @@ async function withKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Se
   return { server, client };
 }
 
-/** What a new process finds in the directory. */
+/** Starts a new server in `dir` and returns the value of `key`. */
 async function found(dir: string, flags: Flags = SAVES): Promise<unknown> {
   const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
@@ -116,7 +117,7 @@ describe("one node", () => {
     const again = await startSlotmesh(scope, SAVES, { dir: server.dir });
     const client = await again.connect();
     for (const [i, last] of lasts.entries()) {
-      // One more may have run whose answer the closing connection took with it.
+      // One more SET may have run, with its reply lost when the connection closed.
       const kept = Number(await client.ask("GET", `counter:${i}`)) - last;
       expect(kept === 0 || kept === 1).toBe(true);
     }
@@ -196,7 +197,8 @@ describe("slotmesh cluster --dir", () => {
     const masters = ports.length / (1 + replicas);
     const shape = ["--masters", String(masters), "--replicas", String(replicas)];
     const args = ["cluster", ...shape, "--port", String(ports[0]), "--dir", dir];
-    // A PING in the stream that one of two who end at once has not got would make them differ.
+    // Avoid replication PINGs. A master and its replica stop at the same time, and their offsets would differ
+    // if the replica missed one.
     args.push("--repl-ping-replica-period", "3600");
     const child = spawn(scope, [process.execPath, MAIN, ...args], { cwd: ROOT, group: true });
     await child.waitForOutput("ready in", 30_000);
@@ -240,7 +242,7 @@ describe("slotmesh cluster --dir", () => {
     };
     await change("add-node", later.port);
     await change("drain", firstPort + 1);
-    await change("drain", firstPort + 2); // the one before still knows it
+    await change("drain", firstPort + 2); // the node drained before still has this node in its nodes.conf
     await first.stop("SIGINT");
     const second = await start(ports, dir, 0);
     await second.waitForOutput(`${later.port}  another  master  slots`);

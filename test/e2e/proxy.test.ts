@@ -1,4 +1,4 @@
-// The proxy among real servers, sentinels and clients, when something goes wrong.
+// Runs the proxy with real servers, sentinels and client libraries, mostly under failures.
 import { expect, test } from "bun:test";
 import { chmodSync, readFileSync, renameSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,10 +29,12 @@ import { printable } from "../support/resp.ts";
 import { MAIN, redisCli, ROOT, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-/** Between two writes of a load, which would take from those it waits for all the processor that it can get. */
+/** Pause between writes, so that the load does not starve the servers and sentinels of CPU time. */
 const PACE_MS = 2;
 
-/** A key for each shard, as found by asking. */
+/**
+ * Returns one key per shard. Writes keys through the proxy on `port` and checks which shard receives each.
+ */
 async function keysOf(shards: readonly { readonly port: number }[], port: number): Promise<string[]> {
   const client = await Client.open(port);
   const keys: string[] = [];
@@ -103,7 +105,7 @@ test("a shard that hangs holds nobody else up, and what it owes is given up in t
   const [slow, quick] = await keysOf(shards, proxy.port);
   const [patient, other, listener] = await Promise.all([0, 1, 2].map(() => proxy.connect()));
   process.kill(shards[0]!.child.pid, "SIGSTOP");
-  const owed = [patient!.reply("GET", slow!), listener!.reply("SUBSCRIBE", slow!)]; // a channel belongs where a key does
+  const owed = [patient!.reply("GET", slow!), listener!.reply("SUBSCRIBE", slow!)]; // channels are hashed to shards like keys
   for (let i = 0; i < 50; i++) expect(await other!.ask("GET", quick!)).toBe("1");
   for (const reply of owed) expect(JSON.stringify((await reply).value)).toContain("no reply within 1000 ms");
   process.kill(shards[0]!.child.pid, "SIGCONT");
@@ -139,7 +141,7 @@ test("a changed configuration is taken up, and no client is sent away", async ()
   const proxy = await startProxy(scope, { servers: serverLines(shards.slice(0, 1)) });
   const client = await proxy.connect();
   await client.ok("SET", "key", "at the first");
-  // Twemproxy lives on with these.
+  // Twemproxy survives these signals, so the proxy must too.
   for (const signal of ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const) proxy.child.kill(signal);
   proxy.child.kill("SIGHUP");
   await proxy.child.waitForOutput("The configuration file was read again");
@@ -147,16 +149,16 @@ test("a changed configuration is taken up, and no client is sent away", async ()
   writeFileSync(proxy.file, text.replace("servers:", "serverz:"));
   await proxy.child.waitForOutput("did you mean 'servers'?");
   expect(await client.ask("GET", "key")).toBe("at the first");
-  // A file that cannot even be looked at.
+  // A symlink loop makes even `stat` fail.
   rmSync(proxy.file);
   symlinkSync(proxy.file, proxy.file);
   await proxy.child.waitForOutput("Too many levels of symbolic links");
   expect(await client.ask("GET", "key")).toBe("at the first");
   rmSync(proxy.file);
-  expect((await run(["mkfifo", proxy.file])).code).toBe(0); // whoever opened it would wait for ever
+  expect((await run(["mkfifo", proxy.file])).code).toBe(0); // opening the FIFO would block forever
   await proxy.child.waitForOutput("Not a regular file");
   expect(await client.ask("GET", "key")).toBe("at the first");
-  // Files that were prepared elsewhere take its place, all of the same age.
+  // Replace the file by renaming, always with the same modification time.
   const replaceBy = (content: string): void => {
     const next = `${proxy.file}.next`;
     writeFileSync(next, content);
@@ -175,7 +177,7 @@ test("its port of statistics tells numbers, and whether it is well", async () =>
   const proxy = await startProxy(scope, { stats_port: statsPort, servers: serverLines(shards) });
   const client = await proxy.connect();
   await client.ok("MSET", ..."abcdefgh".split("").flatMap((key) => [key, 1]));
-  const raw = await Client.open(statsPort); // as Twemproxy's is read: nothing is sent
+  const raw = await Client.open(statsPort); // Twemproxy's convention: the client sends no request
   const numbers = JSON.parse((await raw.untilClosed()).toString()) as Record<string, Record<string, unknown>>;
   expect(numbers["curr_connections"]).toBe(1 as never);
   expect(numbers["pool"]?.["shard-0"]).toMatchObject({ server_connections: 1, server_eof: 0, out_queue: 0 });
@@ -186,7 +188,7 @@ test("its port of statistics tells numbers, and whether it is well", async () =>
     ["GET /health?probe=1 HTTP/1.0\r\n\r\n", /\r\n\r\n\{"status":"ok"/],
     ["HEAD /health HTTP/1.0\r\n\r\n", /^HTTP\/1.1 200 OK\r\n[^{]*\r\n\r\n$/],
   ] as const) {
-    // Retried: a request that a busy machine delays by 100 ms is taken for a silent client's.
+    // Retry, because the proxy assumes that there is no request if a busy machine delays it by 100 ms.
     await eventually(
       async () => ending.test(await exchange(statsPort, request)),
       10_000,
@@ -303,7 +305,7 @@ test("before a cluster: a master hangs, and who waits for it is told as soon as 
   const { pid } = servers.find((server) => server.port === port)!.child;
   process.kill(pid, "SIGSTOP");
   const written = writer.reply("INCR", `${slow}count`);
-  // Not before: a busy machine would have others replaced.
+  // Lower the timeout only now, because a busy machine could otherwise cause other failovers.
   for (const server of servers.filter((each) => each.port !== port))
     await redisCli(["-p", server.port, "config", "set", "cluster-node-timeout", 1000]);
   const witness = masters[1]!.port;
@@ -318,7 +320,7 @@ test("before a cluster: a master hangs, and who waits for it is told as soon as 
       "another server is the master now, and what was asked may have",
     );
   expect(performance.now() - replacedAtMs).toBeLessThan(5000);
-  expect(await writer.ask("GET", `${slow}count`)).toBe("1"); // it was not asked for a second time
+  expect(await writer.ask("GET", `${slow}count`)).toBe("1"); // the proxy did not retry INCR
   process.kill(pid, "SIGCONT");
 }, 120_000);
 
@@ -333,7 +335,7 @@ test("before a cluster: a sharded channel is heard where its slot has moved", as
     (await speaker.ask("SPUBLISH", channel, "message")) === 1;
   await early.reply("SSUBSCRIBE", channels[0]!);
   expect(await isHeard(channels[0]!)).toBe(true);
-  await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // it takes an epoch that others follow
+  await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // makes SETSLOT NODE bump the target's configEpoch
   for (const { port } of [to!, from!, other!])
     await redisCli(["-p", port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await late.reply("SSUBSCRIBE", channels[1]!)).raw)).toStartWith("*3");
@@ -347,13 +349,13 @@ test("before a cluster: who subscribes while nodes do not agree on a slot is tol
   const [from, to] = nodes;
   const slot = Number(from!.slots[0]!.split("-")[0]);
   const [tag] = tagsFor([slot]);
-  // It says that the slot is the other's, who says that it is this one's.
+  // Create a redirection loop: each of the two nodes names the other as the slot's owner.
   await redisCli(["-p", from!.port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await client.reply("SSUBSCRIBE", `{${tag}}a`)).raw)).toBe(
     "-ERR the nodes do not agree who serves the slot of this channel\\r\\n",
   );
   const heard = client.reply("SSUBSCRIBE", `{${tag}}b`);
-  await (await proxy.connect()).ask("PING"); // the proxy has it by then
+  await (await proxy.connect()).ask("PING"); // after this round trip the proxy has read the SSUBSCRIBE
   await redisCli(["-p", from!.port, "cluster", "setslot", slot, "node", from!.id]);
   expect(printable((await heard).raw)).toStartWith("*3");
 });
@@ -379,7 +381,7 @@ test("before a cluster: a transaction finds its keys while their slot moves one 
     await from.ok("MIGRATE", "127.0.0.1", target.port, keys[0]!, 0, 5000);
     expect(await add(...keys)).toMatchObject({ kind: "error" });
     await from.ok("MIGRATE", "127.0.0.1", target.port, keys[1]!, 0, 5000);
-    // Nothing of the first one happened.
+    // The first transaction had no effect.
     expect(await add(...keys)).toMatchObject({ items: [{ text: "2" }, { text: "2" }] });
     from.close();
     to.close();
@@ -409,7 +411,7 @@ test.skipIf(!hasNutcracker)(
     await client.ok("SET", "key", "value");
     expect(await client.ask("GET", "key")).toBe("value");
     await killMaster(sentinels, servers[0]!);
-    await theirs.child.exited; // the script has it restarted
+    await theirs.child.exited; // the script's restart command only kills it
     const [port = 0] = theirs.ports;
     const again = await restartNutcracker(scope, theirs);
     const proxied = await Client.open(port);

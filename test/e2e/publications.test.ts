@@ -1,4 +1,6 @@
-// Publications in a cluster of ours alone: they go to nodes that have subscribers, and whoever was told that it is subscribed misses none.
+// Pub/Sub filtering on the cluster bus between slotmesh nodes (see src/cluster/bus/pubsub.ts). A busy
+// publisher sends messages only to nodes that have subscribers, and a client misses no message once its
+// subscription is confirmed.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -14,14 +16,20 @@ let publisher: Client;
 const countOf = async ({ port }: Server, what: string): Promise<number> =>
   Number((await clusterInfo(port))[`cluster_stats_messages_${what}`] ?? 0);
 
-/** Whether the first node goes by what this one has told it: nothing comes of what is published in vain. */
+/**
+ * Returns true if the first node filters messages for `server`: a message without subscribers does not reach
+ * `server`.
+ */
 async function isSpared(server: Server): Promise<boolean> {
   const before = await countOf(server, "publish_received");
   await publisher.ask("PUBLISH", "nobody", "");
   return (await countOf(server, "publish_received")) === before;
 }
 
-/** The first node publishes, as fast as it can, what nobody wants. */
+/**
+ * Publishes on the first node, as fast as possible, to a channel without subscribers.
+ * @returns a function that stops the load
+ */
 function publishInVain(): () => Promise<void> {
   const chat = { isOver: false };
   const going = (async () => {
@@ -54,7 +62,8 @@ test("what nobody is subscribed to stays where it is published, but for a few", 
     10_000,
     "some go to everybody",
   );
-  // A node that the machine holds up does not say in time what it wants, and gets all until it does.
+  // Retry: on a busy machine, a node may renew its subscription summary late, and receives every message
+  // until it does.
   const areFew = async (): Promise<boolean> => {
     const before = await countOf(idle, "publish_received");
     for (let n = 0; n < 1000; n++) await publisher.ask("PUBLISH", "somebody", n);
@@ -87,7 +96,7 @@ test("one that stands still delays the confirmation by a second at most, and doe
     await eventually(() => isSpared(listening), 10_000, "it knows what is wanted there");
     child.kill("SIGSTOP");
     const startMs = performance.now();
-    // What follows in the same write is answered in its order.
+    // The reply to the pipelined PING must follow the delayed confirmation.
     listener.write(Buffer.concat([encodeRequest(["SUBSCRIBE", `late:${n}`]), encodeRequest(["PING"])]));
     expect(plain((await listener.read()).value)).toEqual(["subscribe", `late:${n}`, 1]);
     waits.push(performance.now() - startMs);
@@ -99,5 +108,5 @@ test("one that stands still delays the confirmation by a second at most, and doe
   }
   await end();
   expect(Math.max(...waits)).toBeGreaterThan(300);
-  expect(Math.min(...waits)).toBeLessThan(2500); // a busy machine may add to one
+  expect(Math.min(...waits)).toBeLessThan(2500); // use the minimum, because a busy machine may prolong some waits
 }, 60_000);

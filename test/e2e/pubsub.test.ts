@@ -1,4 +1,5 @@
-// Messages between nodes of both kinds, over the bus and over replication, and clients as people use them.
+// Pub/Sub between slotmesh and redis-server nodes, over the cluster bus and over replication, including with
+// ioredis and node-redis.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { Cluster, Redis } from "ioredis";
 import { createCluster } from "redis";
@@ -19,14 +20,14 @@ import { redisCli, type Server, startSlotmesh, startRedis } from "../support/ser
 
 const scope = fileScope();
 
-/** The messages a subscriber gets next. */
+/** Reads the subscriber's next `count` messages. */
 async function messages(client: Client, count: number): Promise<unknown[]> {
   const all: unknown[] = [];
   for (let i = 0; i < count; i++) all.push(plain((await client.read()).value));
   return all;
 }
 
-/** Nothing came but what was read. */
+/** Asserts that the subscriber has no unread messages. */
 async function expectNoMore(client: Client): Promise<void> {
   expect(await client.ask("PING", "end")).toEqual(["pong", "end"]);
 }
@@ -58,7 +59,7 @@ describe("a cluster of both kinds", () => {
       expect(await publisher.ask("PUBLISH", "news", `from ${n}`)).toBe(1);
       expect(await publisher.ask("PUBLISH", "news", big)).toBe(1);
     }
-    // Publishers' links are independent of each other.
+    // Messages from different nodes arrive over different links, in any order.
     const wanted = servers.flatMap((_, n) => [`from ${n}`, big]).toSorted();
     for (const listener of listeners) {
       const heard = (await messages(listener, 12)) as string[][];
@@ -145,7 +146,7 @@ describe("a cluster of both kinds", () => {
     );
   });
 
-  /** A channel whose slot is in a range. */
+  /** Returns a channel name whose slot is between `first` and `last`. */
   async function channelIn(first: number, last: number, server: Server): Promise<string> {
     const client = await server.connect();
     for (let n = 0; ; n++) {

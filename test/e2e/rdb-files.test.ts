@@ -1,5 +1,5 @@
-// Files with collections of all sizes: what redis-server saved ours loads, what ours saved redis-server loads, and each its
-// own; in the end the digest of all data is the same.
+// RDB compatibility with redis-server, for collections of all sizes. One server saves a file and another
+// loads it, and both must report the same DEBUG DIGEST.
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ type Kind = keyof typeof KINDS;
 const BIG = 30_000;
 const BATCH = 500;
 
-/** Commands that build one collection of `count` elements each. */
+/** Yields the commands that build one collection of each type with `count` elements. */
 function* growing(count: number): Generator<(string | number)[]> {
   for (let from = 0; from < count; from += BATCH) {
     const numbers = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => from + i);

@@ -1,4 +1,5 @@
-// The example tests of the documentation, run from its text. package.test.ts runs those for Jest, Vitest and Deno.
+// Runs the example tests ("recipes") that appear in the documentation. package.test.ts runs the recipes for
+// Jest, Vitest and Deno.
 import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";

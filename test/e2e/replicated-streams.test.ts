@@ -1,5 +1,6 @@
-// Random streams over all types, written to a master of one kind and read from a replica of the other, which begins with
-// a full copy half-way: in the end both hold the same values, to expire at the same moments.
+// Replicates random command sequences for all data types between slotmesh and redis-server, in both
+// directions. The replica attaches with a full sync after the first writes. At the end, both must have the
+// same values and expiry times.
 import { expect, test } from "bun:test";
 import { bitmapStep } from "../conformance/bitmaps.stream.ts";
 import { genericStep } from "../conformance/generic.stream.ts";
@@ -19,7 +20,7 @@ import { Random, seeded } from "../support/random.ts";
 import type { Reply } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
-/** Of all clients together: before the replica comes, while it gets its copy, and after. */
+/** Commands per phase, over all clients. The phases are before, during and after the full sync. */
 const STEPS = 4000;
 const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   stringStep,
@@ -33,7 +34,7 @@ const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   hyperLogLogWithin,
   placeWithoutDistance,
 ];
-/** So low that values change their encodings. */
+/** Encoding limits, low enough that values change their encoding. */
 const LIMITS = [
   ["list-max-listpack-size", 5],
   ["hash-max-listpack-entries", 6],
@@ -41,7 +42,7 @@ const LIMITS = [
   ["zset-max-listpack-entries", 6],
   ["hll-sparse-max-bytes", 200],
 ] as const;
-/** Those the streams may write to. */
+/** The databases that the random commands may write to. */
 const DATABASES = [0, 1, 2, 15];
 const scope = fileScope();
 const ALONE = { "cluster-enabled": "no" };
@@ -116,7 +117,10 @@ function hasHeardAll(master: Client, replica: Client): Promise<unknown> {
   return eventually(isEqual, 20_000, "the replica has heard all");
 }
 
-/** Without the limit that says from when on a HyperLogLog is dense: it is not told to replicas, and the bytes show it. */
+/**
+ * Like `hyperLogLogStep`, but never changes `hll-sparse-max-bytes`. CONFIG SET is not replicated, so master
+ * and replica would encode the value differently.
+ */
 function hyperLogLogWithin(random: Random, mode: Mode): Step {
   const step = hyperLogLogStep(random, mode);
   return !isProbe(step) && step.args[0] === "CONFIG" ? hyperLogLogWithin(random, mode) : step;
@@ -133,7 +137,7 @@ async function write(master: Client, random: Random, steps: number): Promise<voi
   if (inside) await turn(master, inside);
 }
 
-/** Begins a transaction, or ends it. @returns whether one is begun */
+/** Sends EXEC inside a transaction, and MULTI otherwise. Returns true if a transaction is now open. */
 async function turn(master: Client, inside: boolean): Promise<boolean> {
   await master.reply(inside ? "EXEC" : "MULTI");
   return !inside;
@@ -143,7 +147,10 @@ async function offsetOf(client: Client): Promise<string | undefined> {
   return /master_repl_offset:(\d+)/.exec(await client.text("INFO", "replication"))?.[1];
 }
 
-/** Keys with what they hold and moments of expiry; encodings may differ, as a replica is sent what INCRBYFLOAT made. */
+/**
+ * Returns every key with its contents and expiry time. Encodings are not compared: they may differ, because
+ * INCRBYFLOAT is replicated as a SET of its result.
+ */
 async function held(client: Client): Promise<string[]> {
   const { value } = await client.reply("KEYS", "*");
   const keys =
@@ -164,14 +171,17 @@ async function held(client: Client): Promise<string[]> {
 }
 
 /**
- * Members and scores, zeros without a sign: a listpack loses it, and the replica of a redis-server, too, may hold as a
- * listpack what its master holds as a skiplist.
+ * Returns members and scores with -0 normalized to 0. A listpack drops the sign, and even between two
+ * redis-servers a replica may use a listpack where its master uses a skiplist.
  */
 function scoresOf(reply: Reply | undefined): string | undefined {
   return reply?.raw.toString("latin1").replaceAll("$2\r\n-0\r\n", "$1\r\n0\r\n");
 }
 
-/** Ours keeps moments as doubles: beyond 2^53 ms, in the year 287396, they are not told apart. */
+/**
+ * Returns the expiry time as text. slotmesh stores times as doubles, so all times above 2^53 ms (the year
+ * 287396) are treated as equal.
+ */
 function momentOf(reply: Reply | undefined): string {
   const text = reply?.value.kind === "integer" ? reply.value.text : "?";
   return Number(text) > Number.MAX_SAFE_INTEGER ? "beyond 2^53" : text;

@@ -1,5 +1,5 @@
-// Masters and replicas by REPLICAOF: ours and real ones in every order. What a replica holds is compared key by key
-// with its master, expiries included.
+// Standalone replication with REPLICAOF, between slotmesh ("ours") and redis-server ("theirs") in every
+// combination. Replicas are compared with their master key by key, including expiry times.
 import { describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { fileScope } from "../support/cleanup.ts";
@@ -22,12 +22,12 @@ type Kind = "ours" | "theirs";
 const ALONE: Flags = { "cluster-enabled": "no" };
 
 function start(kind: Kind, flags: Flags = {}): Promise<Server> {
-  // A real master would wait five seconds for more replicas before it begins a copy.
+  // By default, redis-server waits five seconds for more replicas before it starts a full sync.
   if (kind === "theirs") return startRedis(scope, { "repl-diskless-sync-delay": 0, ...flags });
   return startSlotmesh(scope, { ...ALONE, ...flags });
 }
 
-/** Fills a server with strings of every form: numbers, short, long, compressible, binary, with and without expiry. */
+/** Fills a server with varied strings: numeric, short, compressible and binary, with and without a TTL. */
 async function fill(client: Client, count: number, from = 0): Promise<void> {
   const expireAtMs = Date.now() + 3_600_000;
   for (let at = from; at < from + count; at += 1000) {
@@ -67,7 +67,7 @@ describe.each<[Kind, Kind]>([
     await master.ask("SELECT", 3);
     await master.ask("SET", "elsewhere", "here");
     await master.ask("SELECT", 0);
-    // What the replica had before must go.
+    // The full sync must delete the replica's existing keys.
     const before = await replicaServer.connect();
     await before.ok("SET", "mine", "gone soon");
 
@@ -97,7 +97,7 @@ describe.each<[Kind, Kind]>([
     await replica.ask("SELECT", 0);
     expect(await replica.ask("SET", "a", "b")).toBe("-READONLY You can't write against a read only replica.");
 
-    // Expiry, rewritten commands and other databases reach it too.
+    // Expirations, rewritten commands and writes to other databases are replicated too.
     await master.pipeline([
       ["SET", "brief", "x", "PX", 60],
       ["SETEX", "hour", 3600, "x"],
@@ -114,7 +114,7 @@ describe.each<[Kind, Kind]>([
     await master.ask("SET", "after", "expiry");
     await expectSame(master, replica);
 
-    // The link breaks: the replica comes back by itself, goes on where it was and misses nothing.
+    // Break the link. The replica must reconnect with a partial resync and miss no write.
     await fill(master, 1000, 100_000);
     await untilCaughtUp(master, replica);
     expect(await master.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(1);
@@ -146,7 +146,7 @@ test("a chain ours - ours - theirs - ours passes every byte on, and its middle c
     Promise.all(clients.map(async (client) => (await replicationInfo(client)).get(field)));
   const ids = await told("master_replid");
   expect(new Set(ids).size).toBe(1);
-  // A PING may be on its way.
+  // Poll, because a replication PING may be in flight.
   const isEven = async (): Promise<boolean> => new Set(await told("master_repl_offset")).size === 1;
   await eventually(isEven, 10_000, "all are at one offset");
 
@@ -197,7 +197,7 @@ test("a master asks for good replicas before it writes, where it is told to", as
   await eventually(async () => (await master.ask("SET", "a", "1")) === "OK", 5000, "the replica counts");
   expect(await master.ask("WAIT", 1, 5000)).toBe(1);
   expect(await master.ask("WAIT", 2, 50)).toBe(1);
-  // One that waits for ever is answered as soon as enough replicas are there, one on a new replica is told so.
+  // WAIT without a timeout returns once enough replicas exist, or fails if the master becomes a replica.
   const other = await start("ours");
   const patient = master.ask("WAIT", 2, 0);
   const second = await attachReplica(other, masterServer);
@@ -308,7 +308,7 @@ test("a copy that breaks off, or is damaged, costs a replica nothing of what it 
     socket.write(`+FULLRESYNC ${id} 100\r\n$${whole.length}\r\n`);
     if (turn === 0) socket.end(whole.subarray(0, 15));
     else if (turn === 1) socket.write(damaged);
-    // The third is good; a command follows it at once, another cut in two.
+    // The third RDB is valid. One complete and one partial command follow in the same write.
     else
       void hasLooked.promise.then(() =>
         socket.write(
@@ -325,7 +325,7 @@ test("a copy that breaks off, or is damaged, costs a replica nothing of what it 
   hasLooked.resolve();
   await eventually(async () => (await replica.ask("GET", "k")) === "v", 10_000, "the third copy is taken");
   expect(await replica.ask("MGET", "old", "new")).toEqual([null, "n"]);
-  // Only whole commands count.
+  // The replication offset counts only complete commands.
   const offset = 100 + "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n".length;
   expect((await replicationInfo(replica)).get("slave_repl_offset")).toBe(String(offset));
   expect(master.psyncRequests.slice(1).map((line) => line.split(" ")[1] === id)).toEqual([false, false]);

@@ -1,4 +1,4 @@
-// `cluster.reset()` gives the state of a fresh start, whatever the test before it did.
+// `cluster.reset()` restores the state of a freshly started cluster, whatever the previous test did.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readdirSync, writeFileSync } from "node:fs";
 import { type ClusterMember, type EmbeddedCluster, startCluster } from "../../src/embed/index.ts";
@@ -110,7 +110,7 @@ describe("a master with a replica", () => {
     await eventually(async () => (await ask(master, "DBSIZE")) === 0, WAIT_MS);
   });
 
-  // A closed connection would not do: client libraries send the command again.
+  // Closing the connection would not be enough, because client libraries resend the command.
   test.each([false, true])("blocked commands time out (nodes restart: %p)", async (isRestarted) => {
     const client = await connect(master);
     await client.ask("DEL", "jobs");

@@ -1,4 +1,4 @@
-// A cluster of real nodes that grows and shrinks by one command each, while clients write and read.
+// Grows and shrinks a real cluster with `slotmesh add-node`, `rebalance` and `drain`, also under client load.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { ClusterLoad } from "../support/cluster-load.ts";
@@ -35,7 +35,7 @@ const slotCount = ({ slots }: NodeLine): number =>
     return sum + end - start + 1;
   }, 0);
 
-/** How many slots each port has, as `entry` tells; of a replica, whom it copies. */
+/** Returns the topology as `entry` sees it, by port: a master's slot count, or a replica's master. */
 async function shares(entry: Server): Promise<Record<number, number | string>> {
   const nodes = await nodesOf(entry.port);
   const shareOf = (node: NodeLine): number | string =>
@@ -117,7 +117,7 @@ test(
 
     const child = begin(a, ...weighted);
     await child.waitForOutput("(yes/no) ");
-    c.child.kill("SIGSTOP"); // what it is to give stays where it is
+    c.child.kill("SIGSTOP"); // its slots cannot migrate while it is paused
     child.writeInput("yes\n");
     await eventually(
       async () => (await shares(a))[a.port] === 4096,
@@ -128,7 +128,7 @@ test(
     const { code, output } = await child.exited;
     c.child.kill("SIGCONT");
     expect(code, output).toBe(130);
-    expect(output).toMatch(/Moved so far: (0|1,365) of 2,730 slots/); // it may not have heard of the first part yet
+    expect(output).toMatch(/Moved so far: (0|1,365) of 2,730 slots/); // the command may not have seen the first migration finish
 
     await run(a, ...weighted);
     expect(await shares(a)).toEqual({ [a.port]: 4096, [b.port]: 8192, [c.port]: 4096 });

@@ -1,4 +1,5 @@
-// Bun, Deno and Node run the same server: nodes under all three make one cluster, and answer as redis-server does.
+// Runs the server under Bun, Deno and Node. Nodes under all three runtimes form one cluster, and reply as
+// redis-server does.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +20,7 @@ describe("one cluster under three runtimes", () => {
   const KEYS = 100;
   let servers: Server[];
 
-  /** Masters, then a replica of each under another runtime. */
+  /** The runtime of each node: three masters, then three replicas. */
   const runtimes: readonly Runtime[] = [...RUNTIMES, ...RUNTIMES];
 
   async function keysLost(through: Server): Promise<number> {
@@ -69,7 +70,7 @@ describe("one cluster under three runtimes", () => {
 
 test.each(RUNTIMES)("under %s clusters in one process leave nothing behind", async (runtime) => {
   const samples = await manyClusters(runtime, 6);
-  // Less than a file for each: the runtime opens some for itself when it pleases.
+  // Allow less than one file per cluster, because the runtime occasionally opens files of its own.
   expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(samples.length - 1);
 });
 
@@ -87,7 +88,7 @@ test("the oldest Deno keeps two nodes apart as well, and no others", async () =>
   expect(output.trim()).toBe("true true undefined true");
 }, 60_000);
 
-/** A few of the comparisons with redis-server; all of them are in the long run. */
+/** A sample of the conformance tests. The long suite (test/long) runs all of them. */
 const PICK = ["connection", "malformed", "transactions"];
 
 test.each(["deno", "node"] as const)(

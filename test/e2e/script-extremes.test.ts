@@ -1,5 +1,6 @@
-// Calls every function that scripts can reach with extreme arguments. Any result or Lua error is fine. A trap, a hang, a
-// stray reply or a lost script is not. SLOTMESH_CASES sets the number of calls per function.
+// Calls every Lua function available to scripts with extreme arguments. Any result or Lua error is
+// acceptable. A WebAssembly trap, a hang, an extra reply or the loss of a cached script is not.
+// SLOTMESH_CASES sets the number of calls per function.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Random, seeded } from "../support/random.ts";
@@ -67,7 +68,7 @@ const OTHERS = ["nil", "true", "cjson.null", "coroutine.create(recurse)", "unpac
 const KINDS = { n: NUMBERS, s: STRINGS, t: TABLES, f: FUNCTIONS, o: OTHERS } as const;
 type Kind = keyof typeof KINDS;
 
-/** Argument types that get past the first checks of the functions in each library. */
+/** Returns argument type lists (letters from KINDS) that are likely to pass the function's type checks. */
 function likelyTypes(name: string): readonly string[] {
   if (/^(math|bit)\./.test(name)) return ["n", "nn"];
   if (/^(string|struct)\./.test(name)) return ["sn", "snn", "ss", "ssn", "sss", "ssf", "sst"];
@@ -102,7 +103,7 @@ test.each(["bun", "node"] as const)(
       for (const name of names)
         for (let i = 0; i < CALLS; i++) {
           const script = scriptOf(random, name);
-          // The collector's settings outlive a script, and would make all later ones slow.
+          // Garbage collector settings persist after the script and would slow down all later scripts.
           const reset = name === "collectgarbage" ? [["EVAL", "collectgarbage('setpause', 200)", 0]] : [];
           const replies = await client
             .pipeline([["EVAL", `${PRELUDE}\n${script}`, 0], ...reset, ["EVALSHA", sha, 0]])

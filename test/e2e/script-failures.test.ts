@@ -1,5 +1,6 @@
-// Scripts that break or stall the interpreter. Each gets an error, and the node continues with its keys, scripts and functions.
-// Stack sizes and heap limits differ between runtimes, so everything runs under Bun and Node.
+// Scripts that crash or stall the Lua interpreter. Each gets an error, and the node continues with its keys,
+// scripts and functions. Stack sizes and heap limits differ between runtimes, so the tests run under Bun and
+// Node.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -223,7 +224,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       "error(setmetatable({}, {__index = function() while true do end end}))",
       "local function spin() while true do end end while true do xpcall(spin, spin) end",
     ])("code that cannot be suspended is ended: %s", async (script) => {
-      // In a transaction nothing is suspended, however late the first look at the clock is.
+      // Use a transaction, in which a script is never suspended, however late its first time check runs.
       await client.pipeline([["MULTI"], ["EVAL", script, 0]]);
       expect(await client.ask("EXEC")).toEqual([expect.stringContaining(TOO_LONG)]);
       await expectIntact();

@@ -1,4 +1,4 @@
-// Client libraries that ask sentinels where the master is, unmodified: they write on through a failover.
+// Unmodified client libraries find the master through slotmesh sentinels and keep writing through a failover.
 import { expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
@@ -22,7 +22,7 @@ function ioredis(sentinels: readonly Server[]): Writer {
     sentinelRetryStrategy: () => 50,
     retryStrategy: () => 50,
   });
-  client.on("error", () => {}); // the master is gone for a moment
+  client.on("error", () => {}); // connection errors are expected during the failover
   scope.defer(() => client.disconnect());
   return {
     name: "ioredis",
@@ -48,10 +48,10 @@ async function nodeRedis(sentinels: readonly Server[]): Promise<Writer> {
 }
 
 const KEYS = 100;
-/** Between two writes: without it they would take the processor from the sentinels. */
+/** Pause between writes, so that the load does not starve the sentinels of CPU time. */
 const PACE_MS = 2;
 
-/** Writes one after the other, and notes which writes were refused or lost. */
+/** Writes sequentially in the background and records the last write that failed. */
 class Load {
   written = 0;
   lastFailed = 0;
@@ -67,13 +67,13 @@ class Load {
       try {
         await this.writer.write(`${this.writer.name}:${this.written % KEYS}`, String(this.written));
       } catch {
-        this.lastFailed = this.written; // there is no master for a moment, and a client is told so
+        this.lastFailed = this.written; // writes may fail while there is no master
       }
       await Bun.sleep(PACE_MS);
     }
   }
 
-  /** What was written last is there. */
+  /** Stops writing and asserts that every key has its last written value. */
   async end(): Promise<void> {
     this.#isOver = true;
     await this.#run;

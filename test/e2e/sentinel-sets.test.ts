@@ -1,4 +1,5 @@
-// Masters, replicas and sentinels from one command, and from one call of the library.
+// Starts masters, replicas and sentinels together, with `slotmesh cluster --sentinels` and with
+// `startSentinels()`.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
@@ -31,7 +32,7 @@ interface Set {
   readonly sentinelPort: number;
 }
 
-/** As a user starts it. */
+/** Runs `slotmesh cluster --sentinels 3` and waits until it is ready. */
 async function startSet(
   flags: Readonly<Record<string, string | number>>,
   port: number,
@@ -52,7 +53,7 @@ test("slotmesh cluster --sentinels: a master killed is replaced, and the next st
   const [sentinel] = sentinels as [Client, ...Client[]];
   expect(await masterPort(sentinel)).toBe(port);
   const watchers = [0, 1, 2].map((i) => ({ port: sentinelPort + i }));
-  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // a busy machine would have it replaced too
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // prevents its failover on a busy machine
   const master = await open(port);
   const pid = /^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1];
   process.kill(Number(pid), "SIGKILL");
@@ -62,7 +63,7 @@ test("slotmesh cluster --sentinels: a master killed is replaced, and the next st
     "all know that the replica is the master",
   );
   expect((await fieldsOf(sentinel, "master", "mymaster2")).get("port")).toBe(String(port + 1));
-  await setDownAfter(watchers, LONG_DOWN_AFTER_MS); // the next start is busier still
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS); // prevents a failover during the restart
   await child.stop("SIGINT");
 
   const again = await startSet(flags, port, 4);
@@ -109,7 +110,7 @@ test("startSentinels: all know each other when it resolves, and a simulated fail
     "master",
   ]);
   await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
-  await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // it may be gone before it answers
+  await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // the sentinel may crash before it replies
   await eventually(() => crashed.length === 1, 10_000, "the sentinel is gone");
   expect(crashed).toEqual([first!.port]);
   expect(await masterPort(await open(set.sentinels[1]!.port))).toBe(set.masters[0]!.port);

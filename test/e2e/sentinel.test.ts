@@ -1,5 +1,6 @@
-// Sentinels as processes, ours and real ones together, over masters and replicas of either make: whoever watches whom, a
-// dead master is replaced, all agree, and the old master comes back as a replica.
+// Sentinel processes, with slotmesh and redis-server mixed among both sentinels and monitored servers. In
+// every combination a dead master is failed over, all sentinels agree, and the old master rejoins as a
+// replica.
 import { describe, expect, test } from "bun:test";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +27,7 @@ import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
 
-/** Shorter periods: what they decide comes sooner, and not otherwise. */
+/** Shortens the sentinels' timer periods. This speeds up the test without changing their decisions. */
 async function hurry(sentinels: readonly Server[]): Promise<void> {
   for (const sentinel of sentinels) {
     const client = await sentinel.connect();
@@ -35,7 +36,7 @@ async function hurry(sentinels: readonly Server[]): Promise<void> {
   }
 }
 
-/** Starts a server that was killed once more, on its port and with its data directory. */
+/** Restarts a killed server on the same port and with the same data directory. */
 function restart(server: Server, make: Implementation): Promise<Server> {
   const { port, dir } = server;
   return make === "redis"
@@ -44,8 +45,8 @@ function restart(server: Server, make: Implementation): Promise<Server> {
 }
 
 /**
- * A server's clients are sent away when it is told whom to follow, which each sentinel may do: each look has a connection of
- * its own.
+ * Polls `check` until it returns true. Each attempt opens a new connection, because a sentinel disconnects a
+ * server's clients whenever it reconfigures the server.
  */
 async function untilSo(server: Server, look: (client: Client) => Promise<boolean>): Promise<void> {
   await eventually(
@@ -114,7 +115,7 @@ test("an operator's failover, a sentinel killed in the middle of one, and one th
   const text = `${MASTER} 127.0.0.1 ${servers[0]!.port} 127.0.0.1 ${port}`;
   expect(plain((await subscriber.read()).value)).toEqual(["message", "+switch-master", text]);
 
-  // The next leader dies once it is elected; another one takes its place.
+  // The next leader crashes right after its election, so another sentinel must complete the failover.
   const switched = servers.find((server) => server.port === port)!;
   for (const sentinel of sentinels) {
     const client = await sentinel.connect();
@@ -155,7 +156,7 @@ test("a sentinel killed with -9 comes back as the one it was, and learns what it
   expect(fields.get("num-other-sentinels")).toBe("2");
 }, 210_000);
 
-/** A script that writes down how it was called, and fails its first `failures` times. */
+/** Creates a shell script that records its arguments and fails on its first `failures` runs. */
 function writeScript(into: Scope, failures: number): { readonly path: string; calls(): readonly string[] } {
   const dir = tempDir(into);
   const path = join(dir, "script.sh");
@@ -195,7 +196,7 @@ test("scripts are told of events and of the new master, and run again when they 
     "+switch-master",
   ])
     expect(events).toContain(event);
-  expect(events).not.toContain("+slave"); // a notice
+  expect(events).not.toContain("+slave"); // only warning-level events run the script
   await eventually(
     async () => ((await client.ask("SENTINEL", "PENDING-SCRIPTS")) as unknown[]).length === 0,
     10_000,

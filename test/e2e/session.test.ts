@@ -1,5 +1,4 @@
-// An operator's first session: redis-cli creates a cluster from six nodes, and keys are then set through any
-// node.
+// An operator's first session: redis-cli creates a cluster from six nodes, then sets keys through any node.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

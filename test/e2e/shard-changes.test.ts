@@ -1,5 +1,6 @@
-// Real nodes whose shard changes while they lag, are down or have no data: which keys they keep, which master they replicate, and
-// whether they may be promoted. Failovers are requested, and the node timeout is long, so that a busy machine causes none.
+// Changes a shard's slots or master while one of its nodes lags, is down or has no data. Checks which keys
+// the node keeps, which master it replicates, and whether it can be promoted. All failovers are manual, and
+// the node timeout is long so that a busy machine causes no others.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -46,7 +47,7 @@ function untilKeys(node: ClusterMember, keys: readonly string[]): Promise<true> 
 
 interface Shards {
   readonly cluster: EmbeddedCluster;
-  /** Owns SLOT and has three keys, as does its replica. */
+  /** The owner of SLOT. It has the keys FIRST, SECOND and STAYING. */
   readonly master: ClusterMember;
   readonly replica: ClusterMember;
   readonly other: ClusterMember;
@@ -137,7 +138,8 @@ describe.each([
 test("a promoted replica keeps the keys of a slot that was being imported back", async () => {
   const shards = await startShards(1);
   const { cluster, master, replica, other } = shards;
-  // Only the replication stream shows the import: the master's heartbeats never confirm that the slot had left.
+  // Drop PONG packets and delay the other nodes, so that the replica learns of the import only from the
+  // replication stream. The master's heartbeats never confirm that the slot moved away.
   await ok(replica, "DEBUG", "DROP-CLUSTER-PACKET-FILTER", 1);
   cluster.delay(
     cluster.nodes.filter((node) => node !== master),
@@ -186,7 +188,7 @@ test("a returning master rejoins its shard although another master took its last
   await moveAtomically(replica, other);
   await ok(replica, "CONFIG", "SET", "cluster-write-acks", 1);
   await untilKnown(running, other);
-  // The returning master hears its promoted replica first.
+  // Make the restarted master receive packets from its promoted replica first.
   cluster.delay(
     running.filter((node) => node !== replica),
     master,

@@ -1,5 +1,5 @@
-// Slots that move as a whole between real nodes: what their clients see of it, and what the nodes hold afterwards. All of
-// them keep append-only files.
+// Atomic slot migration between real nodes: what clients see during a migration, and which keys the nodes
+// have afterwards. The nodes of the shared cluster have AOF enabled.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -35,7 +35,7 @@ const FLAGS = {
 };
 const LIMIT_MS = 20_000;
 const FIRST_SLOTS = Array.from({ length: 60 }, (_, i) => i);
-/** Of all that moves in one slot. */
+/** A hash tag of slot 0, for the tests that migrate a single slot. */
 const [TAG = ""] = tagsFor([0]);
 
 const servers = new Map<number, Server>();
@@ -65,7 +65,7 @@ interface Ends {
   readonly atTarget: Client;
 }
 
-/** The owner of slot 0, and another master. */
+/** Returns the owner of slot 0 as the source and another master as the target, with a client for each. */
 async function ends(): Promise<Ends> {
   const masters = (await untilWhole()).filter(isMaster);
   const source = masters.find((node) => ownsSlot(node, 0))!;
@@ -78,7 +78,7 @@ async function heldByMasters(): Promise<ClusterContents> {
   return readContents((await untilWhole()).filter(isMaster).map(({ port }) => port));
 }
 
-/** What is on its way included. */
+/** Waits until every replica has the same DEBUG DIGEST as its master. */
 async function untilReplicasHoldTheSame(): Promise<void> {
   const nodes = await untilWhole();
   const isSame = async (): Promise<boolean> => {
@@ -90,7 +90,7 @@ async function untilReplicasHoldTheSame(): Promise<void> {
   await eventually(isSame, LIMIT_MS, "replicas hold what their masters do");
 }
 
-/** Keys of slot 0 that no socket takes at once. */
+/** Writes 18 MB to slot 0, which is more than the socket buffers can take. */
 async function writeMuch(client: Client): Promise<void> {
   const value = (): Uint8Array => crypto.getRandomValues(new Uint8Array(50_000));
   const replies = await client.pipeline(
@@ -99,7 +99,7 @@ async function writeMuch(client: Client): Promise<void> {
   expect(replies.every(({ raw }) => raw.toString() === "+OK\r\n")).toBe(true);
 }
 
-/** Has the move of slot 0 stand still in its middle, while the target sleeps. */
+/** Starts migrating slot 0, pauses the target during the snapshot, runs `work`, and resumes the target. */
 async function halfWay({ source, target, atSource }: Ends, work: () => Promise<void>): Promise<void> {
   await writeMuch(atSource);
   const { child } = servers.get(target.port)!;
@@ -107,7 +107,7 @@ async function halfWay({ source, target, atSource }: Ends, work: () => Promise<v
     await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
     child.kill("SIGSTOP");
     if ((await slotMigrations(atSource))[0]!["state"] === "snapshotting") return true;
-    // A busy machine had it sleep too soon or too late: the slot goes back, and moves once more.
+    // The target was paused too early or too late (a busy machine). Move the slot back if needed, and retry.
     child.kill("SIGCONT");
     const { state } = await untilMigrationEnds(atSource);
     if (state === "success") await migrateSlots({ port: target.port, slots: ["0"] }, [0], source.id);
@@ -121,7 +121,7 @@ async function halfWay({ source, target, atSource }: Ends, work: () => Promise<v
   }
 }
 
-/** For some time the node has used next to no processor. */
+/** Waits until the node uses less than 20 ms of CPU time in 300 ms. */
 async function untilIdle({ port }: NodeLine): Promise<void> {
   const usedMs = async (): Promise<number> => {
     const { used_cpu_user, used_cpu_sys } = await info(port, "cpu");
@@ -262,7 +262,7 @@ test("every key is in one place from the moment a slot has moved", async () => {
     Number(await atSource.ask("DBSIZE")) + Number(await atTarget.ask("DBSIZE"));
   const before = await sizes();
   await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
-  // Asked without a pause: what is deleted by and by is still there when it ends.
+  // Poll without pausing, so that the checks run while the source is still deleting the keys incrementally.
   for (let isMoving = true; isMoving;) isMoving = isInProgress((await slotMigrations(atSource))[0]!);
   expect(await sizes()).toBe(before);
   expect(await atSource.ask("KEYS", `{${TAG}}*`)).toEqual([]);
@@ -286,7 +286,7 @@ test("a source waits for its target without work, and keeps everything when the 
   });
   expect((await slotMigrations(atSource))[0]).toMatchObject({ state: "cancelled" });
   expect(await sizes()).toEqual(before);
-  await migrateSlots(both.source, [0], both.target.id); // nothing is in its way, though the target may not know yet
+  await migrateSlots(both.source, [0], both.target.id); // succeeds even if the target has not seen the cancellation yet
   await untilReplicasHoldTheSame();
 });
 
@@ -322,7 +322,7 @@ test("FLUSHALL at one end of a move and then at the other leaves nothing", async
   const { atSource, atTarget } = both;
   let flushed: Promise<void> | undefined;
   await halfWay(both, async () => {
-    flushed = atTarget.ok("FLUSHALL"); // which sleeps
+    flushed = atTarget.ok("FLUSHALL"); // runs when the target resumes
   });
   await flushed;
   expect(await untilMigrationEnds(atSource)).toMatchObject({

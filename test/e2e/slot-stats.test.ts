@@ -1,4 +1,5 @@
-// CLUSTER SLOT-STATS in a cluster: who tells of which slots, what replication is counted for, and a slot that moves.
+// CLUSTER SLOT-STATS in a cluster: which nodes report which slots, how replication traffic is counted, and
+// what happens when a slot migrates.
 import { expect, test } from "bun:test";
 import { startCluster } from "../../src/embed/index.ts";
 import { fileScope } from "../support/cleanup.ts";
@@ -45,12 +46,12 @@ test("a shard's master and replica tell of its slots, and a slot that moves begi
   const figures = (keys: number, bytesIn: number, bytesOut: number): Row[] => [
     [0, ["key-count", keys, "network-bytes-in", bytesIn, "network-bytes-out", bytesOut]],
   ];
-  // The master has answered its client and told its replica; the replica answers nobody.
+  // The master's output is the reply plus the propagated command. The replica sends no reply.
   expect(await statsOf(master!, "ORDERBY", "network-bytes-out", "LIMIT", 1)).toEqual(
     figures(1, length, 5 + length),
   );
   expect(await statsOf(replica!, "ORDERBY", "network-bytes-in", "LIMIT", 1)).toEqual(figures(1, length, 0));
-  // Records that are not the request itself are counted as they are.
+  // A command that is rewritten for propagation counts with its rewritten size.
   await master!.ok("CONFIG", "RESETSTAT");
   await master!.ask("GETEX", `${TAG}key`, "EX", 100);
   const [[, told]] = (await statsOf(master!, "SLOTSRANGE", 0, 0)) as [Row];

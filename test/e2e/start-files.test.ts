@@ -1,5 +1,5 @@
-// Files a node finds at its start: what cannot be read or reached stops it with one line, before anything is written
-// over; a backup that came through a pipe loads.
+// The files that a node reads at startup. A corrupt or inaccessible file stops the node with a one-line error
+// and is not overwritten. A backup taken with `redis-cli --rdb -` loads.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import {
   lstatSync,
@@ -28,7 +28,7 @@ beforeEach(() => {
 });
 afterEach(() => scope.close());
 
-/** A server that is expected to end by itself; its last word. */
+/** Runs a server that must fail to start, and returns the last line of its output. */
 async function refused(dir: string, ...args: readonly string[]): Promise<string> {
   const flags = ["--port", String(await freePort()), "--dir", dir, ...args];
   const ended: ExitResult = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
@@ -37,7 +37,10 @@ async function refused(dir: string, ...args: readonly string[]): Promise<string>
   return ended.output.trimEnd().split("\n").at(-1) ?? "";
 }
 
-/** What `redis-cli --rdb -` writes: the data, and after its end the mark of the replication stream. */
+/**
+ * Returns the output of `redis-cli --rdb -`: the RDB data, followed by the EOF marker if the transfer was
+ * diskless.
+ */
 async function piped(server: Server): Promise<Buffer> {
   const path = join(tempDir(scope), "backup.rdb");
   const command = `redis-cli -p ${server.port} --rdb - > "${path}"`;
@@ -73,7 +76,7 @@ describe("a backup taken through a pipe", () => {
       writeFileSync(join(dir, "dump.rdb"), backup);
       expect(await serves(dir, isOurs)).toBe("value");
     }
-    // Cut off anywhere before its checksum's end it does not.
+    // A backup that is truncated before the end of its checksum does not load.
     const dir = tempDir(scope);
     writeFileSync(join(dir, "dump.rdb"), backup.subarray(0, backup.length - 48));
     expect(await refused(dir)).toEndWith("the input ends in the middle; it is left as it is");
@@ -108,7 +111,7 @@ describe("dump.rdb stops the start", () => {
     expect(readlinkSync(path)).toBe("dump.rdb");
     const special = `slotmesh: cannot load ${path}: Not a regular file; it is left as it is`;
     rmSync(path);
-    expect((await run(["mkfifo", path])).code).toBe(0); // whoever opened it would wait for ever
+    expect((await run(["mkfifo", path])).code).toBe(0); // opening the FIFO would block forever
     expect(await refused(dir)).toBe(special);
     expect(lstatSync(path).isFIFO()).toBe(true);
     rmSync(path);
@@ -125,7 +128,7 @@ describe("dump.rdb stops the start", () => {
 
 test("a directory nothing can be written into stops whoever has to write there", async () => {
   const reason = "(Operation not permitted|Permission denied|Read-only file system)$";
-  const dir = "/sys/kernel"; // not even by root
+  const dir = "/sys/kernel"; // not writable even by root
   expect(await refused(dir)).toMatch(
     new RegExp(`^slotmesh: cannot open ${dir}/nodes\\.conf\\.lock: ${reason}`),
   );

@@ -1,4 +1,5 @@
-// How a node starts, why it refuses to, and how it ends.
+// Server startup and shutdown: startup output, configuration files, startup errors, signals and safe
+// defaults.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -21,12 +22,12 @@ beforeEach(() => {
 });
 afterEach(() => scope.close());
 
-/** Starts a server that is expected to end by itself. */
+/** Runs a server that is expected to fail, and returns its exit code and output. */
 function attempt(...args: readonly (string | number)[]): Promise<ExitResult> {
   return run([process.execPath, MAIN, "server", ...args.map(String)], { cwd: tempDir(scope) });
 }
 
-/** Lines of the output that say something was wrong; a stack trace would be many. */
+/** Returns the non-empty lines of the output. A stack trace would add many. */
 function complaints(ended: ExitResult): string[] {
   return ended.output.split("\n").filter((line) => line.trim() !== "");
 }
@@ -34,7 +35,7 @@ function complaints(ended: ExitResult): string[] {
 describe("what a start prints", () => {
   test("version, runtime, ports, process id and what to do next", async () => {
     const server = await startSlotmesh(scope);
-    await server.child.waitForOutput("redis-cli"); // it may answer before what it prints is read here
+    await server.child.waitForOutput("redis-cli"); // the server may reply before its output has been read
     const { output, pid } = server.child;
     const { version } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as { version: string };
     expect(output).toContain(version);
@@ -198,7 +199,7 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
   });
 
   test("the directory cannot be written to", async () => {
-    // Root may write anywhere but where the kernel itself says no.
+    // Use /proc, because ordinary file permissions do not stop root.
     const ended = await attempt("--port", await freePort(), "--dir", "/proc/self");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/proc/self");
@@ -266,7 +267,7 @@ describe("the end", () => {
     const alive = async (): Promise<boolean> => {
       const client = await Client.open(port);
       scope.defer(() => client.close());
-      for (let i = 1; i < 20; i++) await client.ok("REPLICAOF", "127.0.0.1", i); // each is told in the log
+      for (let i = 1; i < 20; i++) await client.ok("REPLICAOF", "127.0.0.1", i); // each command writes to the log
       return (await client.ask("PING")) === "PONG";
     };
     await eventually(alive, 15_000, "the node serves");

@@ -1,4 +1,5 @@
-// `slotmesh status` before clusters of redis-server and of slotmesh: what it tells, of nodes that are gone too, and how it ends.
+// Output and exit codes of `slotmesh status` against redis-server and slotmesh clusters, including clusters
+// with unreachable nodes.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";

@@ -1,4 +1,5 @@
-// What a test asks of an embedded cluster: who serves what, and that something has come about.
+// The methods with which a test inspects and controls an embedded cluster: ownerOf, replicaOf, until, fill,
+// failover, reshard, addNode, reset and events.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
@@ -78,7 +79,7 @@ describe("a cluster of three masters with a replica each", () => {
     expect(cluster.replicaOf(key)).toBe(master);
     expect(await redisCli(["-p", replica.port, "get", key])).toBe("value:7\n");
     await expect(cluster.failover(replica)).rejects.toThrow("You should send CLUSTER FAILOVER to a replica");
-    // It was waited for by then.
+    // `failover` has already waited for this failover, so it does not count again.
     await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has taken");
     const told: ClusterEvent[] = [];
     for await (const event of events) {
@@ -96,7 +97,7 @@ describe("a cluster of three masters with a replica each", () => {
     const to = cluster.nodes.find(({ role, port }) => role === "master" && port !== from.port)!;
     const before = from.slots;
     const [{ start, end }] = before as [SlotRange];
-    const slots = [{ start, end: end - 1 }]; // a master that has none left would follow the one that has them
+    const slots = [{ start, end: end - 1 }]; // keep one slot, or the master would become a replica of the target
     await cluster.reshard({ slots, to });
     expect(from.slots).toEqual([{ start: end, end }]);
     expect(cluster.ownerOf("key:0")).toBe(to);

@@ -1,4 +1,4 @@
-// `slotmesh cluster`: a whole cluster from one command, one process per node, and all of it gone with ctrl-C.
+// `slotmesh cluster` starts a whole cluster with one process per node, and stops all of them on Ctrl-C.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
@@ -25,7 +25,7 @@ async function pidsOf(ports: readonly number[]): Promise<number[]> {
   return infos.map((found) => Number(found["process_id"]));
 }
 
-/** The table with a line per node is the last thing printed before the user takes over. */
+/** Waits for the table of nodes, which is printed when the cluster is ready. */
 async function untilTable(child: Child, ports: readonly number[]): Promise<void> {
   const isComplete = (): boolean => ports.every((port) => child.output.includes(String(port)));
   const isReady = async (): Promise<boolean> => {
@@ -60,7 +60,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
           for (let i = 0; i < 20; i++) await client.ask("SET", `key${i}`, 1);
           client.close();
         } catch {
-          await Bun.sleep(5); // it does not listen yet
+          await Bun.sleep(5); // the node is not listening yet
         }
       }
     };
@@ -82,7 +82,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
 
     const first = start([MAIN, "cluster"], firstPort, dir);
     await untilTable(first, ports);
-    // What it says is so at once: every node ok, all slots covered, replicas online.
+    // Once the table is printed, every node must be ok, all slots covered and all replicas online.
     const before = await untilAgreed(ports, 2000);
     expect(before.filter(({ flags }) => flags.includes("master")).length).toBe(3);
     for (const port of ports)

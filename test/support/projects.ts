@@ -87,7 +87,10 @@ test("all files have a cluster", async () => {
 });
 `;
 
-/** Uses the parts of the library that load built-in modules or pass bytes between realms. Has no dependency but slotmesh. */
+/**
+ * Exercises the parts of the library that load built-in modules or pass bytes between JavaScript realms.
+ * Depends only on slotmesh.
+ */
 const EXERCISE = `
 async function exercise() {
   const cluster = await startCluster({ masters: 1, replicas: 1, config: { appendonly: true } });
@@ -163,7 +166,10 @@ const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project =>
   command: ["node", "bundle.mjs", tool, format],
 });
 
-/** Runs a passing and a failing test file in Jest's own process, which exits only if both clean up. Requires one result of each kind. */
+/**
+ * Runs one passing and one failing test file in Jest's main process, which exits only if both clean up.
+ * Expects one pass and one failure.
+ */
 const PASS_AND_FAIL = `
 import { deepStrictEqual, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -203,7 +209,7 @@ const typed = (name: string, flags: string): Project => ({
   command: ["npx", "tsc", "--noEmit", "--strict", ...flags.split(" "), "check.ts", "check.cts"],
 });
 
-/** One installation for the tests in JavaScript and those in TypeScript. */
+/** The installation that the Jest and ts-jest projects share. */
 const JEST: Pick<Project, "packages" | "files"> = {
   packages: ["ioredis", "jest", "jest-environment-jsdom", "ts-jest", "typescript", "@types/node"],
   files: {

@@ -1,15 +1,15 @@
-// The example tests of the documentation, as a reader would copy them.
+// Extracts the example tests ("recipes") from the documentation, so that tests can run them as written.
 import { readFileSync } from "node:fs";
 import { ROOT } from "./servers.ts";
 
-/** The code blocks of a page that import from a test runner, such as `bun:test`. */
+/** Returns the code blocks of a page that import from `runner`, such as `bun:test`. */
 export const recipesOf = (page: string, runner: string): readonly string[] =>
   readFileSync(`${ROOT}${page}`, "utf8")
     .split(/^```/m)
     .filter((block) => /^[jt]s\nimport /.test(block) && block.includes(` from "${runner}";`))
     .map((block) => block.slice("ts\n".length));
 
-/** The one recipe of docs/testing.md for a runner other than Bun. */
+/** Returns the recipe in docs/testing.md for a runner other than Bun. Throws unless there is exactly one. */
 export function recipeFor(runner: string): string {
   const [recipe, ...others] = recipesOf("docs/testing.md", runner);
   if (recipe === undefined || others.length > 0)
@@ -19,7 +19,10 @@ export function recipeFor(runner: string): string {
 
 export const INJECTED_FAILURE = "an injected failure";
 
-/** The recipe, changed to fail at its first assertion or wait, while its cluster and clients are open. */
+/**
+ * Returns the recipe with a failure injected before its first assertion or wait, while its cluster and
+ * clients are open.
+ */
 export function withFailure(recipe: string): string {
   const firstCheck = /^ {2}(?=(await )?(expect\(|assert\.|cluster\.until\())/m;
   if (!firstCheck.test(recipe)) throw new Error(`a recipe checks nothing:\n${recipe}`);
