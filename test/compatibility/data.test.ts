@@ -72,7 +72,7 @@ function storedIdentity(release: Release, file: string): { id: string; configEpo
 }
 
 describe.each([...RELEASES])("%s", (release) => {
-  test("dump.rdb and a rewritten configuration file", async () => {
+  test("loads dump.rdb and a rewritten configuration file", async () => {
     const [port] = await consecutivePorts(1);
     const dir = restore(scope, release, "server", [port]);
     const client = await startFromFile("server", `${dir}/server.conf`, port, 'pa ss"word');
@@ -82,7 +82,7 @@ describe.each([...RELEASES])("%s", (release) => {
     expect(await contentsOf(client, release)).toEqual(expected);
   });
 
-  test("a cluster directory after a failover", async () => {
+  test("loads a cluster directory that was written after a failover", async () => {
     const ports = await consecutivePorts(4);
     const dir = restore(scope, release, "cluster", ports);
     const supervisor = await startSupervisor(scope, ports[0], [
@@ -118,7 +118,7 @@ describe.each([...RELEASES])("%s", (release) => {
 describe("b2bb7648", () => {
   const release = "b2bb7648";
 
-  test("an AOF whose last writes are only in its journal", async () => {
+  test("loads an AOF whose last writes are only in its journal", async () => {
     const dir = restore(scope, release, "aof");
     const commands = [...serverCommands(release), ...INCREMENT_COMMANDS, ...JOURNAL_COMMANDS];
     const expected = await contentsOf(await redisAfter(commands), release);
@@ -131,7 +131,7 @@ describe("b2bb7648", () => {
     }
   });
 
-  test("a nodes.conf whose last change is only in its journal", async () => {
+  test("loads a nodes.conf whose last change is only in its journal", async () => {
     const server = await startNode(scope, ["server"], {}, { dir: restore(scope, release, "nodes-journal") });
     const { id } = storedIdentity(release, "nodes-journal/nodes.conf");
     expect(await nodesOf(server.port)).toMatchObject([
@@ -140,7 +140,7 @@ describe("b2bb7648", () => {
     expect(await clusterInfo(server.port)).toMatchObject({ cluster_current_epoch: "7" });
   });
 
-  test("a sentinel.conf that was rewritten after a failover", async () => {
+  test("loads a sentinel.conf that was rewritten after a failover", async () => {
     const ports = await freePorts(4);
     const [replica, master, own, peer] = ports.map(String);
     const file = `${restore(scope, release, "sentinel", ports)}/sentinel.conf`;

@@ -10,7 +10,7 @@ import { ROOT } from "../support/servers.ts";
 
 const HOUR_MS = 3_600_000;
 
-test("keys expire, and waits run out", async () => {
+test("advancing the clock expires keys and times out blocked clients", async () => {
   await using server = await startServer();
   const client = await Client.open(server.port);
   await client.ok("SET", "key", "value", "EX", 2 * 3600);
@@ -18,7 +18,7 @@ test("keys expire, and waits run out", async () => {
   const popped = client.ask("BLPOP", "nothing", 1800);
   const isWaiting = async (): Promise<boolean> =>
     (await info(server.port, "clients"))["blocked_clients"] === "1";
-  await eventually(isWaiting, 10_000, "the node has heard of it");
+  await eventually(isWaiting, 10_000, "the client is blocked");
   await server.clock.advance(HOUR_MS);
   expect(await popped).toBeNull();
   expect(await client.ask("TTL", "key")).toBeWithin(3500, 3601);
@@ -30,7 +30,7 @@ test("keys expire, and waits run out", async () => {
   await expect(server.clock.advance(-1)).rejects.toThrow("not -1");
 });
 
-test("a master that is gone is replaced, and nobody else", async () => {
+test("advancing the clock fails over a killed master and no healthy one", async () => {
   await using cluster = await startCluster(); // the default cluster-node-timeout is 15 seconds
   const { nodes } = cluster;
   await cluster.clock.advance(24 * HOUR_MS);
@@ -47,7 +47,7 @@ test("a master that is gone is replaced, and nobody else", async () => {
   expect(nodes.filter(({ role }) => role === "master").length).toBe(4); // includes the killed master
 });
 
-test("who waits for a cluster does so by their own time", async () => {
+test("advancing the clock does not time out cluster.until()", async () => {
   await using cluster = await startCluster({ masters: 1, replicas: 0 });
   let isSo = false;
   const waiting = cluster.until(() => isSo);
@@ -56,7 +56,7 @@ test("who waits for a cluster does so by their own time", async () => {
   await waiting;
 });
 
-test("sentinels replace a master", async () => {
+test("advancing the clock lets Sentinels fail over a killed master", async () => {
   await using set = await startSentinels({ downAfterMs: 20_000 });
   const [{ name, port } = { name: "", port: 0 }] = set.masters;
   const client = await Client.open(set.sentinels[0]!.port);

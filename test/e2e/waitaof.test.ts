@@ -8,7 +8,7 @@ import { startSlotmesh, startRedis } from "../support/servers.ts";
 const scope = fileScope();
 const WITH_FILE = { "cluster-enabled": "no", appendonly: "yes", save: "" };
 
-test("a write is on the disks of a master and its replica", async () => {
+test("WAITAOF confirms that a write is on disk on the master and on its replica", async () => {
   const [master, replica] = await Promise.all([
     startSlotmesh(scope, { ...WITH_FILE, appendfsync: "always" }),
     startSlotmesh(scope, { ...WITH_FILE, appendfsync: "always" }),
@@ -25,7 +25,7 @@ test("a write is on the disks of a master and its replica", async () => {
   expect(await client.ask("WAITAOF", 1, 1, 50)).toEqual([1, 0]);
 });
 
-test("redis-server 7.0 as a master takes our acknowledgements, and as a replica has no file that counts", async () => {
+test("redis-server 7.0 accepts slotmesh's acknowledgements as a master, and does not count for WAITAOF as a replica", async () => {
   const [theirs, ours] = await Promise.all([
     startRedis(scope, { save: "", "repl-diskless-sync-delay": "0" }),
     startSlotmesh(scope, WITH_FILE),

@@ -17,8 +17,8 @@ const WORKERS = 4;
 /** All keys of the queue share a slot. */
 const [WAITING, ACTIVE, DELAYED, DONE] = ["{q}waiting", "{q}active", "{q}delayed", "{q}done"] as const;
 
-describe("a queue of jobs on a cluster", () => {
-  test("loses no job that a replica had, when its master is killed", async () => {
+describe("a job queue on a cluster", () => {
+  test("loses no replicated job when its master is killed", async () => {
     const { servers } = await startCluster(scope, { ours: 6 }, 1);
     const ports = servers.map(({ port }) => port);
     let isOver = false;
@@ -147,17 +147,17 @@ async function findOwner(ports: readonly number[]): Promise<number> {
     const moved = await ask({ port }, "SET", "{q}owner", "sought").catch(() => "");
     if (moved === "OK") return port;
   }
-  throw new Error("nobody owns the queue's slot");
+  throw new Error("no node accepts writes to the queue's slot");
 }
 
-test("a thousand clients wait for one list, and each is served once", async () => {
+test("a thousand clients block on one list, and each is served once", async () => {
   const server = await startSlotmesh(scope, ALONE);
   const clients = await Promise.all(Array.from({ length: 1000 }, () => server.connect()));
   const replies = clients.map((client) => client.ask("BLPOP", "l", 60));
   const pusher = await server.connect();
   const waiting = async (): Promise<boolean> =>
     (await pusher.text("INFO", "clients")).includes("blocked_clients:1000\r");
-  await eventually(waiting, 20_000, "all wait");
+  await eventually(waiting, 20_000, "all clients are blocked");
   const elements = Array.from({ length: 1500 }, (_, i) => String(i));
   expect(await pusher.ask("RPUSH", "l", ...elements)).toBe(1500);
   const got = (await Promise.all(replies)).map((reply) => (reply as readonly string[])[1]);
@@ -165,13 +165,13 @@ test("a thousand clients wait for one list, and each is served once", async () =
   expect(await pusher.ask("LRANGE", "l", 0, -1)).toEqual(elements.slice(1000));
 }, 120_000);
 
-describe("replicas are told what those who waited took", () => {
-  test("redis-server follows ours", async () => {
+describe("pops by blocked clients are propagated to replicas", () => {
+  test("redis-server replicates slotmesh", async () => {
     const [master, replica] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope)]);
     await seeded((random) => replicate(master, replica, random));
   }, 120_000);
 
-  test("ours follows redis-server", async () => {
+  test("slotmesh replicates redis-server", async () => {
     const [master, replica] = await Promise.all([
       startRedis(scope, { "repl-diskless-sync-delay": 0 }),
       startSlotmesh(scope, ALONE),

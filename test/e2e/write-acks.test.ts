@@ -54,7 +54,11 @@ function followInEach(flags: Record<string, string | number>): void {
 async function untilWritable(): Promise<void> {
   await untilOk([master.port, replica.port]);
   const client = await master.connect();
-  await eventually(async () => (await client.ask("SET", "x", "1")) === "OK", LIMIT_MS, "it can be written");
+  await eventually(
+    async () => (await client.ask("SET", "x", "1")) === "OK",
+    LIMIT_MS,
+    "the master accepts writes",
+  );
 }
 
 /** Runs `work` while the replica is stopped with SIGSTOP. */
@@ -78,14 +82,14 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
   beforeAll(() => start({ ...flags, "cluster-node-timeout": 15_000 }));
   afterAll(() => scope.close());
 
-  test("nothing is written before there is a replica, and anything can be read", async () => {
+  test("a master without a replica rejects writes and serves reads", async () => {
     const client = await master.connect();
     expect(await client.ask("SET", "a", "1")).toBe(NO_REPLICAS);
     expect(await client.ask("GET", "a")).toBeNull();
     await follow();
   });
 
-  test("a write is answered once the replica has it", async () => {
+  test("the reply to a write is sent only after the replica has the write", async () => {
     const client = await master.connect();
     const reader = await replica.connect();
     await reader.ok("READONLY");
@@ -95,7 +99,7 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
     }
   });
 
-  test("replies that may tell of it wait, each connection's in order; others do not", async () => {
+  test("replies that may reveal an unacknowledged write are buffered in order, and other replies are not", async () => {
     const [writer, reader, popper, other] = await Promise.all([1, 2, 3, 4].map(() => master.connect()));
     await writer!.ok("SET", "a", "old");
     const popped = popper!.ask("BLPOP", "list", 0);
@@ -131,7 +135,7 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
     expect(await waiting.read).toBe("new");
   });
 
-  test("CONFIG SET cluster-write-acks 0 lets go of what waits", async () => {
+  test("CONFIG SET cluster-write-acks 0 releases buffered replies", async () => {
     const writer = await master.connect();
     const other = await master.connect();
     await whileStopped(async () => {
@@ -146,14 +150,14 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
   });
 });
 
-describe("a replica that is gone", () => {
+describe("with an unresponsive replica", () => {
   beforeAll(async () => {
     await start({});
     await follow();
   });
   afterAll(() => scope.close());
 
-  test("is waited for as long as cluster-node-timeout, and then nothing is shown that may be lost", async () => {
+  test("the master waits for cluster-node-timeout, then closes the writer's connection and rejects reads of unacknowledged data", async () => {
     const writer = await master.connect();
     await writer.ok("SET", "a", "1");
     replica.child.kill("SIGSTOP");
@@ -162,12 +166,16 @@ describe("a replica that is gone", () => {
     const reader: Client = await master.connect();
     expect(await reader.ask("GET", "a")).toBe(NO_REPLICAS);
     replica.child.kill("SIGCONT");
-    await eventually(async () => (await reader.ask("GET", "a")) === "2", LIMIT_MS, "the replica has it");
+    await eventually(
+      async () => (await reader.ask("GET", "a")) === "2",
+      LIMIT_MS,
+      "the replica has acknowledged the write",
+    );
     await untilWritable();
   });
 });
 
-test("slots pass to a master whole once its replica has their keys", async () => {
+test("an atomic slot migration transfers ownership only after the target's replica has the keys", async () => {
   await start({ "cluster-node-timeout": 15_000 });
   try {
     await follow();
@@ -187,7 +195,7 @@ test("slots pass to a master whole once its replica has their keys", async () =>
         const [job] = await slotMigrations(atSource);
         return !isInProgress(job!) || Number(job!["last_ack_time"]) >= Number(job!["create_time"]) + 3;
       };
-      await eventually(hasWaited, LIMIT_MS, "the target has said for some seconds that it is not ready");
+      await eventually(hasWaited, LIMIT_MS, "the target has reported for three seconds that it is not ready");
       expect(await atSource.ask("GET", key)).toBe("1");
     });
     expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "success" });
@@ -197,7 +205,7 @@ test("slots pass to a master whole once its replica has their keys", async () =>
   }
 }, 60_000);
 
-test("a replica that was replaced by another is to be forgotten; until then nobody waits for ever", async () => {
+test("after a replica is replaced, writes fail with NOREPLICAS until the old replica is forgotten", async () => {
   await start({});
   try {
     await follow();
@@ -211,12 +219,12 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
     await eventually(async () => (await other.ask("CLUSTER", "REPLICATE", id)) === "OK", LIMIT_MS);
     const isOnline = async (): Promise<boolean> =>
       (await client.text("INFO", "replication")).includes("state=online");
-    await eventually(isOnline, LIMIT_MS, "the other follows");
+    await eventually(isOnline, LIMIT_MS, "the new replica is online");
     const isRefused = async (): Promise<boolean> => {
       const writer = await master.connect();
       return (await writer.ask("SET", "a", "2").catch(() => undefined)) === NO_REPLICAS;
     };
-    await eventually(isRefused, LIMIT_MS, "it is said that too few replicas count");
+    await eventually(isRefused, LIMIT_MS, "writes are rejected with NOREPLICAS");
     await client.ok("CLUSTER", "FORGET", gone);
     await untilWritable();
   } finally {
@@ -224,18 +232,18 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
   }
 }, 60_000);
 
-describe("with a replica that follows", () => {
+describe("with an attached replica", () => {
   followInEach({ "busy-reply-threshold": 20 });
 
   async function loseReplica(): Promise<void> {
     await replica.stop("SIGKILL");
-    await master.child.waitForOutput(/has left/);
+    await master.child.waitForOutput(/Connection with replica \S+ lost\./);
   }
 
   test.each([
-    ["for a moment", false],
+    ["briefly", false],
     ["for longer than cluster-node-timeout", true],
-  ])("a long script is not answered whose replica has been gone %s", async (_, isLong) => {
+  ])("a long script gets no reply if the replica has been disconnected %s", async (_, isLong) => {
     const [runs, looks, witness] = [await master.connect(), await master.connect(), await master.connect()];
     await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
     await witness.ok("CLIENT", "SETNAME", "witness");
@@ -246,22 +254,30 @@ describe("with a replica that follows", () => {
       local untilSec = redis.call('time')[1] + ARGV[1]
       repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
     const answer = runs.ask("EVAL", script, 1, "y", isLong ? 3 : 0).catch((error: unknown) => String(error));
-    await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
+    await eventually(
+      async () => String(await looks.ask("PING")).startsWith("-BUSY"),
+      LIMIT_MS,
+      "the script is running",
+    );
     await replica.stop("SIGKILL");
     witness.close();
     expect(String(await answer)).toContain("closed the connection");
   });
 
-  test("a long script is not answered whose master is replaced", async () => {
+  test("a long script gets no reply if its master is failed over", async () => {
     const [runs, looks] = [await master.connect(), await master.connect()];
     const script = `redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do ${SPIN} end`;
     const answer = runs.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
-    await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
+    await eventually(
+      async () => String(await looks.ask("PING")).startsWith("-BUSY"),
+      LIMIT_MS,
+      "the script is running",
+    );
     await (await replica.connect()).ok("CLUSTER", "FAILOVER", "TAKEOVER");
     expect(String(await answer)).toContain("closed the connection");
   });
 
-  test("a write that a manual failover has held up is redirected", async () => {
+  test("a write that is paused during a manual failover is redirected", async () => {
     const client = await master.connect();
     await client.ok("SET", "x", "1");
     await client.ok("CLIENT", "PAUSE", LIMIT_MS, "WRITE");
@@ -272,7 +288,7 @@ describe("with a replica that follows", () => {
     expect(await reply).toStartWith("-MOVED");
   });
 
-  test("a blocked client is not answered whom MIGRATE held up until the replica was gone", async () => {
+  test("a blocked client gets no reply if MIGRATE delayed it until the replica was lost", async () => {
     const target = await startSlotmesh(scope, { "cluster-enabled": "no" });
     const [client, blocked, migrating] = [
       await master.connect(),
@@ -295,7 +311,7 @@ describe("with a replica that follows", () => {
     expect(await moved).toContain("closed the connection");
   });
 
-  test("reads go on without it, though keys expire under a long script", async () => {
+  test("reads continue after the replica is lost, even if keys expire during a long script", async () => {
     const client = await master.connect();
     await client.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
     const keys = ["{e}1", "{e}2"];
@@ -311,7 +327,7 @@ describe("with a replica that follows", () => {
   });
 });
 
-describe("a master that is back before it was missed leaves its place to its replica", () => {
+describe("a master that restarts before its failure is detected is replaced by its replica", () => {
   followInEach({ "cluster-node-timeout": 15_000 });
 
   async function restartMaster(): Promise<void> {
@@ -322,12 +338,12 @@ describe("a master that is back before it was missed leaves its place to its rep
   async function expectReplaced(): Promise<void> {
     const hasTakenOver = async (): Promise<boolean> =>
       (await info(replica.port, "replication"))["role"] === "master";
-    await eventually(hasTakenOver, LIMIT_MS, "the replica has taken over");
+    await eventually(hasTakenOver, LIMIT_MS, "the replica is promoted");
     await untilOk([replica.port]);
     expect(await (await replica.connect()).ask("GET", "x")).toBe("1");
   }
 
-  test("though a redis-server replicates too, which is asked in vain", async () => {
+  test("even if a redis-server replica does not answer the master's query", async () => {
     const foreign = await startRedis(scope, {
       "cluster-enabled": "yes",
       "cluster-replica-no-failover": "yes",
@@ -343,14 +359,14 @@ describe("a master that is back before it was missed leaves its place to its rep
     await expectReplaced();
   }, 60_000);
 
-  test("though that was loading a full copy", async () => {
+  test("even if the replica was loading a full sync", async () => {
     const client = await master.connect();
     await client.ok("DEBUG", "POPULATE", 2_000_000);
     await client.ok("DEBUG", "CHANGE-REPL-ID");
     await client.ask("CLIENT", "KILL", "TYPE", "replica");
     const isLoading = async (): Promise<boolean> =>
       (await info(replica.port, "persistence"))["loading"] === "1";
-    await eventually(isLoading, LIMIT_MS, "the replica loads");
+    await eventually(isLoading, LIMIT_MS, "the replica is loading");
     await whileStopped(restartMaster);
     await expectReplaced();
   }, 60_000);
@@ -358,7 +374,7 @@ describe("a master that is back before it was missed leaves its place to its rep
 
 const alone = fileScope();
 
-test("CONFIG SET cluster-write-acks 0 lets a master write that never had a replica", async () => {
+test("CONFIG SET cluster-write-acks 0 allows writes on a master that never had a replica", async () => {
   const server = await startSlotmesh(alone, { "cluster-write-acks": 1 });
   const client = await server.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
@@ -368,9 +384,11 @@ test("CONFIG SET cluster-write-acks 0 lets a master write that never had a repli
   expect(await client.ask("SET", "a", "1")).toBe("OK");
 });
 
-test("without a cluster the setting is refused", async () => {
+test("cluster-write-acks is rejected without cluster mode", async () => {
   const server = await startSlotmesh(alone, { "cluster-enabled": "no" });
   const client = await server.connect();
-  expect(await client.ask("CONFIG", "SET", "cluster-write-acks", 1)).toContain("cluster-enabled is no");
+  expect(await client.ask("CONFIG", "SET", "cluster-write-acks", 1)).toContain(
+    "requires cluster-enabled yes",
+  );
   expect(await client.ask("CONFIG", "GET", "cluster-write-acks")).toEqual(["cluster-write-acks", "0"]);
 });

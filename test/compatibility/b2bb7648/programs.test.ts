@@ -33,7 +33,7 @@ test("a program that uses the library runs under Node", async () => {
   expect(ended).toMatchObject({ code: 0, output: "done\n" });
 });
 
-test("check-config, completion and commands that cannot start", async () => {
+test("check-config, completion and commands that cannot start keep their exit codes", async () => {
   const dir = tempDir(scope);
   writeFileSync(`${dir}/redis.conf`, "maxmemory 1gb\n");
   await exits(0, "check-config redis.conf --hz 20", dir);
@@ -51,7 +51,7 @@ test("the value of a directive may look like a flag", async () => {
   expect(await client.ask("CONFIG", "GET", "masteruser")).toEqual(["masteruser", "-v"]);
 });
 
-test("cluster --json, status, add-node, rebalance, drain and chaos", async () => {
+test("cluster --json, status, add-node, rebalance, drain and chaos keep their flags and JSON output", async () => {
   const [port, replica] = await consecutivePorts(2);
   const host = "127.0.0.1";
   const supervisor = await startSupervisor(scope, port, ["--masters", 1, "--json", "--engine", "release"]);
@@ -97,7 +97,7 @@ test("cluster --json, status, add-node, rebalance, drain and chaos", async () =>
   expect((await supervisor.stop()).code).toBe(0);
 });
 
-test("a proxy before a master that Sentinels watch, with its routes and the node's", async () => {
+test("the proxy routes to a master monitored by Sentinel, and the proxy and the node serve their HTTP routes", async () => {
   const [port, sentinel] = await consecutivePorts(2);
   const [proxyPort, statsPort, metricsPort] = await freePorts(3);
   const shape = ["--sentinels", 1, "--replicas", 0, "--sentinel-port", sentinel!, "--json"];

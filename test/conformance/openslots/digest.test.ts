@@ -38,26 +38,29 @@ function* values(): Generator<readonly [string, readonly Request[]]> {
   ])
     yield [`string ${JSON.stringify(text)}`, [["SET", "k", text]]];
   for (const size of [...around(44), ...around(255), 20_000, 1_000_000])
-    yield [`string of ${size}`, [["SET", "k", "x".repeat(size)]]];
+    yield [`string of ${size} bytes`, [["SET", "k", "x".repeat(size)]]];
   yield [
-    "string appended to",
+    "string built with APPEND",
     [
       ["SET", "k", "12"],
       ["APPEND", "k", "34"],
     ],
   ];
   for (const count of [1, ...around(128), ...around(512), 3000]) {
-    yield [`list of ${count}`, [["RPUSH", "k", ...numbers(count)]]];
+    yield [`list of ${count} elements`, [["RPUSH", "k", ...numbers(count)]]];
     yield [`set of ${count} integers`, [["SADD", "k", ...numbers(count)]]];
-    yield [`set of ${count} words`, [["SADD", "k", ...numbers(count).map((n) => `m${n}`)]]];
-    yield [`hash of ${count}`, [["HSET", "k", ...numbers(count).flatMap((n) => [`f${n}`, n])]]];
-    yield [`sorted set of ${count}`, [["ZADD", "k", ...numbers(count).flatMap((n) => [n / 3, `m${n}`])]]];
+    yield [`set of ${count} strings`, [["SADD", "k", ...numbers(count).map((n) => `m${n}`)]]];
+    yield [`hash of ${count} fields`, [["HSET", "k", ...numbers(count).flatMap((n) => [`f${n}`, n])]]];
+    yield [
+      `sorted set of ${count} members`,
+      [["ZADD", "k", ...numbers(count).flatMap((n) => [n / 3, `m${n}`])]],
+    ];
   }
   for (const size of around(64)) {
     const word = "w".repeat(size);
-    yield [`list with a word of ${size}`, [["RPUSH", "k", "a", word, 1]]];
-    yield [`hash with a word of ${size}`, [["HSET", "k", word, word]]];
-    yield [`sorted set with a word of ${size}`, [["ZADD", "k", 1, word]]];
+    yield [`list with an element of ${size} bytes`, [["RPUSH", "k", "a", word, 1]]];
+    yield [`hash with a field of ${size} bytes`, [["HSET", "k", word, word]]];
+    yield [`sorted set with a member of ${size} bytes`, [["ZADD", "k", 1, word]]];
   }
   yield ["list with a huge element", [["RPUSH", "k", "y".repeat(10_000), "z"]]];
   const scores = [
@@ -72,14 +75,17 @@ function* values(): Generator<readonly [string, readonly Request[]]> {
     "1234567890123456789",
     "17179869184.5",
   ];
-  yield ["sorted set with odd scores", [["ZADD", "k", ...scores.flatMap((score, i) => [score, `m${i}`])]]];
+  yield [
+    "sorted set with edge-case scores",
+    [["ZADD", "k", ...scores.flatMap((score, i) => [score, `m${i}`])]],
+  ];
 }
 
 async function digests(client: Client, ...keys: readonly string[]): Promise<string> {
   return JSON.stringify(await client.ask("DEBUG", "DIGEST-VALUE", ...keys));
 }
 
-test("every value has the digest it has in redis-server, and keeps it when it moves", async () => {
+test("every value has the same digest as in redis-server, also after MIGRATE", async () => {
   for (const [name, requests] of values()) {
     for (const client of [redis, ours]) {
       await client.ok("FLUSHALL");
@@ -90,13 +96,13 @@ test("every value has the digest it has in redis-server, and keeps it when it mo
     // Migrate in both directions: a restored value may have a different encoding than one built by commands.
     await ours.reply("DEL", "k");
     await redis.ok("MIGRATE", "127.0.0.1", ports[1], "k", 0, 5000);
-    expect(await digests(ours, "k"), `${name}, from redis-server`).toBe(expected);
+    expect(await digests(ours, "k"), `${name}, migrated from redis-server`).toBe(expected);
     await ours.ok("MIGRATE", "127.0.0.1", ports[0], "k", 0, 5000);
-    expect(await digests(redis, "k"), `${name}, and back`).toBe(expected);
+    expect(await digests(redis, "k"), `${name}, migrated back to redis-server`).toBe(expected);
   }
 });
 
-test("equal values have equal digests in whatever encoding", async () => {
+test("equal values have equal digests regardless of their encoding", async () => {
   for (const client of [redis, ours]) {
     await client.ok("FLUSHALL");
     await client.reply("SADD", "s1", 1, 2, 3);
@@ -120,7 +126,7 @@ test("equal values have equal digests in whatever encoding", async () => {
   for (const at of [0, 2, 4, 6]) expect(each[at + 1], pairs[at]!).toBe(each[at]!);
 });
 
-test("several keys, missing and expired ones, none at all", async () => {
+test("DEBUG DIGEST-VALUE handles multiple keys, missing keys, expired keys and no keys", async () => {
   for (const client of [redis, ours]) {
     await client.ok("FLUSHALL");
     await client.ok("MSET", "k", "v", "l", "w");

@@ -55,8 +55,8 @@ function but(exceptions: Readonly<Record<string, string | typeof HANG_UP | undef
 }
 
 const SCENES: Readonly<Record<string, Scene>> = {
-  "all is well": { answerTo: ok, requests: [ALL] },
-  "the connection is kept, and SELECT is sent when the database changes": {
+  "the target accepts all keys": { answerTo: ok, requests: [ALL] },
+  "the connection is reused, and SELECT is sent when the database changes": {
     answerTo: ok,
     requests: [
       "127.0.0.1 $P 1 0 1000",
@@ -65,64 +65,76 @@ const SCENES: Readonly<Record<string, Scene>> = {
       "127.0.0.1 $P 4 1 1000 AUTH x",
     ],
   },
-  "after an error SELECT is sent again": {
+  "SELECT is sent again after an error": {
     answerTo: but({ "RESTORE 2": "-OOM no\r\n" }),
     requests: ["127.0.0.1 $P 1 0 1000", "127.0.0.1 $P 2 0 1000", "127.0.0.1 $P 3 0 1000"],
   },
-  "one key is refused": { answerTo: but({ "RESTORE 3": "-BUSYKEY taken\r\n" }), requests: [ALL, ALL] },
-  "two keys are refused": {
+  "the target rejects one key": {
+    answerTo: but({ "RESTORE 3": "-BUSYKEY taken\r\n" }),
+    requests: [ALL, ALL],
+  },
+  "the target rejects two keys": {
     answerTo: but({ "RESTORE 2": "-FIRST one\r\n", "RESTORE 4": "-SECOND one\r\n" }),
     requests: [ALL],
   },
-  "the first and the last key are refused": {
+  "the target rejects the first and the last key": {
     answerTo: but({ "RESTORE 1": "-ERR first\r\n", "RESTORE 5": "-ERR last\r\n" }),
     requests: [ALL],
   },
-  "AUTH is refused": {
+  "the target rejects AUTH": {
     answerTo: but({ "AUTH x": "-WRONGPASS\r\n" }),
     requests: [`${ALL.replace("KEYS", "AUTH x KEYS")}`],
   },
-  "AUTH and SELECT and a key are refused": {
+  "the target rejects AUTH, SELECT and a key": {
     answerTo: but({ "AUTH x": "-A\r\n", "SELECT 0": "-S\r\n", "RESTORE 1": "-R\r\n" }),
     requests: [`${ALL.replace("KEYS", "AUTH x KEYS")}`],
   },
-  "SELECT is refused": { answerTo: but({ "SELECT 0": "-ERR no such\r\n" }), requests: [ALL, ALL] },
-  "an empty error": { answerTo: but({ "RESTORE 2": "-\r\n" }), requests: [ALL] },
-  "lines end with LF alone": { answerTo: () => "+OK\n", requests: [ALL] },
-  "answers that are no status": { answerTo: () => ":1\r\n", requests: [ALL] },
-  "it hangs up before it answers": { answerTo: () => HANG_UP, requests: [ALL, ALL] },
-  "it hangs up amid the answers": { answerTo: but({ "RESTORE 3": HANG_UP }), requests: [ALL, ALL] },
-  "it hangs up before the first key is answered": {
+  "the target rejects SELECT": { answerTo: but({ "SELECT 0": "-ERR no such\r\n" }), requests: [ALL, ALL] },
+  "the target replies with an empty error": { answerTo: but({ "RESTORE 2": "-\r\n" }), requests: [ALL] },
+  "the target ends its replies with LF instead of CRLF": { answerTo: () => "+OK\n", requests: [ALL] },
+  "the target replies with integers instead of +OK": { answerTo: () => ":1\r\n", requests: [ALL] },
+  "the target disconnects before it replies": { answerTo: () => HANG_UP, requests: [ALL, ALL] },
+  "the target disconnects between two replies": {
+    answerTo: but({ "RESTORE 3": HANG_UP }),
+    requests: [ALL, ALL],
+  },
+  "the target disconnects before it replies to the first key": {
     answerTo: but({ "RESTORE 1": HANG_UP }),
     requests: [ALL],
   },
-  "it hangs up after an error": {
+  "the target disconnects after an error reply": {
     answerTo: but({ "RESTORE 1": "-ERR no\r\n", "RESTORE 3": HANG_UP }),
     requests: [ALL],
   },
-  "it hangs up after the last answer": {
+  "the target disconnects after the last reply": {
     answerTo: ok,
     requests: [ALL, "127.0.0.1 $P 1 0 1000"],
     between: (target) => target.hangUp(),
   },
-  "it hangs up amid a line": { answerTo: but({ "RESTORE 2": "+O" }), requests: [IMPATIENT] },
-  "the kept connection is dead and the next one too": {
+  "the target sends an incomplete reply line": {
+    answerTo: but({ "RESTORE 2": "+O" }),
+    requests: [IMPATIENT],
+  },
+  "the target closes the cached connection and every new one": {
     answerTo: (_, connection) => (connection === 0 ? "+OK\r\n" : HANG_UP),
     requests: ["127.0.0.1 $P 1 0 1000", "127.0.0.1 $P 2 0 1000", "127.0.0.1 $P 3 0 1000"],
     between: (target) => target.hangUp(),
     tries: "vary",
   },
-  "the second try is answered": {
+  "the target replies only on the second attempt": {
     answerTo: (_, connection) => (connection === 0 ? HANG_UP : "+OK\r\n"),
     requests: [ALL],
   },
-  "it says nothing": { answerTo: () => undefined, requests: [IMPATIENT, IMPATIENT] },
-  "it says nothing to the first key": { answerTo: but({ "RESTORE 1": undefined }), requests: [IMPATIENT] },
-  "it falls silent amid the answers": {
+  "the target never replies": { answerTo: () => undefined, requests: [IMPATIENT, IMPATIENT] },
+  "the target omits the reply to the first key": {
+    answerTo: but({ "RESTORE 1": undefined }),
+    requests: [IMPATIENT],
+  },
+  "the target stops replying after two keys": {
     answerTo: but({ "RESTORE 3": undefined, "RESTORE 4": undefined, "RESTORE 5": undefined }),
     requests: [IMPATIENT, "127.0.0.1 $P 5 0 400"],
   },
-  "it falls silent after an error": {
+  "the target stops replying after an error reply": {
     answerTo: but({
       "RESTORE 1": "-ERR no\r\n",
       "RESTORE 3": undefined,
@@ -131,32 +143,32 @@ const SCENES: Readonly<Record<string, Scene>> = {
     }),
     requests: [IMPATIENT],
   },
-  "it greets with an error and hangs up": {
+  "the target sends an error on connect and disconnects": {
     answerTo: () => undefined,
     requests: [ALL],
     greet: full,
     tries: "vary",
   },
-  "it greets with an error and hangs up, while keys are being written": {
+  "the target sends an error on connect and disconnects while keys are being sent": {
     answerTo: () => undefined,
     requests: [MANY],
     keyCount: 1000,
     greet: full,
     tries: "vary",
   },
-  "it greets with an error and answers all the same": {
+  "the target sends an error on connect and then replies normally": {
     answerTo: ok,
     requests: [MANY],
     keyCount: 1000,
     greet: (socket) => void socket.write("-ERR who are you\r\n"),
   },
-  "it answers SELECT and three keys before it is asked, and nothing then": {
+  "the target sends four replies on connect and then never replies": {
     answerTo: () => undefined,
     requests: [MANY.replace("5000", "500")], // leaves time for the replies sent on connect
     keyCount: 1000,
     greet: (socket) => void socket.write("+OK\r\n+OK\r\n-ERR no\r\n+OK\r\n"),
   },
-  "a copy of which a part arrives": {
+  "the target disconnects partway through MIGRATE COPY and MIGRATE REPLACE": {
     answerTo: but({ "RESTORE 3": HANG_UP }),
     requests: [ALL.replace("KEYS", "COPY KEYS"), ALL.replace("KEYS", "REPLACE KEYS")],
   },
@@ -215,7 +227,7 @@ async function play(source: Client, scene: Scene): Promise<readonly string[]> {
     source.write(encodeRequest(["MIGRATE", ...words]));
     const { raw } = await source.read(REPLY_MS);
     heard.push(`${request}: ${printable(raw)}`);
-    heard.push(`left: ${JSON.stringify(await source.ask("MGET", ...keys))}`);
+    heard.push(`remaining values: ${JSON.stringify(await source.ask("MGET", ...keys))}`);
   }
   heard.push(`requests: ${target.requests.join(", ")}`, `connections: ${target.sockets.length}`);
   const info = await source.text("INFO", "errorstats");

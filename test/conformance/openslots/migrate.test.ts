@@ -13,13 +13,13 @@ import { Talk } from "../harness/talk.ts";
 const scope = fileScope();
 
 const PAIRS = {
-  "ours to ours": [startSubject, startSubject],
-  "ours to redis-server": [startSubject, startRedis],
-  "redis-server to ours": [startRedis, startSubject],
+  "slotmesh to slotmesh": [startSubject, startSubject],
+  "slotmesh to redis-server": [startSubject, startRedis],
+  "redis-server to slotmesh": [startRedis, startSubject],
 } as const;
 
 const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>> = {
-  "arguments and the order in which they are looked at": `
+  "arguments are validated in the same order as in Redis": `
     a: migrate | migrate 127.0.0.1 $BP k 0 | migrate 127.0.0.1 $BP k 0 20000 nosuch | migrate 127.0.0.1 $BP k x 20000
     a: migrate 127.0.0.1 $BP k 0 x | migrate 127.0.0.1 $BP k x y | migrate 127.0.0.1 $BP k x y nosuch | migrate nosuch x k 0 0
     a: migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k -1 -1 | migrate 127.0.0.1 $BP k 99999999999999999999 1
@@ -33,7 +33,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     b: get k | dbsize
     a: set copy 1 | set replace 2 | set keys 3 | migrate 127.0.0.1 $BP '' 0 20000 KeYs copy replace keys | dbsize
     b: mget copy replace keys`,
-  "one key, several keys, keys that are not here": `
+  "MIGRATE moves one or several keys and skips missing keys": `
     a: set k v | migrate 127.0.0.1 $BP k 0 20000 | exists k | migrate 127.0.0.1 $BP k 0 20000
     b: get k
     a: mset 1 a 2 b 3 c | migrate 127.0.0.1 $BP '' 0 20000 keys 1 9 2 8 3 | exists 1 2 3 | dbsize
@@ -42,7 +42,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a: set 1 a | migrate 127.0.0.1 $BP '' 0 20000 copy replace keys 1 1 1 | dbsize
     a: set '' empty | migrate 127.0.0.1 $BP '' 0 20000 | exists ''
     b: get ''`,
-  "COPY, REPLACE and keys that are there already": `
+  "COPY and REPLACE control what happens to existing keys": `
     a: mset 1 a 2 b 3 c
     b: mset 2 old
     a: migrate 127.0.0.1 $BP 2 0 20000 | get 2 | migrate 127.0.0.1 $BP 2 0 20000 copy | migrate 127.0.0.1 $BP 1 0 20000 copy | mget 1 2 3
@@ -63,13 +63,13 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a: migrate 127.0.0.1 $BP k 1 20000 copy | migrate 127.0.0.1 $BP k 1 20000 copy | migrate 127.0.0.1 $BP k 2 20000 copy
     a: migrate 127.0.0.1 $BP k 2 20000 copy replace | migrate 127.0.0.1 $BP k 1 20000
     b: get k | select 1 | get k | select 2 | get k`,
-  "expiry goes with the key": `
+  "the TTL is migrated with the key": `
     a: debug set-active-expire 0 | set k v ex 1000 | set p v | set past v px 1 | debug sleep 0.01 | migrate 127.0.0.1 $BP '' 0 20000 keys k p past | dbsize
     b: expire k 100 gt | expire k 2000 lt | ttl p | exists past | dbsize
     a: set k v pxat 99999999999999 | migrate 127.0.0.1 $BP k 0 20000 replace
     b: object encoding k | persist k | persist k | ttl k
     a: debug set-active-expire 1`,
-  "a target with a password": `
+  "AUTH and AUTH2 authenticate to a target that requires a password": `
     b: config set requirepass secret | auth secret
     a: set k v | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k 0 20000 auth wrong | migrate 127.0.0.1 $BP k 7 20000 auth wrong | exists k
     a: migrate 127.0.0.1 $BP k 0 20000 auth secret | exists k | set k2 v | migrate 127.0.0.1 $BP k2 0 20000 auth2 default secret | exists k2
@@ -78,12 +78,12 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a: migrate 127.0.0.1 $BP k3 0 20000 copy replace
     b: config set requirepass '' | mget k k2 k3
     a: migrate 127.0.0.1 $BP k3 0 20000 replace auth secret | set k4 v | migrate 127.0.0.1 $BP k4 0 20000 auth2 default x | exists k3 k4`,
-  "in a transaction nothing is here": `
+  "MIGRATE of a missing key works inside a transaction": `
     a: multi | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k 0 | exec | multi | migrate 127.0.0.1 $BP k x y | exec`,
-  "the target is there no more, and says no": `
+  "MIGRATE fails if the target is unreachable or its address is invalid": `
     a: set k v | migrate 127.0.0.1 1 k 0 20000 | migrate 127.0.0.1 0 k 0 20000 | migrate 127.0.0.1 x k 0 20000
     a: migrate 999.1.1.1 $BP k 0 20000 | migrate '' $BP k 0 20000 | migrate 127.0.0.1 '' k 0 20000 | migrate 127.0.0.1 -1 k 0 20000 | exists k`,
-  "what watchers, trackers, monitors and notifications are told at both ends": `
+  "MIGRATE triggers WATCH and keyspace notifications on both servers": `
     a: mset k v l v | config set notify-keyspace-events KEA
     b: config set notify-keyspace-events KEA
     a2: psubscribe __key*
@@ -104,7 +104,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a2? 2
     a: config set notify-keyspace-events ''
     b: config set notify-keyspace-events ''`,
-  "what tracking clients are told": `
+  "MIGRATE sends invalidations to tracking clients": `
     a: mset k v l v
     a2- hello 3
     b2- hello 3
@@ -118,7 +118,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a3: migrate 127.0.0.1 $BP l 0 20000 | mset l 1 | get l | migrate 127.0.0.1 $BP l 0 20000 replace
     a3? 1
     b2: get l`,
-  "which of its arguments are keys": `
+  "COMMAND GETKEYS finds the keys of MIGRATE": `
     a: command getkeys migrate 127.0.0.1 1 k 0 1 | command getkeys migrate 127.0.0.1 1 '' 0 1 keys x y | command getkeys migrate 127.0.0.1 1 '' 0 1
     a: command getkeys migrate 127.0.0.1 1 '' 0 1 copy replace auth keys keys x | command getkeys migrate 127.0.0.1 1 k 0 1 auth keys
     a: command getkeys migrate 127.0.0.1 1 '' 0 1 auth2 keys keys keys keys | command getkeys migrate 127.0.0.1 1 k 0 1 keys x
@@ -142,7 +142,9 @@ async function hear(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) =
     else await scene(talk);
     talk.note(await counters(ends));
   } catch (error) {
-    throw new Error(`${String(error)}\nso far\n${talk.heard.slice(-30).join("\n")}`, { cause: error });
+    throw new Error(`${String(error)}\ntranscript so far:\n${talk.heard.slice(-30).join("\n")}`, {
+      cause: error,
+    });
   }
   return talk.end();
 }

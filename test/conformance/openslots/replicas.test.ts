@@ -6,7 +6,7 @@ import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
 
 const scene = bothEnds(fileScope(), { replicas: true });
 
-scene("READONLY clients while the slot is open, and after", async (talk, ends) => {
+scene("replicas serve or redirect READONLY clients during and after the migration", async (talk, ends) => {
   await talk.play(`a: mset {b}1 x {b}2 y
   ${OPEN}
   a: migrate 127.0.0.1 $BP {b}1 0 5000`);
@@ -24,7 +24,7 @@ scene("READONLY clients while the slot is open, and after", async (talk, ends) =
   await talk.play(ask);
 });
 
-scene("scripts of READONLY clients go by what they declare", async (talk, ends) => {
+scene("scripts of READONLY clients are routed by their declared flags", async (talk, ends) => {
   talk.set("plain", "return redis.call('get', KEYS[1])");
   talk.set("writer", "#!lua\nreturn redis.call('get', KEYS[1])");
   talk.set("reader", "#!lua flags=no-writes\nreturn redis.call('get', KEYS[1])");
@@ -44,7 +44,7 @@ redis.register_function{function_name='reader', callback=function(KEYS) return r
 });
 
 scene(
-  "READONLY clients that wait for a stream are told where a slot has gone, and of no other",
+  "READONLY clients blocked on a stream are redirected only if their own slot is migrated",
   async (talk, ends) => {
     await talk.play(`
   ra1: readonly
@@ -61,7 +61,7 @@ scene(
 );
 
 scene(
-  "monitors at both ends and at their replicas",
+  "MONITOR shows the migration on the source, the target and their replicas",
   async (talk, ends) => {
     await talk.play(`a: mset {b}1 x {b}2 y
   ${OPEN}
@@ -73,10 +73,10 @@ scene(
   b: asking | get {b}2 | get {b}2`);
     await ends.untilCaughtUp();
   },
-  [{ reason: "the looks of the test itself", leftOut: /^\w+< .*"INFO".*$/g }],
+  [{ reason: "the test's own INFO polling", leftOut: /^\w+< .*"INFO".*$/g }],
 );
 
-scene("the other end is forgotten", async (talk, ends) => {
+scene("the source forgets the target while the slot is open", async (talk, ends) => {
   await talk.play(`a: set {b}1 x
   ${OPEN}
   a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
@@ -90,7 +90,7 @@ scene("the other end is forgotten", async (talk, ends) => {
 });
 
 scene(
-  "a cluster that is down",
+  "requests for an open slot are rejected while the cluster is down",
   `
   a: set {b}1 x
   ${OPEN}

@@ -7,7 +7,7 @@ import { bothEnds, OPEN } from "../harness/open-slots.ts";
 const scene = bothEnds(fileScope());
 
 scene(
-  "keys that are here, gone, and partly gone",
+  "requests are routed by whether all, some or none of their keys exist",
   `
   a: set {b}1 x | set {b}2 y | rpush {b}l 1 2 | hset {b}h f v
   ${OPEN}
@@ -38,7 +38,7 @@ scene(
 );
 
 scene(
-  "ASKING holds for one request",
+  "ASKING applies to one request only",
   `
   ${OPEN}
   b: asking | set {b}1 x | get {b}1 | asking | get {b}1 | asking | asking | get {b}1 | get {b}1 | asking x | get {b}1
@@ -60,7 +60,7 @@ scene(
 );
 
 scene(
-  "EXEC over the keys of an open slot",
+  "transactions are routed by the keys of all their commands",
   `
   a: set {b}1 x | set {b}2 y
   ${OPEN}
@@ -77,7 +77,7 @@ scene(
 );
 
 scene(
-  "a multi that was queued before the slot is opened, and before it is closed",
+  "EXEC checks the routing again if the slot was opened or closed after MULTI",
   `
   a: set {b}1 x | multi | get {b}1 | get {b}2
   a2: multi | get {b}2
@@ -105,7 +105,7 @@ scene(
 );
 
 scene(
-  "states on one side only",
+  "requests are routed when only one node has opened the slot",
   `
   a: set {b}1 x
   a: cluster setslot 3300 migrating $B
@@ -123,7 +123,7 @@ scene(
 );
 
 scene(
-  "keys with odd hash tags, and no key at all",
+  "unusual hash tags, the empty key and requests without keys are routed as in Redis",
   `
   a: cluster keyslot {} | cluster keyslot '' | cluster keyslot {}b | cluster keyslot {b} | cluster keyslot a{b}c | cluster keyslot {b
   a: set a{b}c 1

@@ -25,7 +25,7 @@ const play = (name: string, script: string): void =>
   });
 
 play(
-  "keys that are named, here and gone",
+  "scripts are routed by whether their declared keys exist",
   `
   a: function load replace $library
   b: function load replace $library
@@ -45,7 +45,7 @@ play(
 );
 
 play(
-  "keys that are used without being named",
+  "undeclared keys are checked on each call",
   `
   a: function load replace $library
   b: function load replace $library

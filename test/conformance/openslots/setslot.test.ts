@@ -10,7 +10,7 @@ const STRANGER = "0123456789abcdef0123456789abcdef01234567";
 const SHOW = "cluster nodes | cluster slots | cluster shards | cluster info";
 
 scene(
-  "what SETSLOT refuses, and in which order",
+  "SETSLOT validates its arguments in the same order as Redis",
   ["a", "b", "ra", "rb"]
     .map(
       (who) => `
@@ -31,7 +31,7 @@ scene(
 );
 
 scene(
-  "opening and closing, with what the nodes tell",
+  "CLUSTER NODES, SLOTS, SHARDS and INFO reflect each step of a migration",
   `
   a: set {b}1 x
   b: cluster setslot 3300 importing $A | ${SHOW}
@@ -52,7 +52,7 @@ scene(
 );
 
 scene(
-  "NODE alone, without the slot being open",
+  "SETSLOT NODE works without MIGRATING or IMPORTING",
   `
   a: set {b}1 x | cluster setslot 3300 node $B | cluster setslot 3300 node $A
   b: cluster setslot 3300 node $A | cluster nodes
@@ -61,36 +61,33 @@ scene(
 `,
 );
 
-scene(
-  "the source keeps nothing of a slot it gives away, whichever end is closed first",
-  async (talk, ends) => {
-    await ends.open();
-    await talk.play(`
+scene("the source gives up the slot when it receives SETSLOT NODE before the target", async (talk, ends) => {
+  await ends.open();
+  await talk.play(`
   b: asking | set {b}1 x | asking | get {b}1
   a: cluster setslot 3300 node $B | cluster nodes | get {b}1
   b: get {b}1 | asking | get {b}1 | cluster nodes
   b: cluster setslot 3300 node $B | cluster nodes | get {b}1`);
-    await ends.untilAgreed();
-    await talk.play(`
+  await ends.untilAgreed();
+  await talk.play(`
   a: cluster nodes | cluster info
   ra: cluster nodes
   rb: cluster nodes | readonly | get {b}1`);
-  },
-);
+});
 
 const LEFT_OPEN = {
   reason:
-    "a slot that the bus takes away is no longer migrating: redis-server leaves the mark until SETSLOT clears it",
+    "slotmesh clears MIGRATING when the cluster bus reports a new owner; redis-server keeps it until SETSLOT clears it",
   leftOut: / \[3300->-\$B\]/g,
 };
 const KEPT = {
   reason:
-    "a master that is up to date keeps the keys of a slot that another claims, in sight: they may be the only ones",
+    "an up-to-date master keeps its keys of a slot that another node claims and marks the slot IMPORTING, because they may be the only copies",
   leftOut: / \[3300-<-\$B\]/g,
 };
 
 scene(
-  "the bus tells the source that its slot is taken",
+  "the source learns the new slot owner from the cluster bus",
   async (talk, ends) => {
     await ends.open();
     await talk.play(`b: cluster setslot 3300 node $B | cluster nodes`);
@@ -103,7 +100,7 @@ scene(
 );
 
 scene(
-  "the bus tells a source that holds keys still",
+  "the source learns the new slot owner from the cluster bus while it still has keys",
   async (talk, ends) => {
     await talk.play(`a: set {b}1 x | set {b}2 y`);
     await ends.open();
@@ -118,7 +115,7 @@ scene(
 );
 
 scene(
-  "in a transaction, as redis-cli mends a slot",
+  "slot commands work inside a transaction, as redis-cli --cluster fix sends them",
   `
   a: multi | cluster delslots 3300 | cluster addslots 3300 | cluster setslot 3300 stable | cluster bumpepoch | exec | cluster nodes
   a: multi | cluster delslots 3300 | cluster addslots 3300 | cluster setslot 3300 stable | cluster bumpepoch | exec
@@ -131,7 +128,7 @@ scene(
 );
 
 scene(
-  "slots that are open are deleted, added and flushed",
+  "DELSLOTS, ADDSLOTS and FLUSHSLOTS handle open slots",
   `
   a: set {b}1 x
   b: cluster setslot 3300 importing $A
@@ -147,7 +144,7 @@ scene(
 );
 
 scene(
-  "keys of a slot, counted and named",
+  "COUNTKEYSINSLOT and GETKEYSINSLOT validate their arguments and report the keys of an open slot",
   `
   a: mset {b}1 1 {b}2 2 {b}3 3 {b}4 4 {b}5 5
   b: cluster setslot 3300 importing $A
@@ -164,7 +161,7 @@ scene(
 `,
 );
 
-scene("as many names as are asked for, the same ones each time", async (talk, ends) => {
+scene("GETKEYSINSLOT returns the requested number of keys in a stable order", async (talk, ends) => {
   await talk.play(`a- mset ${Array.from({ length: 100 }, (_, i) => `{b}${i} x`).join(" ")}`);
   const link = ends.link("a");
   const name = async (count: number): Promise<string[]> =>
@@ -173,13 +170,13 @@ scene("as many names as are asked for, the same ones each time", async (talk, en
   talk.note(all.toSorted().join(" "));
   for (const count of [1, 10, 99, 100, 101]) {
     const some = await name(count);
-    talk.note(`${count}: ${some.length}, ${new Set(some).size} different`);
+    talk.note(`${count}: ${some.length}, ${new Set(some).size} distinct`);
     talk.note(String(some.every((key, i) => key === all[i])));
   }
 });
 
 scene(
-  "epochs are bumped",
+  "BUMPEPOCH replies as in Redis",
   `
   a: cluster bumpepoch | cluster bumpepoch
   b: cluster bumpepoch x | cluster nosuch

@@ -6,7 +6,7 @@ import { bothEnds } from "../harness/open-slots.ts";
 const scene = bothEnds(fileScope());
 
 scene(
-  "subscribing and publishing while the slot is open",
+  "SSUBSCRIBE and SPUBLISH are routed while the slot is open",
   `
   a1: ssubscribe {b}ch {b}ch2
   a- cluster setslot 3300 stable
@@ -31,7 +31,7 @@ scene(
 );
 
 scene(
-  "the slot leaves",
+  "subscribers on the source are unsubscribed when the slot changes owner",
   `
   a1: ssubscribe {b}ch
   a2: ssubscribe {b}ch2
@@ -52,7 +52,7 @@ scene(
 );
 
 scene(
-  "the slot is dropped by the source",
+  "subscribers are unsubscribed when DELSLOTS removes the slot",
   `
   a1: ssubscribe {b}ch
   a- cluster delslots 3300
@@ -66,12 +66,12 @@ scene(
 
 const TOLD_TO_LEAVE = {
   reason:
-    "a subscriber at the target is told to leave when the import is given up: redis-server keeps it, and it hears nothing",
+    "slotmesh unsubscribes a client on the target when the import is aborted; redis-server keeps the subscription, which receives no messages",
   leftOut: /^b1< .*sunsubscribe.*$|^b1< .*the end of b1.*$|^b< \*.*$/g,
 };
 
 scene(
-  "the import is given up by the target",
+  "the target aborts the import while it has a subscriber",
   `
   b- cluster setslot 3300 importing $A
   b1: asking

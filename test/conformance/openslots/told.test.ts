@@ -17,11 +17,11 @@ const AT = 4_000_000_000_000;
 /** Dumps `key` on the source and makes the payload available to scripts as `$name`. */
 async function dump(talk: Talk, ends: Ends, name: string, key: string): Promise<void> {
   const { value } = await ends.link("a").reply("DUMP", key);
-  if (value.kind !== "bulk") throw new Error(`${key} is not there`);
+  if (value.kind !== "bulk") throw new Error(`${key} does not exist`);
   talk.set(name, value.bytes);
 }
 
-scene("a key that is watched where it is not", async (talk, ends) => {
+scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (talk, ends) => {
   await talk.play(`a: set {b}1 x`);
   await dump(talk, ends, "p", "{b}1");
   await talk.play(`
@@ -42,7 +42,7 @@ scene("a key that is watched where it is not", async (talk, ends) => {
   b4: multi | ping | exec`);
 });
 
-scene("a key that is watched moves with MIGRATE", async (talk) => {
+scene("MIGRATE aborts transactions that watch the key", async (talk) => {
   await talk.play(`
   a: set {b}1 x | set {b}2 y
   a2: watch {b}1
@@ -61,7 +61,7 @@ scene("a key that is watched moves with MIGRATE", async (talk) => {
   a5: multi | ping | exec`);
 });
 
-scene("tracking at both ends", async (talk, ends) => {
+scene("the source and the target send invalidations to tracking clients", async (talk, ends) => {
   await talk.play(`
   a- hello 3
   b- hello 3
@@ -91,7 +91,7 @@ scene("tracking at both ends", async (talk, ends) => {
   b2? 1`);
 });
 
-scene("notifications at both ends", async (talk, ends) => {
+scene("the source and the target publish keyspace notifications", async (talk, ends) => {
   await talk.play(`
   a: config set notify-keyspace-events KEA
   b: config set notify-keyspace-events KEA
@@ -131,7 +131,7 @@ async function noteStreams(talk: Talk, { a, b }: Awaited<ReturnType<typeof liste
   }
 }
 
-scene("the replicas' streams of both ends", async (talk, ends) => {
+scene("the source and the target propagate the migration to their replicas", async (talk, ends) => {
   await talk.play(
     `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${AT} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
   );
@@ -162,7 +162,7 @@ scene("the replicas' streams of both ends", async (talk, ends) => {
   await hear();
 });
 
-scene("keys that expire while the slot is open", async (talk, ends) => {
+scene("keys expire while the slot is open", async (talk, ends) => {
   await talk.play(`
   a: debug set-active-expire 0 | mset {b}1 x {b}2 y {b}3 z
   b: debug set-active-expire 0

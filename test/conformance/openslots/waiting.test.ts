@@ -17,7 +17,7 @@ const WAITING = `
 const REFUSED = ["a1", "a2", "a3", "a4", "a5", "a6"].map((name) => `${name}? 1`).join("\n");
 
 scene(
-  "waiting at the source when the slot is closed",
+  "clients blocked on the source are redirected when the slot changes owner",
   `
   ${WAITING}
   ${OPEN}
@@ -28,17 +28,20 @@ scene(
 `,
 );
 
-scene("the slot is opened and a push comes to where the waiting are", async (talk: Talk) => {
-  await talk.play(`${WAITING} ${OPEN}
+scene(
+  "pushes to missing keys of an open slot do not serve clients blocked on the source",
+  async (talk: Talk) => {
+    await talk.play(`${WAITING} ${OPEN}
   a: rpush {b}l 1 | lpush {b}l 1 | zadd {b}z 1 m
   a: set {b}1 x | multi | rpush {b}l 1 | exec`);
-  await talk.waiting("a", 6);
-  await talk.play(CLOSE);
-  await talk.waiting("a", 0);
-  await talk.play(REFUSED);
-});
+    await talk.waiting("a", 6);
+    await talk.play(CLOSE);
+    await talk.waiting("a", 0);
+    await talk.play(REFUSED);
+  },
+);
 
-scene("waiting is refused at the source of an open slot where keys are missing", async (talk: Talk) => {
+scene("the source rejects blocking commands on missing keys of an open slot", async (talk: Talk) => {
   await talk.play(`
   a: rpush {b}full x y z
   ${OPEN}
@@ -47,12 +50,14 @@ scene("waiting is refused at the source of an open slot where keys are missing",
   b: blpop {b}l 0 | brpoplpush {b}l {b}m 0 | blpop {b}l {c}l 0`);
 });
 
-scene("waiting at the target after ASKING, and the key arrives there", async (talk: Talk, ends) => {
-  await talk.play(`a: rpush {b}l moved`);
-  const payload = await ends.link("a").reply("DUMP", "{b}l");
-  if (payload.value.kind !== "bulk") throw new Error("no payload");
-  talk.set("payload", payload.value.bytes);
-  await talk.play(`${OPEN}
+scene(
+  "a client blocked on the target after ASKING is served when its key is restored",
+  async (talk: Talk, ends) => {
+    await talk.play(`a: rpush {b}l moved`);
+    const payload = await ends.link("a").reply("DUMP", "{b}l");
+    if (payload.value.kind !== "bulk") throw new Error("DUMP returned no payload");
+    talk.set("payload", payload.value.bytes);
+    await talk.play(`${OPEN}
   b- asking
   b1- asking
   b1! blpop {b}l 0
@@ -63,14 +68,15 @@ scene("waiting at the target after ASKING, and the key arrives there", async (ta
   b1? 1
   b1: ping | get {b}1
   a: del {b}l`);
-  await talk.waiting("b", 1);
-  await talk.play(`${CLOSE}
+    await talk.waiting("b", 1);
+    await talk.play(`${CLOSE}
   b: rpush {b}m x
   b3? 1
   b: lrange {b}m 0 -1`);
-});
+  },
+);
 
-scene("waiting at the target, and the import is given up", async (talk: Talk) => {
+scene("a client blocked on the target is redirected when the import is aborted", async (talk: Talk) => {
   await talk.play(`${OPEN}
   b1- asking
   b1! blpop {b}l 0
@@ -79,17 +85,17 @@ scene("waiting at the target, and the import is given up", async (talk: Talk) =>
   b1: ping`);
 });
 
-scene("waiting at the source, and the slot is dropped", async (talk: Talk) => {
+scene("a blocked client gets an error when DELSLOTS removes its slot", async (talk: Talk) => {
   await talk.play(`
   a1! blpop {b}l 0
   a2! blpop {c}l {c}m 0
   a: cluster delslots 3300
   a1? 1
   a- cluster addslots 3300`);
-  await talk.waiting("a", 0).catch(() => talk.note("somebody waits on"));
+  await talk.waiting("a", 0).catch(() => talk.note("a client is still blocked"));
 });
 
-scene("waiting at the source with a time-out while the slot is open", async (talk: Talk) => {
+scene("a client blocked on the source times out while the slot is open", async (talk: Talk) => {
   await talk.play(`
   a1! blpop {b}l 1
   ${OPEN}
@@ -97,7 +103,7 @@ scene("waiting at the source with a time-out while the slot is open", async (tal
   a1: blpop {b}l 0.01`);
 });
 
-scene("a waiting client is let go by CLIENT UNBLOCK in an open slot", async (talk: Talk, ends) => {
+scene("CLIENT UNBLOCK unblocks a client of an open slot", async (talk: Talk, ends) => {
   const client = await talk.client("a1");
   talk.set("waiting", String(await client.ask("CLIENT", "ID")));
   await talk.play(`
@@ -109,7 +115,7 @@ scene("a waiting client is let go by CLIENT UNBLOCK in an open slot", async (tal
   await ends.untilAgreed();
 });
 
-scene("a transaction does not wait, and the key is elsewhere", async (talk: Talk) => {
+scene("blocking commands inside a transaction do not block on an open slot", async (talk: Talk) => {
   await talk.play(`
   a: rpush {b}full x
   ${OPEN}

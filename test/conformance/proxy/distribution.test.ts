@@ -29,7 +29,7 @@ const SERVERS: readonly ((places: readonly string[]) => readonly string[])[] = [
 ];
 
 test.skipIf(!hasNutcracker).each(HASH_NAMES)(
-  "%s puts keys where Twemproxy does",
+  "the %s hash maps keys to the same shards as Twemproxy",
   async (hash) => {
     const ports = await freePorts(3);
     const places = [...ports.map((port) => `127.0.0.1:${port}`), join(tempDir(scope), "shard.sock")];
@@ -65,7 +65,7 @@ test.skipIf(!hasNutcracker).each(HASH_NAMES)(
   120_000,
 );
 
-test("random uses all shards", () => {
+test("the random distribution uses all shards", () => {
   const shards = ["a", "b", "c"].map((name) => ({ name, weight: 1 }));
   let n = 0;
   const spread = { distribution: DISTRIBUTIONS[2], hash: "md5", hashTag: "" } as const;

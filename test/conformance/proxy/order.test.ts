@@ -44,7 +44,7 @@ async function whileSlow(...acts: readonly (() => unknown)[]): Promise<void> {
   }
 }
 
-test("a client that leaves takes nothing from a list any more", async () => {
+test("a queued BLPOP does not pop an element after its client has disconnected", async () => {
   const direct = await shards[1]!.connect();
   const client = await proxy.connect();
   await whileSlow(() => {
@@ -56,10 +56,10 @@ test("a client that leaves takes nothing from a list any more", async () => {
   await direct.ask("RPUSH", `{${keys[1]}}list`, "precious");
   expect(await direct.ask("LLEN", `{${keys[1]}}list`)).toBe(1);
   const isAlone = async (): Promise<boolean> => !(await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
-  await eventually(isAlone, 5000, "no connection waits for it");
+  await eventually(isAlone, 5000, "no connection is blocked in BLPOP");
 });
 
-test("no message comes before the answers to what was asked earlier, or before the confirmation", async () => {
+test("a Pub/Sub message does not overtake earlier replies or the SUBSCRIBE confirmation", async () => {
   const channel = keys[1]!;
   const [early, late, speaker] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
   await early.reply("SUBSCRIBE", channel);
@@ -73,7 +73,7 @@ test("no message comes before the answers to what was asked earlier, or before t
   expect(heard()).toMatch(/^\$1\\r\\n1\\r\\n\*3\\r\\n\$9\\r\\nsubscribe/);
 });
 
-test("a watch that was lost while EXEC waited is as good as a change", async () => {
+test("EXEC aborts if the connection that carries its WATCH is lost while EXEC is queued", async () => {
   const [client, other, direct] = await Promise.all([proxy.connect(), proxy.connect(), shards[1]!.connect()]);
   await client.ok("WATCH", keys[1]!);
   const [, id] = /id=(\d+)[^\n]* cmd=watch/.exec(await direct.text("CLIENT", "LIST")) ?? [];
@@ -87,7 +87,7 @@ test("a watch that was lost while EXEC waited is as good as a change", async () 
   expect(await other.ask("GET", keys[1]!)).toBe("other's");
 });
 
-test.each(["HELLO 3", "SELECT 0", "RESET"])("%s overtakes no write", async (request) => {
+test.each(["HELLO 3", "SELECT 0", "RESET"])("%s does not overtake an earlier write", async (request) => {
   const client = await proxy.connect();
   const value = "x".repeat(8_000_000);
   const replies = await client.pipeline([["SET", keys[0]!, value], request.split(" "), ["STRLEN", keys[0]!]]);
@@ -95,7 +95,7 @@ test.each(["HELLO 3", "SELECT 0", "RESET"])("%s overtakes no write", async (requ
   await client.ok("SET", keys[0]!, 1);
 });
 
-test("nothing is written where the database is refused", async () => {
+test("nothing is written if the shard rejects the configured database", async () => {
   const wrong = await startProxy(scope, { redis_db: 20, servers: serverLines(shards) });
   const client = await wrong.connect();
   expect(printable((await client.reply("SET", "wrong", 1)).raw)).toBe("-ERR DB index is out of range\\r\\n");
@@ -103,24 +103,24 @@ test("nothing is written where the database is refused", async () => {
   expect(held).toEqual([0, 0]);
 });
 
-test("all that was sent before the client ended its half happens", async () => {
+test("all requests sent before a half-close are executed", async () => {
   const client = await Client.open(proxy.port);
   client.write(`DEL count\r\n${"INCR count\r\n".repeat(5000)}WATCH count\r\nMULTI\r\nINCR count\r\nEXEC\r\n`);
   client.finish();
   expect((await client.untilClosed()).toString()).toEndWith("+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:5001\r\n");
 });
 
-test("a client that waits, and has sent megabytes behind that, is missed when it leaves", async () => {
+test("the proxy detects the disconnect of a blocked client that has megabytes of pipelined requests", async () => {
   const direct = await shards[1]!.connect();
   const client = await proxy.connect();
   client.write(`BLPOP {${keys[1]}}queue 0\r\n${`SET filler ${"x".repeat(1000)}\r\n`.repeat(3000)}`);
   const isWaiting = async (): Promise<boolean> => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
-  await eventually(isWaiting, 5000, "it waits");
+  await eventually(isWaiting, 5000, "the client is blocked");
   client.close();
-  await eventually(async () => !(await isWaiting()), 5000, "it waits no more");
+  await eventually(async () => !(await isWaiting()), 5000, "the client is no longer blocked");
 });
 
-test("a subscriber hears a message once, also after its shard was lost", async () => {
+test("a subscriber receives each message once after the proxy reconnects to its shard", async () => {
   const [listener, other, speaker, direct] = await Promise.all([
     proxy.connect(),
     proxy.connect(),
@@ -132,12 +132,12 @@ test("a subscriber hears a message once, also after its shard was lost", async (
   await direct.ask("CLIENT", "KILL", "TYPE", "pubsub");
   await other.reply("SUBSCRIBE", channel);
   const isHeard = async (): Promise<boolean> => (await speaker.ask("PUBLISH", channel, "test")) === 1;
-  await eventually(isHeard, 5000, "the proxy is subscribed again, once");
+  await eventually(isHeard, 5000, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear
   expect(await speaker.ask("PUBLISH", channel, "last")).toBe(1);
 });
 
-test("a client that sends no more gets its answers; one that has said QUIT asks for nothing", async () => {
+test("a half-closed client receives its replies, and requests after QUIT are ignored", async () => {
   const client = await Client.open(proxy.port);
   client.write(`GET ${keys[0]}\r\nGET ${keys[1]}\r\n`.repeat(20));
   client.finish();
@@ -148,7 +148,7 @@ test("a client that sends no more gets its answers; one that has said QUIT asks 
   expect(await (await proxy.connect()).ask("EXISTS", "after-quit")).toBe(0);
 });
 
-test("no more clients are served than client_connections says", async () => {
+test("client_connections limits the number of clients", async () => {
   const narrow = await startProxy(scope, {
     client_connections: 3,
     servers: serverLines([await startRedis(scope)]),

@@ -33,7 +33,7 @@ async function scanned(
   return found;
 }
 
-test("servers are added and put in another order", async () => {
+test("SCAN returns all keys when servers are added and reordered", async () => {
   const servers = await Promise.all([0, 1, 2, 3, 4].map(() => startRedis(scope)));
   const lines = serverLines(servers);
   const proxy = await startProxy(scope, { servers: lines.slice(2, 4) });
@@ -44,12 +44,16 @@ test("servers are added and put in another order", async () => {
     const text = readFileSync(proxy.file, "utf8").replace(/servers:[^]*/, "servers:\n");
     const changed = [4, 3, 0, 2, 1].map((i) => `   - ${lines[i]}\n`);
     writeFileSync(proxy.file, text + changed.join(""));
-    await eventually(async () => (await client.text("INFO")).includes("shard4:"), 5000, "it is taken up");
+    await eventually(
+      async () => (await client.text("INFO")).includes("shard4:"),
+      5000,
+      "the proxy has reloaded its configuration",
+    );
   });
   expect([...found].toSorted()).toEqual(KEYS.toSorted());
 });
 
-test("slots of a cluster move to a master that was walked before, the last of them only half", async () => {
+test("SCAN returns all keys when slots migrate to a master that was already scanned, one of them only partly", async () => {
   const { servers, nodes } = await startCluster(scope, { redis: 2, ours: 1 }, 0);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
   const client = await proxy.connect();
@@ -81,11 +85,7 @@ test("slots of a cluster move to a master that was walked before, the last of th
   // has only just learned all owners, so wait until that second is over.
   const begins = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
   const isListing = (cursor: bigint): boolean => ((cursor >> 14n) & 1n) === 1n;
-  await eventually(
-    async () => !isListing(BigInt(await begins())),
-    5000,
-    "all slots have stayed where they are",
-  );
+  await eventually(async () => !isListing(BigInt(await begins())), 5000, "no slot counts as recently moved");
   let moves = 0;
   let listed = 0;
   const found = await scanned(

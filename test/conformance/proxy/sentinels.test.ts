@@ -8,7 +8,7 @@ import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 
-test("a pool names the password of its sentinels, and a user", async () => {
+test("the proxy authenticates to Sentinels with sentinel_auth and sentinel_user", async () => {
   const master = await startRedis(scope);
   const lines = [`sentinel monitor ${MASTER} 127.0.0.1 ${master.port} 1`, "user reader on >other &* +@all"];
   const sentinel = await startSentinel(scope, "redis", lines, { password: "secret" });
@@ -20,5 +20,5 @@ test("a pool names the password of its sentinels, and a user", async () => {
   await (await byPassword.connect()).ok("SET", "key", "value");
   expect(await (await byName.connect()).ask("GET", "key")).toBe("value");
   writeFileSync(byName.file, readFileSync(byName.file, "utf8").replace("other", "wrong"));
-  await byName.child.waitForOutput(`Sentinel ${sentinel.address} is of no use: WRONGPASS`);
+  await byName.child.waitForOutput(`Cannot use sentinel ${sentinel.address}: WRONGPASS`);
 });

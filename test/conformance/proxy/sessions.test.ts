@@ -72,7 +72,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     a: MULTI
     a: DISCARD
     b: GET k`,
-  "databases and names": `
+  "SELECT, AUTH, HELLO and client names": `
     a: SELECT 2
     a: SET d 1
     a: DBSIZE
@@ -92,14 +92,14 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     a: HELLO 2 NOPE
     a: RESET
     a: PING`,
-  "lists that are waited for": `
+  "blocking list commands": `
     a: BLPOP nokey 0.05
     b: RPUSH list 1 2 3
     a: BLPOP list 0
     a: BRPOPLPUSH list list 1
     a: LRANGE list 0 -1
     a: BLPOP list x`,
-  "clients that are listed and closed": `
+  "CLIENT LIST and CLIENT KILL arguments": `
     a: CLIENT LIST x
     a: CLIENT LIST TYPE
     a: CLIENT LIST TYPE x
@@ -123,7 +123,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     a: MULTI
     a: EXEC x
     a: EXEC`,
-  "scripts, and a key of any shard": `
+  "scripts and RANDOMKEY across shards": `
     a: SCRIPT LOAD return
     a: SCRIPT EXISTS 63143b6f8007b98c53ca2149822777b3566f9241 x
     a: EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 1 a
@@ -141,7 +141,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     a: RANDOMKEY x`,
 };
 
-test.each(Object.keys(SCENARIOS))("%s", async (name) => {
+test.each(Object.keys(SCENARIOS))("the proxy replies like redis-server: %s", async (name) => {
   const lines = SCENARIOS[name]!.trim().split("\n");
   for (const protocol of [2, 3] as const) {
     const [theirs, ours] = await Promise.all(
@@ -151,7 +151,7 @@ test.each(Object.keys(SCENARIOS))("%s", async (name) => {
   }
 });
 
-test("a password is asked for", async () => {
+test("the proxy requires authentication like redis-server", async () => {
   const [alone, shard] = await Promise.all([0, 1].map(() => startRedis(scope, {}, { password: "secret" })));
   const guarded = await startProxy(scope, { redis_auth: "secret", servers: serverLines([shard!]) });
   const lines = `
@@ -184,7 +184,7 @@ test("a password is asked for", async () => {
   expect(ours!).toEqual(theirs!);
 });
 
-test.each([2, 3] as const)("messages, RESP%d", async (protocol) => {
+test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RESP%d", async (protocol) => {
   const [theirs, ours] = await Promise.all(
     [judge.port, proxy.port].map(async (port) => {
       const [listener, speaker] = await Promise.all([Client.open(port, { protocol }), Client.open(port)]);
@@ -193,7 +193,7 @@ test.each([2, 3] as const)("messages, RESP%d", async (protocol) => {
       const heard = (): string => printable(listener.received.subarray(before), 10_000);
       const say = async (channel: string): Promise<void> => {
         await speaker.reply("PUBLISH", channel, `to ${channel}`);
-        await eventually(() => heard().includes(`to ${channel}`), 5000, "the message comes");
+        await eventually(() => heard().includes(`to ${channel}`), 5000, "the message arrives");
       };
       const tell = async (words: string, end: string): Promise<void> => {
         const from = heard().length;
@@ -217,7 +217,7 @@ test.each([2, 3] as const)("messages, RESP%d", async (protocol) => {
   expect(ours!).toBe(theirs!);
 });
 
-test("CLIENT LIST shows those it is asked for, and CLIENT KILL ends them", async () => {
+test("CLIENT LIST filters clients, and CLIENT KILL disconnects them", async () => {
   for (const port of [judge.port, proxy.port]) {
     const [me, other, listener] = await Promise.all([0, 1, 2].map(() => Client.open(port)));
     scope.defer(() => void [me, other, listener].map((client) => client?.close()));

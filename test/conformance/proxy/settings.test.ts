@@ -29,7 +29,7 @@ async function both(settings: PoolSettings): Promise<number[]> {
   return [ours.port, ...ports];
 }
 
-test("clients and shards may be on unix sockets", async () => {
+test("clients and shards can use Unix sockets", async () => {
   const dir = tempDir(scope);
   const shards = await Promise.all(
     [0, 1].map((i) => startRedis(scope, { unixsocket: join(dir, `${i}.sock`) })),
@@ -53,7 +53,7 @@ test("clients and shards may be on unix sockets", async () => {
   await eventually(
     async () => (await client.ask("PUBLISH", "channel", "message")) === 1,
     5000,
-    "it is heard",
+    "the message reaches the subscriber",
   );
   // A killed proxy leaves its socket file behind. The next proxy must start anyway.
   await proxy.child.stop("SIGKILL");
@@ -64,7 +64,7 @@ test("clients and shards may be on unix sockets", async () => {
 });
 
 test.each(["ketama", "modula"])(
-  "a shard that is gone is ejected, its keys go where Twemproxy puts them, and come back (%s)",
+  "a failed shard is ejected, and its keys are rerouted as in Twemproxy until it returns (%s)",
   async (distribution) => {
     const ports = await freePorts(3);
     const stops = await Promise.all(ports.map((port, i) => startShard(scope, port, i)));
@@ -91,18 +91,18 @@ test.each(["ketama", "modula"])(
         return same.every((other) => Bun.deepEquals(other, ours)) && !ours!.some(Number.isNaN) && ours;
       },
       10_000,
-      "all put its keys to the same others",
+      "all proxies reroute the keys of the ejected shard to the same shards",
     );
     expect(new Set(without)).toEqual(new Set([0, 1]));
     await startShard(scope, ports[2]!, 2);
     const areBack = async (): Promise<boolean> =>
       (await places()).slice(1).every((other) => Bun.deepEquals(other, before));
-    await eventually(areBack, 10_000, "it has its keys again");
+    await eventually(areBack, 10_000, "the keys are routed to the restarted shard again");
     expect(await shardsOf(patient, keys)).toEqual(without);
   },
 );
 
-test("channels of an ejected shard are heard elsewhere meanwhile", async () => {
+test("channels of an ejected shard move to another shard", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, {
     auto_eject_hosts: true,
@@ -116,10 +116,14 @@ test("channels of an ejected shard are heard elsewhere meanwhile", async () => {
     Promise.all(channels.map((channel) => speaker.ask("PUBLISH", channel, "message")));
   expect(new Set(await reached())).toEqual(new Set([1]));
   await shards[0]!.stop("SIGKILL");
-  await eventually(async () => (await reached()).every((count) => count === 1), 5000, "all are heard");
+  await eventually(
+    async () => (await reached()).every((count) => count === 1),
+    5000,
+    "every channel reaches the subscriber",
+  );
 });
 
-test("a client's requests keep their order however many server_connections there are", async () => {
+test("a client's requests stay in order with multiple server_connections", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { server_connections: 3, servers: serverLines(shards) });
   const clients = await Promise.all(Array.from({ length: 6 }, () => proxy.connect()));
@@ -143,7 +147,7 @@ test("a client's requests keep their order however many server_connections there
 });
 
 test.each(SOCKET_RUNTIMES)(
-  "under %s a client that reads nothing is sent away before it fills the memory, and others go on",
+  "under %s, client_output_limit disconnects a client that does not read, and other clients are still served",
   async (runtime) => {
     const shard = await startRedis(scope);
     const proxy = await startProxy(
@@ -159,7 +163,9 @@ test.each(SOCKET_RUNTIMES)(
     greedy.pause();
     greedy.write("GET large\r\n".repeat(250));
     await Promise.all([
-      proxy.child.waitForOutput(/Client \d+ at 127.0.0.1:\d+ has left \d+ bytes unread and is sent away/),
+      proxy.child.waitForOutput(
+        /Closing client \d+ at 127.0.0.1:\d+: output buffer limit exceeded with \d+ unread bytes/,
+      ),
       (async () => {
         for (let i = 0; i < 100; i++) expect(await other.ask("GET", "small")).toBe("1");
       })(),
@@ -170,7 +176,7 @@ test.each(SOCKET_RUNTIMES)(
   },
 );
 
-test("redis_auth is asked of clients as redis-server asks, and said to shards that want it", async () => {
+test("redis_auth is required from clients as in redis-server, and is sent to shards that need it", async () => {
   const requirepass = "pass word";
   const [judge, ...shards] = await Promise.all([
     startRedis(scope, { requirepass }, { password: requirepass }),
@@ -225,12 +231,16 @@ test("redis_auth is asked of clients as redis-server asks, and said to shards th
   scope.defer(() => void [listener, speaker].map((client) => client!.close()));
   for (const key of KEYS.slice(0, 10)) {
     expect(printable((await listener!.reply("SUBSCRIBE", key)).raw)).toStartWith("*3");
-    await eventually(async () => (await speaker!.ask("PUBLISH", key, "")) === 1, 5000, "it is heard");
+    await eventually(
+      async () => (await speaker!.ask("PUBLISH", key, "")) === 1,
+      5000,
+      "the message reaches the subscriber",
+    );
     await listener!.read();
   }
 });
 
-test("timeout is for connections too, and preconnect makes them before clients come", async () => {
+test("timeout also applies to connecting, and preconnect connects to shards at startup", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope, { "tcp-backlog": 1 })));
   const watchers = await Promise.all(shards.map((shard) => shard.connect()));
   const hasClients = (): Promise<boolean[]> =>
@@ -239,7 +249,11 @@ test("timeout is for connections too, and preconnect makes them before clients c
   const proxy = await startProxy(scope, { timeout: 300, servers });
   expect(await hasClients()).toEqual([true, false]); // the proxy has sent COMMAND to the first shard
   await startProxy(scope, { preconnect: true, servers });
-  await eventually(async () => !(await hasClients()).includes(false), 5000, "each has a connection");
+  await eventually(
+    async () => !(await hasClients()).includes(false),
+    5000,
+    "every shard has a connection from the proxy",
+  );
   const { pid } = shards[1]!.child;
   process.kill(pid, "SIGSTOP");
   // Overfill the accept queue, so that the next connection attempt hangs instead of being refused.
@@ -250,22 +264,22 @@ test("timeout is for connections too, and preconnect makes them before clients c
   await eventually(
     () => knockers.filter(({ connecting }) => !connecting).length >= 2,
     5000,
-    "the queue is full",
+    "the accept queue is full",
   );
   const client = await proxy.connect();
   const reply = await client.reply("DEL", ...KEYS);
   process.kill(pid, "SIGCONT");
-  expect(printable(reply.raw)).toMatch(/shard-1 at .*: no connection to .* within 300 ms/);
+  expect(printable(reply.raw)).toMatch(/shard-1 at .*: connection to .* timed out after 300 ms/);
 });
 
-test("a shard with another password says so", async () => {
+test("the error reply names the shard that rejects the password", async () => {
   const shard = await startRedis(scope, { requirepass: "other" }, { password: "other" });
   const proxy = await startProxy(scope, { redis_auth: "secret", servers: serverLines([shard]) });
   const client = await proxy.connect({ password: "secret" });
   expect(await client.ask("SET", "key", 1)).toMatch(/^-ERR shard shard-0 at .*: WRONGPASS/);
 });
 
-test.skipIf(Bun.which("ss") === null)("backlog and tcpkeepalive reach the system", async () => {
+test.skipIf(Bun.which("ss") === null)("backlog and tcpkeepalive are applied to the sockets", async () => {
   const servers = serverLines([await startRedis(scope)]);
   const seen = async (port: number): Promise<string[]> => {
     const client = await Client.open(port);
@@ -275,15 +289,15 @@ test.skipIf(Bun.which("ss") === null)("backlog and tcpkeepalive reach the system
     const connected = await run(["ss", "-tnoH", `sport = :${port}`]);
     return [
       listening.output.split(/\s+/)[2]!,
-      connected.output.includes("keepalive") ? "asks" : "does not ask",
+      connected.output.includes("keepalive") ? "asks" : "no keepalive",
     ];
   };
-  for (const port of await both({ servers })) expect(await seen(port)).toEqual(["512", "does not ask"]);
+  for (const port of await both({ servers })) expect(await seen(port)).toEqual(["512", "no keepalive"]);
   for (const port of await both({ backlog: 33, tcpkeepalive: true, servers }))
     expect(await seen(port)).toEqual(["33", "asks"]);
 });
 
-test("a database is chosen when all shards have it, and one that hangs is not waited for", async () => {
+test("SELECT requires the database on all shards, but does not wait for a stalled shard", async () => {
   const shards = await Promise.all([16, 16, 4].map((databases) => startRedis(scope, { databases })));
   const proxy = await startProxy(scope, { servers: serverLines(shards) });
   const client = await proxy.connect();
@@ -295,7 +309,7 @@ test("a database is chosen when all shards have it, and one that hangs is not wa
   process.kill(pid, "SIGCONT");
 });
 
-test.skipIf(Bun.which("ss") === null)("the system asks after shards that say nothing", async () => {
+test.skipIf(Bun.which("ss") === null)("connections to shards use TCP keepalive", async () => {
   const shard = await startRedis(scope);
   const proxy = await startProxy(scope, { servers: serverLines([shard]) });
   const [client, listener] = await Promise.all([proxy.connect(), proxy.connect()]);
@@ -307,7 +321,7 @@ test.skipIf(Bun.which("ss") === null)("the system asks after shards that say not
   for (const line of lines) expect(line).toContain("timer:(keepalive");
 });
 
-test.skipIf(TESTED_RUNTIME !== "bun")("with reuseport two proxies have one port", async () => {
+test.skipIf(TESTED_RUNTIME !== "bun")("reuseport lets two proxies share a port", async () => {
   const servers = serverLines([await startRedis(scope)]);
   const { port } = await startProxy(scope, { reuseport: true, servers });
   const listen = `127.0.0.1:${port}`;

@@ -27,7 +27,7 @@ const flat = (numbers: Numbers, path = ""): (readonly [string, number | string])
   );
 
 test.skipIf(!hasNutcracker)(
-  "all that Twemproxy tells, and as truly",
+  "stats_port reports the same fields and values as Twemproxy",
   async () => {
     const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
     const statsPort = await freePort();
@@ -76,7 +76,7 @@ test.skipIf(!hasNutcracker)(
         return last[0]!.some((line) => line.startsWith(expected)) && last[0]!.join() === last[1]!.join();
       };
       await eventually(isSo, 5000).catch(() => {
-        throw new Error(`${expected}: ${last.join("; ours: ")}`);
+        throw new Error(`${expected}: ${last.join("; slotmesh: ")}`);
       });
     };
     const clients = await Promise.all(proxies.map(({ port }) => Client.open(port)));

@@ -101,18 +101,21 @@ test.each([
   ["three servers", 3],
   ["a cluster", 2],
   ["a cluster", 3],
-] as const)("random streams, %s, RESP%d", async (behind, protocol) => {
-  await seeded(async (random) => {
-    const clients: Client[] = [
-      await judge.connect({ protocol }),
-      await proxies[behind]!.connect({ protocol }),
-    ];
-    for (const client of clients) await client.ok("FLUSHALL");
-    for (let batch = 0; batch < 60; batch++) {
-      const all = Array.from({ length: 50 }, () => requests(random)).flat();
-      const replies = await Promise.all(clients.map((client) => client.pipeline(all)));
-      for (const [i, words] of all.entries())
-        expect(printable(replies[1]![i]!.raw), printRequest(words)).toBe(printable(replies[0]![i]!.raw));
-    }
-  });
-});
+] as const)(
+  "random requests get the same replies as from one redis-server: %s, RESP%d",
+  async (behind, protocol) => {
+    await seeded(async (random) => {
+      const clients: Client[] = [
+        await judge.connect({ protocol }),
+        await proxies[behind]!.connect({ protocol }),
+      ];
+      for (const client of clients) await client.ok("FLUSHALL");
+      for (let batch = 0; batch < 60; batch++) {
+        const all = Array.from({ length: 50 }, () => requests(random)).flat();
+        const replies = await Promise.all(clients.map((client) => client.pipeline(all)));
+        for (const [i, words] of all.entries())
+          expect(printable(replies[1]![i]!.raw), printRequest(words)).toBe(printable(replies[0]![i]!.raw));
+      }
+    });
+  },
+);

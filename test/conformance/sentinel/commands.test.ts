@@ -32,7 +32,7 @@ beforeAll(async () => {
           "$8\\r\\nsentinel\\r\\n",
         ),
       20_000,
-      "the sentinels are linked",
+      "the sentinels have discovered each other",
     );
   }
 });
@@ -94,19 +94,19 @@ const requests = REQUESTS.split(/[|\n]/)
   .filter(Boolean)
   .map((line) => line.split(/\s+/).map((word) => (word === "''" ? "" : word)));
 
-test("step by step the same answers", async () => {
+test("every request gets the same reply as from Redis Sentinel", async () => {
   for (const request of requests) await expectSame(...request);
 }, 60_000);
 
 describe("the command table", () => {
-  test("has all that redis-sentinel has but ACL, described alike", async () => {
+  test("has every Redis Sentinel command except ACL, with the same metadata", async () => {
     const real = await sentinels[0]!.connect({ protocol: 3 });
     const namesOf = (commands: readonly { readonly name: string }[]): string[] =>
       commands.map(({ name }) => name).toSorted();
     const families = await redisFamilies(real);
     const theirs = families.flatMap(({ rows }) => rows).filter(({ name }) => name !== "acl");
     const ours = sentinelTable(() => {
-      throw new Error("nothing is run");
+      throw new Error("this test must not execute commands");
     }).commands.map(({ command }) => command);
     // Redis Sentinel 7.0 accepts QUIT but does not list it in its command table.
     expect(namesOf(ours.filter(({ name }) => name !== "quit"))).toEqual(namesOf(theirs));
@@ -131,7 +131,7 @@ describe("the command table", () => {
   });
 });
 
-test("INFO has the sections and the fields of a sentinel", async () => {
+test("INFO has the same sections and Sentinel fields as in Redis Sentinel", async () => {
   const fields = await Promise.all(
     clients.map(async (client) => String(plain((await client.reply("INFO", "sentinel")).value))),
   );

@@ -122,7 +122,7 @@ export class Runner {
       await this.#renew();
     }
     if (this.faults.length === before)
-      this.faults.push(`${scripts.map(({ name }) => name).join("; ")}, only together: ${together}`);
+      this.faults.push(`${scripts.map(({ name }) => name).join("; ")}, fail only as a batch: ${together}`);
     await this.#renew();
   }
 
@@ -194,7 +194,7 @@ function partingOf(
     const [a, b] = [theirs[i], ours[i]];
     if (a === undefined || b === undefined) {
       const who = a === undefined ? "theirs" : "ours";
-      return `${who} did not answer\n${recent(requests, i)}`;
+      return `${who} did not reply\n${recent(requests, i)}`;
     }
     const why = (request.compare ?? sameBytes)(a, b);
     if (why === undefined || intended(request, a, b, "alone") !== undefined) continue;

@@ -17,7 +17,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     await client.ping();
   });
 
-  test("rate-limiter-flexible refuses who has used up his points, and tells for how long", async () => {
+  test("rate-limiter-flexible rejects a user who has no points left and reports the time to wait", async () => {
     const limiter = new RateLimiterRedis({
       storeClient: client,
       keyPrefix: "api",
@@ -38,7 +38,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     expect(await limiter.get("bob")).toBeNull();
   });
 
-  test("rate-limiter-flexible over node-redis, with a second limit for bursts", async () => {
+  test("rate-limiter-flexible works over node-redis with a second limit for bursts", async () => {
     const storeClient = await nodeRedis(scope, place);
     const limits = (keyPrefix: string, points: number) =>
       new RateLimiterRedis({ storeClient, useRedisPackage: true, keyPrefix, points, duration: 1000 });
@@ -52,7 +52,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     expect((await Promise.all(tries)).filter(Boolean).length).toBe(5);
   });
 
-  test("redlock: one holder at a time, who may stay longer, and none can free another's lock", async () => {
+  test("a redlock lock is exclusive, can be extended, and can be released only by its owner", async () => {
     const redlock = new Redlock([client], { retryCount: 0 });
     const patient = new Redlock([client], { retryCount: -1, retryDelay: 10 });
     const lock = await redlock.lock("{order}:17", 60_000);

@@ -60,7 +60,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     }
   };
 
-  test("ioredis defineCommand, before and after SCRIPT FLUSH", async () => {
+  test("ioredis defineCommand works before and after SCRIPT FLUSH", async () => {
     expect(await client.addUpTo("seats", 3, 5)).toBe(3);
     expect(await client.addUpTo("seats", 1, 5)).toBe(4);
     await everywhere("SCRIPT", "FLUSH");
@@ -71,7 +71,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     );
   });
 
-  test("node-redis defineScript and a library of functions, before and after a flush", async () => {
+  test("node-redis scripts and functions work before and after SCRIPT FLUSH", async () => {
     const code = `#!lua name=limits
 redis.register_function('add_up_to', function(KEYS, ARGV) ${ADD_UP_TO} end)`;
     const options = {
@@ -98,7 +98,7 @@ redis.register_function('add_up_to', function(KEYS, ARGV) ${ADD_UP_TO} end)`;
 describe("on a cluster", () => {
   const scope = fileScope();
 
-  test("ioredis defineCommand at masters that have just taken over", async () => {
+  test("ioredis defineCommand works on newly promoted masters", async () => {
     const place = await startThreeMasters(scope);
     const client = withAddUpTo(ioredis(scope, place));
     const keys = Array.from({ length: 20 }, (_, n) => `key:${n}`);

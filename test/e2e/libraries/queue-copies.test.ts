@@ -17,7 +17,7 @@ async function digest(server: Server): Promise<string> {
   return text;
 }
 
-test("a queue is the same on a replica, and after a restart", async () => {
+test("a queue is identical on a replica and after a restart from the AOF", async () => {
   const flags = { "cluster-enabled": "no", appendonly: "yes" };
   const dir = tempDir(scope);
   const server = await startSlotmesh(scope, flags, { dir });
@@ -39,11 +39,15 @@ test("a queue is the same on a replica, and after a restart", async () => {
   const worker = queues.work("orders", prepare, rare);
   const ended = async (): Promise<boolean> =>
     (await queue.getJobCountByTypes("completed", "failed")) === 201 && (await queue.getFailedCount()) > 0;
-  await eventually(ended, 20_000, "all jobs have ended");
+  await eventually(ended, 20_000, "all jobs have completed or failed");
   await worker.close();
   await queues.close();
   const written = await digest(server);
-  await eventually(async () => (await digest(replica)) === written, 10_000, "the replica holds the same");
+  await eventually(
+    async () => (await digest(replica)) === written,
+    10_000,
+    "the replica has the same digest",
+  );
   await server.stop();
   expect(await digest(await startSlotmesh(scope, flags, { dir }))).toBe(written);
 });

@@ -21,7 +21,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
   });
   afterEach(() => queues.close());
 
-  test("a delayed job does not run before its time, unless it is promoted", async () => {
+  test("a delayed job does not run early unless it is promoted", async () => {
     const queue = queues.open("delayed");
     const events = await queues.listen("delayed");
     queues.work("delayed", async () => "ran");
@@ -36,7 +36,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect(processedOn! - timestamp).toBeGreaterThanOrEqual(300);
   });
 
-  test("a job that fails is tried again, each time after a longer while, and then is failed", async () => {
+  test("a failing job is retried with exponential backoff until it runs out of attempts", async () => {
     const queue = queues.open("retried");
     const events = await queues.listen("retried");
     const startsMs: number[] = [];
@@ -51,7 +51,11 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect(await flaky.waitUntilFinished(events)).toBe(2);
     expect(startsMs[1]! - startsMs[0]!).toBeGreaterThanOrEqual(100);
     expect(startsMs[2]! - startsMs[1]!).toBeGreaterThanOrEqual(200);
-    await eventually(async () => (await queue.getFailedCount()) === 1, 10_000, "the other has failed");
+    await eventually(
+      async () => (await queue.getFailedCount()) === 1,
+      10_000,
+      "the job that always throws has failed",
+    );
     expect(await queue.getJob(hopeless.id!)).toMatchObject({ failedReason: "attempt 2", attemptsMade: 2 });
   });
 
@@ -61,7 +65,11 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     await queue.addBulk(Array.from({ length: 5 }, (_, n) => ({ name: `${n}`, data: {} })));
     for (const completed of [2, 4]) {
       const worker = queues.work("limited", async () => "done", { limiter, concurrency: 5 });
-      await eventually(async () => (await queue.getCompletedCount()) === completed, 10_000, "two more ran");
+      await eventually(
+        async () => (await queue.getCompletedCount()) === completed,
+        10_000,
+        "two more jobs have completed",
+      );
       expect(await queue.getRateLimitTtl()).toBeWithin(1, 3_600_001);
       await worker.close();
       expect(await queue.getJobCounts("completed", "waiting")).toEqual({ completed, waiting: 5 - completed });
@@ -69,7 +77,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     }
   });
 
-  test("a scheduler adds its job again and again until it is removed", async () => {
+  test("a scheduler adds its job repeatedly until it is removed", async () => {
     const queue = queues.open("scheduled");
     const ran: unknown[] = [];
     queues.work("scheduled", async ({ data }) => void ran.push(data));
@@ -79,7 +87,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
       { pattern: "0 0 3 * * *", tz: "Europe/Vienna" },
       { name: "report" },
     );
-    await eventually(() => ran.length >= 3, 10_000, "it has ticked three times");
+    await eventually(() => ran.length >= 3, 10_000, "the scheduled job has run three times");
     expect(ran[0]).toEqual({ of: "the clock" });
     const schedulers = await queue.getJobSchedulers();
     expect(schedulers.map(({ key }) => key).toSorted()).toEqual(["nightly", "tick"]);
@@ -89,7 +97,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect((await queue.getDelayed()).map(({ name }) => name)).toEqual(["report"]);
   });
 
-  test("what a killed worker had taken is done by another", async () => {
+  test("another worker completes the job of a killed worker", async () => {
     const queue = queues.open("stalled");
     const events = await queues.listen("stalled");
     const job = await queue.add("heavy", {});
@@ -105,10 +113,10 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
   });
 });
 
-describe("BullMQ on a cluster whose replicas take over", () => {
+describe("BullMQ on a cluster that fails over", () => {
   const scope = fileScope();
 
-  test("every job is done, those that were added before and those after", async () => {
+  test("all jobs added before and after the failover complete", async () => {
     const place = await startThreeMasters(scope);
     const queues = new Queues(scope, place);
     const queue = queues.open("moving");
@@ -119,7 +127,11 @@ describe("BullMQ on a cluster whose replicas take over", () => {
     await add(0);
     await failOverAll(place);
     await add(50);
-    await eventually(async () => (await queue.getCompletedCount()) === 100, 20_000, "all are done");
+    await eventually(
+      async () => (await queue.getCompletedCount()) === 100,
+      20_000,
+      "all jobs have completed",
+    );
     const done = await queue.getCompleted(0, -1);
     expect(done.map(({ data }) => data.n).toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: 100 }, (_, n) => n),

@@ -15,7 +15,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
   });
   afterEach(() => queues.close());
 
-  test("every job runs once, and its result is told to those who listen", async () => {
+  test("every job runs once, and listeners receive its result", async () => {
     const queue = queues.open("squares");
     const events = await queues.listen("squares");
     const progress: unknown[] = [];
@@ -35,13 +35,13 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     const jobs = await queue.addBulk(numbers.map((n) => ({ name: "square", data: { n } })));
     expect(await results(jobs, events)).toEqual(numbers.map((n) => n ** 2));
     expect(ran.toSorted((a, b) => a - b)).toEqual(numbers);
-    await eventually(() => progress.length > 0, 5000, "progress is told");
+    await eventually(() => progress.length > 0, 5000, "the progress event arrives");
     expect(progress).toEqual([{ half: true }]);
     expect(await queue.getJobLogs(jobs[7]!.id!)).toEqual({ logs: ["squares 7"], count: 1 });
     expect(await queue.getJobCounts()).toMatchObject({ completed: 9, waiting: 0, active: 0, failed: 0 });
   });
 
-  test("urgent jobs come first, then the others in their order, and the newest where it is asked for", async () => {
+  test("jobs run in the order given by their priority and the lifo option", async () => {
     const queue = queues.open("order");
     const events = await queues.listen("order");
     const add = (name: string, options = {}) => queue.add(name, {}, options);
@@ -61,7 +61,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect(order).toEqual(["before all", "first", "second", "later", "soon", "soon too"]);
   });
 
-  test("a parent waits for its children, in whatever queue they are, and has their results", async () => {
+  test("a parent job waits for its children in any queue and receives their results", async () => {
     const events = await queues.listen("orders");
     queues.work("parts", async ({ data }: Job<{ price: number }>) => data.price);
     queues.work("orders", async (job) => {
@@ -79,7 +79,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect(await job.getDependenciesCount()).toMatchObject({ processed: 3, unprocessed: 0 });
   });
 
-  test("a parent fails with a child that it cannot do without", async () => {
+  test("a parent job fails when a child with failParentOnFailure fails", async () => {
     const events = await queues.listen("whole");
     queues.work("broken", async () => {
       throw new Error("out of stock");
@@ -94,7 +94,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect(await job.isFailed()).toBe(true);
   });
 
-  test("a paused queue keeps its jobs until it is resumed; one that is obliterated has no jobs", async () => {
+  test("a paused queue keeps its jobs until it is resumed, and obliterate removes all jobs", async () => {
     const queue = queues.open("paused");
     const events = await queues.listen("paused");
     await queue.pause();
@@ -115,7 +115,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     expect(await queue.getJob(jobs[0]!.id!)).toBeUndefined();
   });
 
-  test("a job that is already there is not added twice; finished ones are cleaned away", async () => {
+  test("a duplicate job is not added, and clean removes completed jobs", async () => {
     const queue = queues.open("once");
     const events = await queues.listen("once");
     const options = { deduplication: { id: "report" } };

@@ -19,7 +19,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     client = await nodeRedis(scope, await start(scope));
   });
 
-  test("connect-redis: a visitor is known again, by every server, until he leaves", async () => {
+  test("connect-redis shares a session between web servers until it is destroyed", async () => {
     const store = new RedisStore({ client, prefix: "{web}:", ttl: 3600 });
     const serve = async (): Promise<string> => {
       const withSession = session({ store, secret: "secret", resave: false, saveUninitialized: false });
@@ -53,7 +53,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     expect(await store.length()).toBe(0);
   });
 
-  test("Keyv: values with and without an end, many at once, and a namespace emptied alone", async () => {
+  test("Keyv stores values with and without a TTL, handles batches, and clears a single namespace", async () => {
     const cache = (namespace: string): Keyv => new Keyv(new KeyvRedis(client), { namespace });
     const [users, orders] = [cache("users"), cache("orders")];
     expect(await users.set("ann", { age: 40, tags: ["a", "é"] })).toBe(true);
@@ -63,7 +63,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     await eventually(
       async () => (await users.get("bob")) === undefined || undefined,
       5000,
-      "bob is forgotten",
+      "the key bob has expired",
     );
     await users.setMany(Array.from({ length: 40 }, (_, n) => ({ key: `user:${n}`, value: n })));
     expect(await users.getMany(["user:3", "user:39", "none"])).toEqual([3, 39, undefined]);

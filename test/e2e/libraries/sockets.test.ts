@@ -12,9 +12,8 @@ import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/
 type Adapter = NonNullable<NonNullable<ConstructorParameters<typeof Server>[1]>["adapter"]>;
 
 const ADAPTERS: Readonly<Record<string, (scope: Scope, place: Deployment) => Promise<Adapter>>> = {
-  "publish and subscribe": async (scope, place) =>
-    createAdapter(ioredis(scope, place), ioredis(scope, place)),
-  "sharded publish and subscribe": async (scope, place) =>
+  "Pub/Sub": async (scope, place) => createAdapter(ioredis(scope, place), ioredis(scope, place)),
+  "sharded Pub/Sub": async (scope, place) =>
     createShardedAdapter(await nodeRedis(scope, place), await nodeRedis(scope, place)),
   streams: async (scope, place) => createStreams(await nodeRedis(scope, place)),
 };
@@ -27,56 +26,59 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
     place = await start(scope);
   });
 
-  test.each(Object.entries(ADAPTERS))("by %s", async (_name, adapterOf) => {
-    const inner = new Scope();
-    try {
-      const servers = await Promise.all(
-        [1, 2].map(async () => new Server(0, { adapter: await adapterOf(inner, place) })),
-      );
-      for (const server of servers) {
-        server.on("connection", (socket) => {
-          socket.on("join", async (room: string, done: () => void) => {
-            await socket.join(room);
-            done();
+  test.each(Object.entries(ADAPTERS))(
+    "the %s adapter delivers events across servers",
+    async (_name, adapterOf) => {
+      const inner = new Scope();
+      try {
+        const servers = await Promise.all(
+          [1, 2].map(async () => new Server(0, { adapter: await adapterOf(inner, place) })),
+        );
+        for (const server of servers) {
+          server.on("connection", (socket) => {
+            socket.on("join", async (room: string, done: () => void) => {
+              await socket.join(room);
+              done();
+            });
           });
-        });
+        }
+        const heard: string[][] = [[], []];
+        const clients: Socket[] = [];
+        for (const [i, server] of servers.entries()) {
+          const port = (
+            server as unknown as { httpServer: { address(): { port: number } } }
+          ).httpServer.address().port;
+          const client = io(`http://127.0.0.1:${port}`, { transports: ["websocket"], forceNew: true });
+          client.on("news", (text: string) => heard[i]!.push(text));
+          clients.push(client);
+          await eventually(() => client.connected, 10_000, "connected");
+        }
+        await clients[1]!.emitWithAck("join", "sports");
+        const [first, second] = servers;
+        // A server can query the other only after it has discovered it.
+        await eventually(
+          async () => (await first!.fetchSockets()).length === 2,
+          20_000,
+          "the first server sees both clients",
+        );
+        expect((await first!.in("sports").fetchSockets()).map(({ id }) => id)).toEqual([clients[1]!.id!]);
+        first!.emit("news", "for all");
+        first!.to("sports").emit("news", "a goal");
+        second!.emit("news", "the end");
+        await eventually(
+          () => heard[0]!.includes("the end") && heard[1]!.length === 3,
+          10_000,
+          "both clients have received their events",
+        );
+        expect(heard[0]!.toSorted()).toEqual(["for all", "the end"]);
+        expect(heard[1]!.toSorted()).toEqual(["a goal", "for all", "the end"]);
+        second!.on("question", (n: number, answer: (text: string) => void) => answer(`answer ${n}`));
+        expect(await first!.serverSideEmitWithAck("question", 42)).toEqual(["answer 42"]);
+        for (const client of clients) client.disconnect();
+        for (const server of servers) await server.close();
+      } finally {
+        await inner.close();
       }
-      const heard: string[][] = [[], []];
-      const clients: Socket[] = [];
-      for (const [i, server] of servers.entries()) {
-        const port = (
-          server as unknown as { httpServer: { address(): { port: number } } }
-        ).httpServer.address().port;
-        const client = io(`http://127.0.0.1:${port}`, { transports: ["websocket"], forceNew: true });
-        client.on("news", (text: string) => heard[i]!.push(text));
-        clients.push(client);
-        await eventually(() => client.connected, 10_000, "connected");
-      }
-      await clients[1]!.emitWithAck("join", "sports");
-      const [first, second] = servers;
-      // A server can query the other only after it has discovered it.
-      await eventually(
-        async () => (await first!.fetchSockets()).length === 2,
-        20_000,
-        "both see both clients",
-      );
-      expect((await first!.in("sports").fetchSockets()).map(({ id }) => id)).toEqual([clients[1]!.id!]);
-      first!.emit("news", "for all");
-      first!.to("sports").emit("news", "a goal");
-      second!.emit("news", "the end");
-      await eventually(
-        () => heard[0]!.includes("the end") && heard[1]!.length === 3,
-        10_000,
-        "they have heard it",
-      );
-      expect(heard[0]!.toSorted()).toEqual(["for all", "the end"]);
-      expect(heard[1]!.toSorted()).toEqual(["a goal", "for all", "the end"]);
-      second!.on("question", (n: number, answer: (text: string) => void) => answer(`answer ${n}`));
-      expect(await first!.serverSideEmitWithAck("question", 42)).toEqual(["answer 42"]);
-      for (const client of clients) client.disconnect();
-      for (const server of servers) await server.close();
-    } finally {
-      await inner.close();
-    }
-  });
+    },
+  );
 });
