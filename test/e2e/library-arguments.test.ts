@@ -51,18 +51,21 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startSentinels", { downAfterMs: 0.5 }, "downAfterMs must be a whole number"],
 ])("%s(%j)", (name, options, message) => expectStartError(call(starts[name], options), message));
 
-test.each(Object.entries(starts))("%s names a missing temporary directory", async (_, start) => {
-  const before = process.env["TMPDIR"];
-  process.env["TMPDIR"] = `${dir}/missing`;
-  try {
-    await expectStartError(start(), `${dir}/missing: No such file or directory`);
-  } finally {
-    if (before === undefined) delete process.env["TMPDIR"];
-    else process.env["TMPDIR"] = before;
-  }
-});
+test.each(Object.entries(starts))(
+  "%s reports a missing temporary directory by its path",
+  async (_, start) => {
+    const before = process.env["TMPDIR"];
+    process.env["TMPDIR"] = `${dir}/missing`;
+    try {
+      await expectStartError(start(), `${dir}/missing: No such file or directory`);
+    } finally {
+      if (before === undefined) delete process.env["TMPDIR"];
+      else process.env["TMPDIR"] = before;
+    }
+  },
+);
 
-test("numbers from environment variables and unset values are accepted", async () => {
+test("numeric strings, as from environment variables, and null or undefined options are accepted", async () => {
   const port = await freePortRun(2);
   const options = { masters: 1, port: String(port), timeoutMs: "30000", dir: undefined, onCrash: null };
   await using cluster = (await call(startCluster, {
@@ -74,7 +77,7 @@ test("numbers from environment variables and unset values are accepted", async (
   await cluster.until("ok", Infinity);
 });
 
-test("addNode, restart and reset name a directory that they cannot create", async () => {
+test("addNode, restart and reset report the path of a directory that they cannot create", async () => {
   const own = tempDir(fileScope());
   await using cluster = await startCluster({ masters: 1, replicas: 0, dir: own });
   const node = cluster.ownerOf("key");
@@ -87,7 +90,7 @@ test("addNode, restart and reset name a directory that they cannot create", asyn
     await expect(method()).rejects.toThrow(`cannot use ${node.dir}`);
 });
 
-describe("methods", () => {
+describe("methods of a running cluster", () => {
   let cluster: EmbeddedCluster;
 
   beforeAll(async () => {
@@ -96,7 +99,7 @@ describe("methods", () => {
 
   afterAll(() => cluster.stop());
 
-  test("that return a promise reject", async () => {
+  test("asynchronous methods reject invalid arguments", async () => {
     const node = cluster.ownerOf("key");
     const slots = [{ start: 0, end: 1 }];
     const cases: [(...args: never[]) => unknown, unknown[], string][] = [
@@ -123,7 +126,7 @@ describe("methods", () => {
     expect(cluster.nodes).toHaveLength(1);
   });
 
-  test("that return at once throw", () => {
+  test("synchronous methods throw on invalid arguments", () => {
     const node = cluster.ownerOf("key");
     const cases: [(...args: never[]) => unknown, unknown[], string][] = [
       [
@@ -151,7 +154,7 @@ describe("methods", () => {
     for (const [method, args, message] of cases) expect(() => call(method, ...args)).toThrow(message);
   });
 
-  test("restart can be a hook, which runners call with their context", async () => {
+  test("restart can be used as a test hook, which the runner calls with its context", async () => {
     class TestContext {
       readonly name = "a test";
     }

@@ -17,7 +17,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
   const start = (flags: Flags = {}, options: StartOptions = {}): Promise<Server> =>
     startSubject(scope, flags, { ...options, runtime });
 
-  test("a client that does not read is cut off at client-output-buffer-limit", async () => {
+  test("a client that does not read is disconnected at client-output-buffer-limit", async () => {
     const server = await start({ "client-output-buffer-limit": "normal 8mb 0 0" });
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(MIB, "x"));
@@ -27,14 +27,14 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await eventually(
       async () => (await info(server.port, "clients"))["connected_clients"] === "2",
       10_000,
-      "only the witness and the asker are left",
+      "only the witness and the INFO client are connected",
     );
     expect(await witness.ask("PING")).toBe("PONG");
     glutton.resume();
     await glutton.untilClosed();
   });
 
-  test("replies beyond the limit are not sent, however fast the client would take them", async () => {
+  test("a reply larger than the output buffer limit is not sent, even to a fast reader", async () => {
     const server = await start({ "client-output-buffer-limit": "normal 100000 0 0" });
     const [client, asker] = await Promise.all([server.connect(), server.connect()]);
     await client.ok("SET", "big", Buffer.alloc(99_000, "x"));
@@ -45,7 +45,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     expect((await asker.untilClosed()).length).toBe(before);
   });
 
-  test("a client that reads slowly gets everything", async () => {
+  test("a slow reader receives all its replies", async () => {
     const server = await start();
     const client = await server.connect();
     await client.ok("SET", "big", Buffer.alloc(MIB, "x"));
@@ -57,12 +57,13 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     client.resume();
     for (let i = 0; i < requests; i++) {
       const { value } = await client.read();
-      if (value.kind !== "bulk" || value.bytes.length !== MIB) throw new Error(`reply ${i} is not the value`);
+      if (value.kind !== "bulk" || value.bytes.length !== MIB)
+        throw new Error(`reply ${i} is not the stored value`);
     }
     expect(await client.ask("PING")).toBe("PONG");
   });
 
-  test("QUIT after a long reply still delivers all of it", async () => {
+  test("a large reply is delivered in full when QUIT follows it", async () => {
     const server = await start();
     const client = await server.connect();
     await client.ok("SET", "big", Buffer.alloc(16 * MIB, "x"));
@@ -73,7 +74,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await client.untilClosed();
   });
 
-  test("a client that is killed still gets what was sent before", async () => {
+  test("a killed client still receives the replies that were already sent", async () => {
     const server = await start();
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(100_000, "x"));
@@ -84,7 +85,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await eventually(
       async () => (await witness.text("CLIENT", "LIST", "ID", id)).includes("cmd=get"),
       10_000,
-      "its request has run",
+      "the victim's GET has run",
     );
     expect(await witness.ask("CLIENT", "KILL", "ID", id)).toBe(1);
     victim.resume();
@@ -92,7 +93,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await victim.untilClosed();
   });
 
-  test("a client that ends its half still gets its replies", async () => {
+  test("a client that half-closes its connection still receives its replies", async () => {
     const server = await start();
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(MIB, "x"));
@@ -104,7 +105,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await client.untilClosed();
   });
 
-  test("maxmemory-clients closes who takes most, and spares who said CLIENT NO-EVICT", async () => {
+  test("maxmemory-clients evicts the largest client that has not set CLIENT NO-EVICT", async () => {
     const server = await start({ "maxmemory-clients": "8mb" });
     const witness = await server.connect();
     const clients = await Promise.all(["small", "spared", "large"].map(() => server.connect()));
@@ -120,7 +121,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await eventually(
       async () => Number((await info(server.port, "memory"))["mem_clients_normal"]) > 6 * MIB,
       10_000,
-      "both have come",
+      "the server has buffered both requests",
     );
     begin(large, 4 * MIB);
     await large.untilClosed();
@@ -132,7 +133,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     expect(await witness.ask("PING")).toBe("PONG");
   });
 
-  test("maxclients refuses the next one and says why", async () => {
+  test("a connection above maxclients is refused with an error", async () => {
     const server = await start({ maxclients: 10, "cluster-enabled": "no" });
     const clients = await Promise.all(Array.from({ length: 10 }, () => server.connect()));
     for (const client of clients) expect(await client.ask("PING")).toBe("PONG");
@@ -145,10 +146,10 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
       again.close();
       return pong === "PONG";
     };
-    await eventually(fits, 5000, "a place is free again");
+    await eventually(fits, 5000, "a new connection is accepted");
   });
 
-  test("maxmemory refuses writes with -OOM and serves on", async () => {
+  test("maxmemory rejects writes with -OOM, while reads and deletes still work", async () => {
     const server = await start({ maxmemory: "48mb", "maxmemory-policy": "noeviction" });
     const client = await server.connect();
     let refusal: unknown;
@@ -162,7 +163,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     await client.ok("SET", "small", "again");
   });
 
-  test("the limits of clients are not those of the master", async () => {
+  test("a replica does not apply client size limits to its master", async () => {
     const master = await startRedis(scope, { "repl-diskless-sync-delay": 0 });
     const limits = { "proto-max-bulk-len": "1mb", "client-query-buffer-limit": "1mb" };
     const config = ["cluster-enabled no", `replicaof 127.0.0.1 ${master.port}`];
@@ -171,12 +172,16 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     const [writer, reader] = [await master.connect(), await replica.connect()];
     await reader.ok("CONFIG", "SET", "client-query-buffer-limit", "2mb", "proto-max-bulk-len", "2mb");
     await writer.ok("SET", "big", Buffer.alloc(5 * MIB, "x"));
-    await eventually(async () => (await reader.ask("STRLEN", "big")) === 5 * MIB, 10_000, "it has the value");
+    await eventually(
+      async () => (await reader.ask("STRLEN", "big")) === 5 * MIB,
+      10_000,
+      "the replica has the value",
+    );
     expect((await info(replica.port, "replication"))["master_link_status"]).toBe("up");
     expect((await info(master.port, "stats"))["sync_full"]).toBe("1");
   });
 
-  test("two hundred connections at once are all served", async () => {
+  test("200 simultaneous connections are all served", async () => {
     const server = await start();
     const clients = await Promise.all(Array.from({ length: 200 }, () => server.connect()));
     const replies = await Promise.all(clients.map((client, i) => client.ask("ECHO", i)));

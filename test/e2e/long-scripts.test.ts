@@ -41,14 +41,14 @@ async function whileItRuns(master: NodeLine, meanwhile: () => Promise<unknown>):
   await witness.ok("CLIENT", "SETNAME", "witness");
   const answer = runs.ask("EVAL", SCRIPT, 2, "{key}count", "{key}last");
   const isBusy = async (): Promise<boolean> => String(await looks.ask("GET", "{key}")).startsWith("-BUSY");
-  await eventually(isBusy, 10_000, "the script is told of");
+  await eventually(isBusy, 10_000, "the master replies with -BUSY");
   await meanwhile();
   expect(await isBusy()).toBe(true);
   witness.close();
   return Number(await answer);
 }
 
-test("it is not replaced, and a replica that is told to take over does so when the script has ended", async () => {
+test("a master that runs a long script is not marked as failed, and a manual failover waits for the script", async () => {
   const master = nodes.find(({ slots }) => slots.includes("10923-16383"))!;
   const replica = nodes.find((node) => node.master === master.id)!;
   const other = nodes.find(({ id, flags }) => id !== master.id && flags.includes("master"))!;
@@ -67,7 +67,7 @@ test("it is not replaced, and a replica that is told to take over does so when t
   });
   const tookOver = async (): Promise<boolean> =>
     (await info(replica.port, "replication"))["role"] === "master";
-  await eventually(tookOver, 10_000, "the replica has taken over");
+  await eventually(tookOver, 10_000, "the replica is promoted");
   expect(count).toBeGreaterThan(0);
   expect(await heir.ask("MGET", "{key}count", "{key}last")).toEqual([String(count), String(count)]);
 }, 60_000);

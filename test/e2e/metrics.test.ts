@@ -8,7 +8,7 @@ import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-test("INFO and CLUSTER INFO as metrics", async () => {
+test("INFO and CLUSTER INFO fields are exported as metrics", async () => {
   const port = await freePort();
   const server = await startSlotmesh(scope, { "metrics-port": port });
   const client = await server.connect();
@@ -37,7 +37,7 @@ test("INFO and CLUSTER INFO as metrics", async () => {
   );
 });
 
-test("an error code is one label, whatever characters it has", async () => {
+test("an error code with special characters becomes one valid label", async () => {
   const port = await freePort();
   const client = await (
     await startSlotmesh(scope, { "metrics-port": port, "cluster-enabled": "no" })
@@ -59,7 +59,7 @@ test("an error code is one label, whatever characters it has", async () => {
   expect(await client.ask("PING")).toBe("PONG");
 });
 
-test("a master and its replica label each other by address", async () => {
+test("replication metrics are labelled with the address of the master or replica", async () => {
   const ports = [await freePort(), await freePort()];
   const [master, replica] = await Promise.all(
     ports.map((port) => startSlotmesh(scope, { "metrics-port": port, "cluster-enabled": "no" })),
@@ -90,14 +90,14 @@ test("a query string, HEAD and a half-closed client are served", async () => {
   expect(await exchange(port, "")).toBe("");
 });
 
-test("any other request is refused", async () => {
+test("other paths and methods return 404", async () => {
   const port = await freePort();
   await startSlotmesh(scope, { "metrics-port": port });
   expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(404);
   expect((await fetch(`http://127.0.0.1:${port}/metrics`, { method: "POST" })).status).toBe(404);
 });
 
-test("CONFIG SET opens, moves and closes the port, and leaves it where the new one cannot be had", async () => {
+test("CONFIG SET opens, changes and closes the metrics port, and keeps the old port on failure", async () => {
   const server = await startSlotmesh(scope);
   const client = await server.connect();
   const [first, second] = [await freePort(), await freePort()];

@@ -16,8 +16,8 @@ import { eventually } from "../support/eventually.ts";
 import { redisCli, type Server } from "../support/servers.ts";
 
 describe.each([
-  ["our masters, their replicas", 0],
-  ["their masters, our replicas", 3],
+  ["slotmesh masters, redis-server replicas", 0],
+  ["redis-server masters, slotmesh replicas", 3],
 ])("%s", (_, rotate) => {
   const scope = fileScope();
   let servers: Server[];
@@ -35,18 +35,18 @@ describe.each([
     await untilOk(ports);
   }, 150_000);
 
-  test("redis-cli makes the cluster and is content", () => {
+  test("redis-cli creates the cluster and reports success", () => {
     expect(created).toContain("[OK] All nodes agree about slots configuration.");
     expect(created).toContain("[OK] All 16384 slots covered.");
   });
 
-  test("every node tells the same of all six", () => {
+  test("all nodes agree on three masters and three replicas", () => {
     expect(nodes.length).toBe(6);
     expect(nodes.filter(({ flags }) => flags.join() === "master").length).toBe(3);
     expect(nodes.filter(({ flags }) => flags.join() === "slave").length).toBe(3);
   });
 
-  test("every node sees the whole cluster in CLUSTER INFO, SLOTS and SHARDS", async () => {
+  test("all nodes report the whole cluster in CLUSTER INFO and CLUSTER SLOTS", async () => {
     const tells = await Promise.all(
       ports.map(async (port) => {
         const info = await clusterInfo(port);
@@ -59,14 +59,14 @@ describe.each([
         const client = await Client.open(port);
         const slots = await client.ask("CLUSTER", "SLOTS");
         client.close();
-        if (!Array.isArray(slots)) throw new Error("CLUSTER SLOTS gave no array");
+        if (!Array.isArray(slots)) throw new Error("CLUSTER SLOTS did not return an array");
         return slots.map((range) => JSON.stringify((range as unknown[]).slice(0, 3))).toSorted();
       }),
     );
     for (const tell of tells) expect(tell).toEqual(tells[0] ?? []);
   });
 
-  test("keys written through any node reach masters and replicas of either kind", async () => {
+  test("keys written with redis-cli -c reach every master and replica", async () => {
     await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
     const commands = Array.from({ length: 200 }, (_unused, i) => `set key:${i} value:${i}\n`).join("");
     const output = await redisCli(["-c", "-p", ports[0] ?? 0], { stdin: commands });
@@ -79,18 +79,18 @@ describe.each([
       await eventually(
         async () => (await copy.ask("DBSIZE")) === held,
         10_000,
-        `the replica holds ${String(held)} keys`,
+        `the replica has ${String(held)} keys`,
       );
       theirs.close();
       copy.close();
     }
   });
 
-  test("it holds: two seconds of gossip later nobody suspects anybody", async () => {
+  test("no node is flagged as failing after further gossip", async () => {
     const before = (await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"];
     const later = async (): Promise<boolean> =>
       Number((await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"]) > Number(before) + 20;
-    await eventually(later, 30_000, "twenty more messages came");
+    await eventually(later, 30_000, "the node has received 20 more bus messages");
     for (const node of await untilAgreed(ports)) expect(["master", "slave"]).toContain(node.flags.join());
   });
 });

@@ -76,12 +76,12 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       async () => (await client.ask("GET", "{a}k")) === "v",
       15_000,
-      "it serves what it saved",
+      "the restarted server has the saved key",
     );
     await again.stop();
   }
 
-  test("maxclients is what they allow, and CONFIG SET cannot go beyond, as in redis-server", async () => {
+  test("maxclients is reduced to fit the limit and CONFIG SET cannot exceed it, as in redis-server", async () => {
     const answers = async (server: Server): Promise<unknown[]> => {
       const client = await server.connect();
       return [
@@ -102,7 +102,7 @@ describe.if(isLinux)("open files", () => {
     await ours.child.waitForOutput(/maxclients has been reduced to 224/);
   });
 
-  test("maxclients that they allow stays, and too low a limit is no start", async () => {
+  test("a maxclients that fits the limit is kept, and a limit that is too low prevents startup", async () => {
     const ours = await startSlotmesh(scope, { maxclients: 300 }, { openFiles: 332 });
     const client = await ours.connect();
     expect(await client.ask("CONFIG", "GET", "maxclients")).toEqual(["maxclients", "300"]);
@@ -111,7 +111,7 @@ describe.if(isLinux)("open files", () => {
     await expect(startSlotmesh(scope, {}, options)).rejects.toThrow(/'ulimit -n' is 32/);
   });
 
-  test("idle clients of a node of a cluster, one of whose nodes dies, take none it needs", async () => {
+  test("idle clients leave a cluster node enough file descriptors to handle a peer's failure", async () => {
     const config = ["cluster-enabled yes"]; // with the default node timeout, no link reconnects while the links are counted
     const [port = 0] = await freePorts(1);
     const few = await startSubject(scope, {}, { port, config, openFiles: 256 });
@@ -129,7 +129,7 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       () => idlers.filter(({ isClosed }) => isClosed).length >= 79,
       10_000,
-      "some are refused",
+      "the excess connections are refused",
     );
     const refused = idlers.filter(({ isClosed }) => isClosed);
     expect(new Set(refused.map(({ heard }) => heard))).toEqual(new Set([FULL]));
@@ -140,18 +140,18 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       async () => (await operator.text("CLUSTER", "NODES")).includes(" master,fail "),
       15_000,
-      "its death is seen",
+      "the killed node is marked FAIL",
     );
     expect(await operator.ask("SAVE")).toBe("OK");
     expect(await operator.text("CLUSTER", "BUMPEPOCH")).toMatch(/^(BUMPED|STILL)/);
     expect(few.openFileCount).toBeLessThan(250);
     for (const { socket } of idlers) socket.destroy();
     const isServed = async (): Promise<boolean> => (await nodesOf(port)).length === 3;
-    await eventually(isServed, 10_000, "others come in again");
+    await eventually(isServed, 10_000, "new connections are accepted again");
     expect(few.child.isRunning).toBe(true);
   });
 
-  test("those refused for want of a place hold nothing", async () => {
+  test("connections refused at maxclients do not keep file descriptors open", async () => {
     const config = ["cluster-enabled yes", "maxclients 100", "requirepass pw"];
     const server = await startSubject(scope, {}, { config, openFiles: 400, password: "pw" });
     const operator = await server.connect();
@@ -159,7 +159,7 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       () => idlers.filter(({ isClosed }) => isClosed).length === 501,
       10_000,
-      "501 are refused",
+      "501 connections are refused",
     );
     expect(server.openFileCount).toBeLessThan(130);
     expect(await operator.text("CLUSTER", "BUMPEPOCH")).toBe("BUMPED 1");
@@ -167,22 +167,26 @@ describe.if(isLinux)("open files", () => {
     expect(server.child.isRunning).toBe(true);
   });
 
-  test("those who leave and do not close hold little, and not for long", async () => {
+  test("clients that keep their socket open after QUIT or a protocol error use few file descriptors, briefly", async () => {
     const config = ["cluster-enabled yes"];
     const server = await startSlotmesh(scope, {}, { config, openFiles: 256 });
     await ownAllSlots(server);
     const operator = await server.connect();
     for (let round = 0; round < 3; round++) {
       const leavers = await idle(server.port, 150, round === 1 ? "*1\r\nfoo\r\n" : "QUIT\r\n");
-      await eventually(() => leavers.every(({ isClosed }) => isClosed), 10_000, "all were sent away");
+      await eventually(
+        () => leavers.every(({ isClosed }) => isClosed),
+        10_000,
+        "the server has closed all the connections",
+      );
       expect(leavers.filter(({ heard }) => /^(\+OK|-ERR Protocol)/.test(heard)).length).toBeGreaterThan(100);
-      await within(() => server.openFileCount < 120, 4000, "few linger");
+      await within(() => server.openFileCount < 120, 4000, "fewer than 120 files are open");
       await isSound(server, operator);
     }
     await restartsSoundly(server, config);
   });
 
-  test("strangers on the bus are few, and nodes still find in", async () => {
+  test("the number of unknown peers on the cluster bus is limited, and real nodes can still connect", async () => {
     const [port = 0, other = 0] = await freePorts(2);
     const config = ["cluster-enabled yes", "cluster-node-timeout 5000"];
     const server = await startSlotmesh(scope, {}, { port, config, openFiles: 256 });
@@ -194,7 +198,7 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       () => strangers.filter(({ isClosed }) => isClosed).length > 950,
       10_000,
-      "most are closed",
+      "most bus connections are closed",
     );
     expect(server.openFileCount).toBeLessThan(252);
     await operator.ok("CLUSTER", "MEET", "127.0.0.1", friend.port);
@@ -202,31 +206,28 @@ describe.if(isLinux)("open files", () => {
       async () =>
         (await nodesOf(friend.port)).filter(({ linkState }) => linkState === "connected").length === 2,
       15_000,
-      "the friend is in",
+      "the two nodes are connected",
     );
     await isSound(server, operator);
     for (const { socket } of [...clients, ...strangers]) socket.destroy();
     await restartsSoundly(server, config);
   });
 
-  test.if(Bun.which("prlimit") !== null)(
-    "a passing want of files fails a save and nothing else",
-    async () => {
-      const server = await startSubject(scope, { "cluster-enabled": "no" });
-      const client = await server.connect();
-      const allow = (count: number): Promise<unknown> =>
-        run(["prlimit", "--pid", String(server.child.pid), `--nofile=${count}:1000`]);
-      await allow(8);
-      expect(await client.ask("SET", "{a}k", "v")).toBe("OK");
-      expect(await client.ask("SAVE")).toBe("-ERR");
-      expect(await client.text("PING")).toBe("PONG");
-      await allow(1000);
-      expect(await client.ask("SAVE")).toBe("OK");
-      expect(server.child.isRunning).toBe(true);
-    },
-  );
+  test.if(Bun.which("prlimit") !== null)("a temporary lack of file descriptors fails only SAVE", async () => {
+    const server = await startSubject(scope, { "cluster-enabled": "no" });
+    const client = await server.connect();
+    const allow = (count: number): Promise<unknown> =>
+      run(["prlimit", "--pid", String(server.child.pid), `--nofile=${count}:1000`]);
+    await allow(8);
+    expect(await client.ask("SET", "{a}k", "v")).toBe("OK");
+    expect(await client.ask("SAVE")).toBe("-ERR");
+    expect(await client.text("PING")).toBe("PONG");
+    await allow(1000);
+    expect(await client.ask("SAVE")).toBe("OK");
+    expect(server.child.isRunning).toBe(true);
+  });
 
-  test("clients of a proxy leave it enough to reach a shard that was lost", async () => {
+  test("a proxy reserves enough file descriptors to reconnect to a restarted shard", async () => {
     const shard = await startRedis(scope);
     const proxy = await startProxy(scope, { servers: serverLines([shard]) }, { openFiles: 256 });
     const [client, waiter] = await Promise.all([proxy.connect(), proxy.connect()]);
@@ -235,7 +236,7 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       () => idlers.filter(({ isClosed }) => isClosed).length > 150,
       10_000,
-      "those beyond half of them are refused",
+      "clients above half of the open file limit are refused",
     );
     const refused = idlers.filter(({ isClosed }) => isClosed);
     expect(new Set(refused.map(({ heard }) => heard))).toEqual(
@@ -247,16 +248,16 @@ describe.if(isLinux)("open files", () => {
     await eventually(
       async () => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop"),
       5000,
-      "one may wait",
+      "the first BLPOP reaches the shard",
     );
     expect(await client.ask("BLPOP", "list", 1)).toBe("-ERR max number of clients reached");
     await shard.stop("SIGKILL");
     await startRedis(scope, {}, { port: shard.port });
     const isReached = async (): Promise<boolean> => (await client.ask("GET", "key")) === null;
-    await eventually(isReached, 5000, "the shard answers again");
+    await eventually(isReached, 5000, "the shard replies again");
   });
 
-  test("a stranger on the bus that claims much, or reads nothing, is sent away", async () => {
+  test("an unknown peer that declares a huge bus packet is disconnected", async () => {
     const [port = 0] = await freePorts(1);
     const server = await startSlotmesh(scope, {}, { port, config: ["cluster-enabled yes"] });
     const [claimer] = await idle(port + BUS_OFFSET, 1);
@@ -264,7 +265,7 @@ describe.if(isLinux)("open files", () => {
     head.write("RCmb");
     head.writeUInt32BE(1 << 29, 4);
     claimer!.socket.write(head);
-    await eventually(() => claimer!.isClosed, 10_000, "it is closed");
+    await eventually(() => claimer!.isClosed, 10_000, "the connection is closed");
     const client = await server.connect();
     client.write(encodeRequest(["PING"]));
     expect((await client.read()).raw.toString()).toBe("+PONG\r\n");

@@ -40,7 +40,7 @@ interface Told {
   readonly open: readonly string[];
 }
 
-test("a node killed right after its answer comes back with what it was told", async () => {
+test("a node that is killed right after its reply restarts with the slot change", async () => {
   const { servers, other } = await start();
   let [victim] = servers as [Server];
   const set = (...words: string[]): Told["words"] => {

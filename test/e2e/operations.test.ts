@@ -15,7 +15,7 @@ const begin = (cluster: FakeCluster, ...words: (string | number)[]): Child => {
 const run = (cluster: FakeCluster, ...words: (string | number)[]): Promise<ExitResult> =>
   begin(cluster, ...words).exited;
 
-test("a plan that cannot be confirmed exits with 1 and names --yes", async () => {
+test("a command that cannot ask for confirmation exits with 1 and suggests --yes", async () => {
   const cluster = await FakeCluster.start(scope, 3);
   const [first, , last, added] = cluster.ports.map(String) as [string, string, string, string];
   const before = cluster.slotCounts;
@@ -36,7 +36,7 @@ test("a plan that cannot be confirmed exits with 1 and names --yes", async () =>
 });
 
 describe("add-node", () => {
-  test("shows its plan, asks, and gives the new node its share", async () => {
+  test("prints its plan, asks for confirmation and moves a share of the slots to the new node", async () => {
     const cluster = await FakeCluster.start(scope, 3);
     const child = begin(cluster, "add-node", cluster.ports[3]!);
     await child.waitForOutput("(yes/no) ");
@@ -49,7 +49,7 @@ describe("add-node", () => {
     expect(output).toContain("Moved 4,096 slots with 40,960 keys in");
   });
 
-  test("a no, or a --dry-run, changes nothing", async () => {
+  test("changes nothing after the answer no or with --dry-run", async () => {
     const cluster = await FakeCluster.start(scope, 3);
     const child = begin(cluster, "add-node", cluster.ports[3]!);
     await child.waitForOutput("(yes/no) ");
@@ -66,34 +66,38 @@ describe("add-node", () => {
     expect(cluster.jobs).toEqual([]);
   });
 
-  test("a member gets what it lacks, and never gives; one that serves slots is not made a replica", async () => {
+  test("only adds slots to an existing member, and does not turn a slot owner into a replica", async () => {
     const cluster = await FakeCluster.start(scope, 2);
     const [first, second] = cluster.ports as [number, number];
     await run(cluster, "rebalance", "--weight", `${first}=3`, "--yes");
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
-    expect((await run(cluster, "add-node", first)).output).toContain(`${first} has its share.`);
+    expect((await run(cluster, "add-node", first)).output).toContain(
+      `${first} already has its share of the slots.`,
+    );
     expect((await run(cluster, "add-node", second, "--yes")).output).toContain("Moved 4,096 slots");
     expect(cluster.slotCounts).toEqual([8192, 8192, 0]);
     cluster.keysOfSlot = (slot) => (slot === 0 ? 30 : 10);
-    expect((await run(cluster, "add-node", second, "--by", "keys")).output).toContain("has its share.");
+    expect((await run(cluster, "add-node", second, "--by", "keys")).output).toContain(
+      "already has its share of the slots.",
+    );
     const refused = await run(cluster, "add-node", second, "--replica-of", first, "--yes");
     expect(refused).toMatchObject({ code: 1, output: expect.stringContaining(`--weight ${second}=0`) });
     expect(cluster.requestsOf("REPLICATE")).toEqual([]);
   });
 
-  test("a redis-server is sent to redis-cli", async () => {
+  test("refuses a redis-server and prints the equivalent redis-cli commands", async () => {
     const cluster = await FakeCluster.start(scope, 3);
     const redis = await startRedis(scope, { "cluster-enabled": "yes" });
     const { code, output } = await run(cluster, "add-node", redis.port, "--yes");
     expect(code).toBe(1);
-    expect(output).toContain(`${redis.address} does not know CLUSTER MIGRATESLOTS`);
+    expect(output).toContain(`${redis.address} does not support CLUSTER MIGRATESLOTS`);
     expect(output).toContain(`redis-cli --cluster add-node ${redis.address} 127.0.0.1:${cluster.ports[0]}`);
     expect(output).toMatch(/redis-cli --cluster reshard .* --cluster-slots 1365 --cluster-yes/);
     expect(cluster.jobs).toEqual([]);
   });
 });
 
-test("a master that is drained gives each of the others as much, and is forgotten", async () => {
+test("drain divides a master's slots evenly among the other masters and removes the node", async () => {
   const cluster = await FakeCluster.start(scope, 4);
   const { code, output } = await run(cluster, "drain", cluster.ports[1]!, "--yes");
   expect(code, output).toBe(0);
@@ -102,7 +106,7 @@ test("a master that is drained gives each of the others as much, and is forgotte
 });
 
 describe("rebalance", () => {
-  test("by weight, and by keys; once more there is nothing to do", async () => {
+  test("balances by weight or by keys, and a second run does nothing", async () => {
     const cluster = await FakeCluster.start(scope, 2);
     await run(cluster, "rebalance", "--weight", `${cluster.ports[0]}=3`, "--yes");
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
@@ -111,10 +115,12 @@ describe("rebalance", () => {
     // Every slot counts one extra key, so the load is 30 for each of the first 4096 slots and 10 for the
     // rest.
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
-    expect((await run(cluster, "rebalance", "--by", "keys")).output).toContain("Every master has its share.");
+    expect((await run(cluster, "rebalance", "--by", "keys")).output).toContain(
+      "The cluster is already balanced.",
+    );
   });
 
-  test("a move that fails is told, with what was done before; the same command goes on from there", async () => {
+  test("reports a failed migration and the progress so far, and a second run continues from there", async () => {
     const cluster = await FakeCluster.start(scope, 2);
     cluster.keysOfSlot = () => 40;
     const weighted = ["rebalance", "--weight", `${cluster.ports[1]}=3`, "--yes"];
@@ -133,7 +139,7 @@ describe("rebalance", () => {
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
   });
 
-  test("ctrl-C leaves what is on its way to the masters, and another run waits for it", async () => {
+  test("Ctrl-C leaves the current migration running, and a second run waits for it", async () => {
     const cluster = await FakeCluster.start(scope, 2);
     let looks = 0;
     cluster.onPoll = (job) => {
@@ -145,15 +151,15 @@ describe("rebalance", () => {
     child.kill("SIGINT");
     const { code, output } = await child.exited;
     expect(code).toBe(130);
-    expect(output).toContain("On their way, and arriving by themselves: 4,096 slots with 40,960 keys");
+    expect(output).toContain("Still migrating in the background: 4,096 slots with 40,960 keys");
     expect(output).toContain("Moved so far: 0 of 4,096 slots");
 
     const next = begin(cluster, ...weighted);
-    await next.waitForOutput("are on their way from");
+    await next.waitForOutput("waiting for the migration of slots");
     cluster.onPoll = (job) => {
       job.state = "success";
     };
-    expect((await next.exited).output).toContain("Every master has its share.");
+    expect((await next.exited).output).toContain("The cluster is already balanced.");
     expect(cluster.jobs.length).toBe(1);
   });
 });

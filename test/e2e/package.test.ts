@@ -47,7 +47,7 @@ beforeAll(async () => {
   renameSync(`${dir}/${printed.trimEnd().split("\n").at(-1)}`, PACKED);
 }, INSTALL_MS);
 
-test("it is no larger than the documentation says", () => {
+test("the package is no larger than the documented size", () => {
   const text = readFileSync(`${ROOT}docs/runtimes.md`, "utf8");
   const [, packed, unpacked] = /([\d.]+) MB packed\s+and ([\d.]+) MB unpacked/.exec(text)!;
   const archive = readFileSync(PACKED);
@@ -70,7 +70,7 @@ function expectNotices(folder: string): string {
 }
 
 test(
-  "it includes the licences of the bundled packages",
+  "the package includes the licences of its bundled dependencies",
   async () => {
     expectNotices(`${await install({ packages: [], files: {} })}/node_modules/slotmesh/dist`);
   },
@@ -93,11 +93,11 @@ test.each([
   INSTALL_MS,
 );
 
-test("all of its declarations are documented", async () => {
+test("all public declarations are documented", async () => {
   await succeeds([provideDeno(), "doc", "--lint", "--no-npm", "src/embed/api.ts"], ROOT);
 });
 
-describe("a fresh project has the package, and its tests pass", () => {
+describe("a fresh project installs the package and passes its tests", () => {
   const all = projects(provideDeno(), process.execPath).map((project) => [project.name, project] as const);
   test.each(all)(
     "%s",
@@ -109,7 +109,7 @@ describe("a fresh project has the package, and its tests pass", () => {
 });
 
 test(
-  "npx slotmesh is a cluster where there is Node alone",
+  "npx slotmesh starts a cluster when only Node is installed",
   async () => {
     const home = await install({ packages: [], files: {} });
     expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], home)).toMatch(/^slotmesh .*Node/);
@@ -120,7 +120,7 @@ test(
 );
 
 test(
-  "the executable is server and cluster, and needs nothing beside it",
+  "the standalone executable runs a server and a cluster without other files",
   async () => {
     const executable = `${dir}/slotmesh`;
     await succeeds([process.execPath, "run", "build:exe", executable], ROOT);

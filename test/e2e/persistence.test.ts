@@ -43,7 +43,7 @@ async function found(dir: string, flags: Flags = SAVES): Promise<unknown> {
 
 describe("one node", () => {
   test.each(["SIGTERM", "SIGINT"] as const)(
-    "%s keeps the data where there are save points",
+    "%s saves the data if save points are configured",
     async (signal) => {
       const { server } = await withKey(SAVES);
       expect((await server.child.stop(signal)).code).toBe(0);
@@ -76,25 +76,29 @@ describe("one node", () => {
     expect(await found(server.dir)).toBe(expected);
   });
 
-  test("a second SIGINT ends a node that waits for a replica, and saves nothing", async () => {
+  test("a second SIGINT stops a node that is waiting for a replica, without saving", async () => {
     const { server, client } = await withKey(SAVES);
     const replica = await server.connect();
     replica.write("PSYNC ? -1\r\n");
-    await eventually(() => replica.received.includes("repl-offset"), 5000, "the copy comes");
+    await eventually(() => replica.received.includes("repl-offset"), 5000, "the RDB transfer arrives");
     replica.write("REPLCONF ACK 0\r\n");
     const state = async (): Promise<string | undefined> => (await info(server.port, "replication"))["slave0"];
-    await eventually(async () => (await state())?.includes("online") === true, 5000, "it is online");
+    await eventually(async () => (await state())?.includes("online") === true, 5000, "the replica is online");
     await client.ok("SET", "key", "it never says that it has this");
     server.child.kill("SIGINT");
     await server.child.waitForOutput("Waiting for replicas before shutting down");
     const toldAtMs = Date.now();
-    await eventually(() => Date.now() > toldAtMs + 1050, 5000, "it is no echo of the first");
+    await eventually(
+      () => Date.now() > toldAtMs + 1050,
+      5000,
+      "the second SIGINT no longer counts as a duplicate",
+    );
     server.child.kill("SIGINT");
     expect((await server.child.exited).code).toBe(1);
     expect(existsSync(join(server.dir, "dump.rdb"))).toBe(false);
   });
 
-  test("what was answered before the end is in the file", async () => {
+  test("every write acknowledged before shutdown is in the RDB file", async () => {
     const { server } = await withKey(SAVES);
     const clients = await Promise.all(Array.from({ length: 8 }, () => server.connect()));
     const answered = clients.map(async (client, i) => {
@@ -110,7 +114,7 @@ describe("one node", () => {
     });
     const hasBegun = async (): Promise<boolean> =>
       Number(await redisCli(["-p", server.port, "dbsize"])) === 9;
-    await eventually(hasBegun, 10_000, "all clients write");
+    await eventually(hasBegun, 10_000, "all clients have written");
     server.child.kill("SIGTERM");
     const lasts = await Promise.all(answered);
     await server.child.exited;
@@ -123,27 +127,27 @@ describe("one node", () => {
     }
   });
 
-  test("kill -9 leaves what the last background save wrote", async () => {
+  test("kill -9 keeps the data of the last background save", async () => {
     const { server, client } = await withKey(SAVES);
     await client.ask("BGSAVE");
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
-    await eventually(isSaved, 10_000, "the save is done");
+    await eventually(isSaved, 10_000, "the background save has finished");
     await client.ok("SET", "key", "too late");
     await server.stop("SIGKILL");
     expect(await found(server.dir)).toBe("value");
   });
 
-  test("a save point saves by itself", async () => {
+  test("a save point triggers a background save", async () => {
     const { server } = await withKey({ save: "1 1" });
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
-    await eventually(isSaved, 10_000, "the save point is due");
+    await eventually(isSaved, 10_000, "the save point has triggered a save");
     await server.stop("SIGKILL");
     expect(await found(server.dir)).toBe("value");
   });
 
-  test("expired keys do not come back", async () => {
+  test("keys that expired while the server was down are not loaded", async () => {
     const { server, client } = await withKey(SAVES);
     await client.ok("SET", "brief", "x", "PX", 60);
     await client.ok("SET", "long", "x", "EX", 1000);
@@ -155,7 +159,7 @@ describe("one node", () => {
     expect(await again.ask("TTL", "long")).toBeGreaterThan(900);
   });
 
-  test("its directory is removed: the log says so, and all is saved once it is there again", async () => {
+  test("SAVE fails and logs the error if dir was removed, and succeeds once dir exists again", async () => {
     const dir = join(tempDir(scope), "data");
     mkdirSync(dir);
     const { server, client } = await withKey({ "cluster-enabled": "no" }, dir);
@@ -167,7 +171,7 @@ describe("one node", () => {
     expect(existsSync(join(dir, "dump.rdb"))).toBe(true);
   });
 
-  test("a full disk: the old file stays, the log says so, and the data with it until somebody insists", async () => {
+  test("on a full disk, saves fail and keep the old RDB file, and shutdown requires FORCE", async () => {
     const dir = await smallDisk(scope, 1);
     if (dir === undefined) return;
     const { server, client } = await withKey(SAVES, dir);
@@ -205,7 +209,7 @@ describe("slotmesh cluster --dir", () => {
     return child;
   }
 
-  test("ctrl-C and a new start: every key is there, on masters and replicas, and no copy was needed", async () => {
+  test("after Ctrl-C and a restart, masters and replicas have all keys without a full sync", async () => {
     const dir = tempDir(scope);
     const firstPort = await freePortRun(6);
     const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
@@ -219,7 +223,7 @@ describe("slotmesh cluster --dir", () => {
     const before = await sizes();
     expect((await first.stop("SIGINT")).code).toBe(0);
     const second = await start(ports, dir);
-    await second.waitForOutput("the cluster as it was");
+    await second.waitForOutput("restarted the existing cluster");
     expect(await sizes()).toEqual(before);
     const gets = Array.from({ length: 300 }, (_, i) => `get key:${i}`);
     const values = await redisCli(["-c", "-p", ports[0]!], { stdin: `${gets.join("\n")}\n` });
@@ -229,7 +233,7 @@ describe("slotmesh cluster --dir", () => {
     expect((await second.stop("SIGINT")).code).toBe(0);
   });
 
-  test("a node that joined later and runs elsewhere may be away; those that were taken out stay out", async () => {
+  test("the cluster restarts with or without an external node, and drained nodes stay removed", async () => {
     const dir = tempDir(scope);
     const firstPort = await freePortRun(3);
     const ports = [firstPort, firstPort + 1, firstPort + 2];
@@ -246,7 +250,7 @@ describe("slotmesh cluster --dir", () => {
     await first.stop("SIGINT");
     const second = await start(ports, dir, 0);
     await second.waitForOutput(`${later.port}  another  master  slots`);
-    await second.waitForOutput(/taken out of the cluster[^]*taken out of the cluster/);
+    await second.waitForOutput(/removed from the cluster[^]*removed from the cluster/);
     await second.waitForOutput("all 16384 slots served");
     await second.stop("SIGINT");
     await later.child.stop("SIGTERM");
@@ -256,8 +260,8 @@ describe("slotmesh cluster --dir", () => {
   });
 });
 
-describe("inside a program", () => {
-  test("startServer keeps the data of a directory, and writes none without one", async () => {
+describe("embedded servers", () => {
+  test("startServer persists data in dir, and saves nothing without dir", async () => {
     const dir = tempDir(scope);
     const first = await startServer({ dir });
     await redisCli(["-p", first.port, "set", "key", "value"]);
@@ -271,12 +275,12 @@ describe("inside a program", () => {
     expect(existsSync(brief.dir)).toBe(false);
   });
 
-  test("two servers do not write one file", async () => {
+  test("two servers cannot use the same RDB file", async () => {
     const dir = tempDir(scope);
     const config = { "cluster-enabled": false };
     const first = await startServer({ dir, config });
     await expect(startServer({ dir, config })).rejects.toThrow(
-      /cannot use .*dump\.rdb: another node uses it/,
+      /cannot use .*dump\.rdb: the file is in use by another node/,
     );
     const other = await startServer({ dir, config: { ...config, save: "" } });
     await expect(redisCli(["-e", "-p", other.port, "save"])).rejects.toThrow();
@@ -286,11 +290,13 @@ describe("inside a program", () => {
     await (await startServer({ dir, config })).stop();
   });
 
-  test("two servers do not write one append-only file", async () => {
+  test("two servers cannot use the same append-only file", async () => {
     const dir = tempDir(scope);
     const config = { "cluster-enabled": false, appendonly: true, save: "" };
     const first = await startServer({ dir, config });
-    await expect(startServer({ dir, config })).rejects.toThrow(/appendonly\.aof: another node uses it/);
+    await expect(startServer({ dir, config })).rejects.toThrow(
+      /appendonly\.aof: the file is in use by another node/,
+    );
     const other = await startServer({ dir, config: { ...config, appendonly: false } });
     const turnOn = ["-e", "-p", other.port, "config", "set", "appendonly", "yes"];
     await expect(redisCli(turnOn)).rejects.toThrow();
@@ -299,15 +305,15 @@ describe("inside a program", () => {
     await other.stop();
   });
 
-  test("startServer says what is wrong with the data", async () => {
+  test("startServer reports why the RDB file cannot be loaded", async () => {
     const dir = tempDir(scope);
     await Bun.write(join(dir, "dump.rdb"), "REDIS0010");
     await expect(startServer({ dir })).rejects.toThrow(
-      /cannot load .*dump\.rdb: the input ends in the middle/,
+      /Fatal error loading the DB from .*dump\.rdb: unexpected end of file/,
     );
   });
 
-  test("a stop that cannot save says so, and stops all the same", async () => {
+  test("stop() rejects if the final save fails, but still stops the server", async () => {
     const dir = tempDir(scope);
     const server = await startServer({ dir });
     await redisCli(["-p", server.port, "set", "key", "value"]);
@@ -316,7 +322,7 @@ describe("inside a program", () => {
     await expect(redisCli(["-p", server.port, "ping"])).rejects.toThrow();
   });
 
-  test("startCluster keeps keys as it keeps identities, on whatever ports", async () => {
+  test("startCluster restores its keys from dir, even on different ports", async () => {
     const dir = tempDir(scope);
     const first = await startCluster({ masters: 3, replicas: 1, dir });
     for (let i = 0; i < 30; i++) await redisCli(["-c", "-p", first.ports[0]!, "set", `key:${i}`, i]);

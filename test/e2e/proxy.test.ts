@@ -52,7 +52,7 @@ async function keysOf(shards: readonly { readonly port: number }[], port: number
   return keys;
 }
 
-test("a master dies under load: its shard is back as soon as sentinels have replaced it, the others notice nothing", async () => {
+test("when a master dies under load, its shard recovers after the Sentinel failover and other shards see no errors", async () => {
   const port = await freePortRun(9);
   const flags = { sentinels: 3, masters: 3, replicas: 1, port, "sentinel-port": port + 6 };
   const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]);
@@ -79,16 +79,16 @@ test("a master dies under load: its shard is back as soon as sentinels have repl
       await Bun.sleep(PACE_MS);
     }
   });
-  await eventually(() => written.every((count) => count > 50), 10_000, "all shards take writes");
+  await eventually(() => written.every((count) => count > 50), 10_000, "all shards accept writes");
   const master = await Client.open(port);
   process.kill(Number(/^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1]), "SIGKILL");
   await setDownAfter(sentinels, SHORT_DOWN_AFTER_MS);
-  await eventually(() => failed[0]! > 0, 10_000, "writes fail");
+  await eventually(() => failed[0]! > 0, 10_000, "writes to the first shard fail");
   const before = [...written];
   await eventually(
     () => written.every((count, i) => count > before[i]! + 50),
     SENTINEL_TIMEOUT_MS,
-    "all go on",
+    "all shards accept writes again",
   );
   load.isOver = true;
   await Promise.all(writers);
@@ -99,7 +99,7 @@ test("a master dies under load: its shard is back as soon as sentinels have repl
   await set.stop("SIGINT");
 }, 180_000);
 
-test("a shard that hangs holds nobody else up, and what it owes is given up in time", async () => {
+test("requests to a hung shard time out without delaying requests to other shards", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { timeout: 1000, servers: serverLines(shards) });
   const [slow, quick] = await keysOf(shards, proxy.port);
@@ -109,11 +109,11 @@ test("a shard that hangs holds nobody else up, and what it owes is given up in t
   for (let i = 0; i < 50; i++) expect(await other!.ask("GET", quick!)).toBe("1");
   for (const reply of owed) expect(JSON.stringify((await reply).value)).toContain("no reply within 1000 ms");
   process.kill(shards[0]!.child.pid, "SIGCONT");
-  await eventually(async () => (await patient!.ask("GET", slow!)) === "1", 5000, "the shard is back");
+  await eventually(async () => (await patient!.ask("GET", slow!)) === "1", 5000, "the shard replies again");
   expect((await listener!.reply("SUBSCRIBE", slow!)).value.kind).toBe("array");
 });
 
-test("a shard that is gone is told of at once, and is used again when it is back", async () => {
+test("requests to a dead shard fail at once, and the proxy reconnects when the shard restarts", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { servers: serverLines(shards) });
   const keys = await keysOf(shards, proxy.port);
@@ -132,11 +132,11 @@ test("a shard that is gone is told of at once, and is used again when it is back
   await eventually(
     async () => (await client.reply("GET", keys[0]!)).value.kind === "null",
     5000,
-    "it is back",
+    "the shard replies again",
   );
 });
 
-test("a changed configuration is taken up, and no client is sent away", async () => {
+test("the proxy reloads a changed configuration file without disconnecting clients", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { servers: serverLines(shards.slice(0, 1)) });
   const client = await proxy.connect();
@@ -144,7 +144,7 @@ test("a changed configuration is taken up, and no client is sent away", async ()
   // Twemproxy survives these signals, so the proxy must too.
   for (const signal of ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const) proxy.child.kill(signal);
   proxy.child.kill("SIGHUP");
-  await proxy.child.waitForOutput("The configuration file was read again");
+  await proxy.child.waitForOutput("Configuration reloaded");
   const text = readFileSync(proxy.file, "utf8");
   writeFileSync(proxy.file, text.replace("servers:", "serverz:"));
   await proxy.child.waitForOutput("did you mean 'servers'?");
@@ -166,12 +166,16 @@ test("a changed configuration is taken up, and no client is sent away", async ()
     renameSync(next, proxy.file);
   };
   replaceBy(text.replace(String(shards[0]!.port), String(shards[1]!.port)));
-  await eventually(async () => (await client.ask("GET", "key")) === null, 5000, "the other shard answers");
+  await eventually(async () => (await client.ask("GET", "key")) === null, 5000, "the second shard replies");
   replaceBy(text);
-  await eventually(async () => (await client.ask("GET", "key")) !== null, 5000, "the first answers again");
+  await eventually(
+    async () => (await client.ask("GET", "key")) !== null,
+    5000,
+    "the first shard replies again",
+  );
 });
 
-test("its port of statistics tells numbers, and whether it is well", async () => {
+test("the stats port serves statistics and a health check", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const statsPort = await freePort();
   const proxy = await startProxy(scope, { stats_port: statsPort, servers: serverLines(shards) });
@@ -192,7 +196,7 @@ test("its port of statistics tells numbers, and whether it is well", async () =>
     await eventually(
       async () => ending.test(await exchange(statsPort, request)),
       10_000,
-      `the answer to '${request}'`,
+      `the response to '${request}'`,
     );
   }
   const health = (): Promise<Response> => fetch(`http://127.0.0.1:${statsPort}/health`);
@@ -208,7 +212,7 @@ test("its port of statistics tells numbers, and whether it is well", async () =>
     expect((await fetch(`http://127.0.0.1:${statsPort}/health`, { method })).status).toBe(503);
 });
 
-test("ioredis, node-redis and redis-benchmark work as with one server", async () => {
+test("ioredis, node-redis and redis-benchmark work as they do with a single server", async () => {
   const shards = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { hash_tag: "{}", servers: serverLines(shards) });
   const first = new Redis(proxy.port, { lazyConnect: true });
@@ -249,7 +253,7 @@ test("ioredis, node-redis and redis-benchmark work as with one server", async ()
   expect(output).toContain("MSET (10 keys)");
 });
 
-test("before a cluster: slots move and a master dies, and clients that know of no cluster write on", async () => {
+test("cluster backend: clients without cluster support keep writing through resharding and a failover", async () => {
   const { servers, nodes } = await startCluster(scope, { ours: 3, redis: 3 }, 1);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address], read_from: "any" });
   const client = await proxy.connect();
@@ -282,12 +286,12 @@ test("before a cluster: slots move and a master dies, and clients that know of n
   await killed.stop("SIGKILL");
   const mgetWorks = async (): Promise<boolean> =>
     (await client.reply("MSET", ...keys.flatMap((key) => [key, 1]))).value.kind !== "error";
-  await eventually(mgetWorks, 30_000, "all slots take writes again");
+  await eventually(mgetWorks, 30_000, "all slots accept writes again");
   load.isOver = true;
   await writer;
 }, 120_000);
 
-test("before a cluster: a master hangs, and who waits for it is told as soon as another has taken its place", async () => {
+test("cluster backend: requests pending on a hung master fail as soon as its replica is promoted", async () => {
   const { servers, nodes } = await startCluster(scope, { ours: 4, redis: 2 }, 1);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
   const masters = nodes.filter(({ flags }) => flags.includes("master"));
@@ -300,7 +304,11 @@ test("before a cluster: a master hangs, and who waits for it is told as soon as 
   await writer.ok("SET", `${slow}count`, 1);
   expect(await direct.ask("WAIT", 1, 5000)).toBe(1);
   const waiting = waiter.reply("BLPOP", `${slow}list`, 0);
-  await eventually(async () => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop"), 5000, "it waits");
+  await eventually(
+    async () => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop"),
+    5000,
+    "BLPOP is blocked on the master",
+  );
   direct.close();
   const { pid } = servers.find((server) => server.port === port)!.child;
   process.kill(pid, "SIGSTOP");
@@ -313,18 +321,16 @@ test("before a cluster: a master hangs, and who waits for it is told as soon as 
     expect(await other.ask("INCR", `${quick}count`)).toBeNumber();
     return (await nodesOf(witness)).find((node) => node.id === id)!.slots.length === 0;
   };
-  await eventually(isReplaced, 30_000, "another is the master");
+  await eventually(isReplaced, 30_000, "the replica is promoted");
   const replacedAtMs = performance.now();
   for (const reply of await Promise.all([written, waiting]))
-    expect(JSON.stringify(reply.value)).toContain(
-      "another server is the master now, and what was asked may have",
-    );
+    expect(JSON.stringify(reply.value)).toContain("this node is no longer the master; the command may have");
   expect(performance.now() - replacedAtMs).toBeLessThan(5000);
   expect(await writer.ask("GET", `${slow}count`)).toBe("1"); // the proxy did not retry INCR
   process.kill(pid, "SIGCONT");
 }, 120_000);
 
-test("before a cluster: a sharded channel is heard where its slot has moved", async () => {
+test("cluster backend: a shard channel subscription follows its slot to the new owner", async () => {
   const { servers, nodes } = await startCluster(scope, { redis: 3 }, 0);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
   const [early, late, speaker] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
@@ -339,10 +345,11 @@ test("before a cluster: a sharded channel is heard where its slot has moved", as
   for (const { port } of [to!, from!, other!])
     await redisCli(["-p", port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await late.reply("SSUBSCRIBE", channels[1]!)).raw)).toStartWith("*3");
-  for (const channel of channels) await eventually(() => isHeard(channel), 5000, `${channel} is heard`);
+  for (const channel of channels)
+    await eventually(() => isHeard(channel), 5000, `${channel} has a subscriber`);
 });
 
-test("before a cluster: who subscribes while nodes do not agree on a slot is told so, or hears once they do", async () => {
+test("cluster backend: SSUBSCRIBE fails while nodes disagree about the slot's owner, and succeeds once they agree", async () => {
   const { servers, nodes } = await startCluster(scope, { redis: 3 }, 0);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
   const client = await proxy.connect();
@@ -352,7 +359,7 @@ test("before a cluster: who subscribes while nodes do not agree on a slot is tol
   // Create a redirection loop: each of the two nodes names the other as the slot's owner.
   await redisCli(["-p", from!.port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await client.reply("SSUBSCRIBE", `{${tag}}a`)).raw)).toBe(
-    "-ERR the nodes do not agree who serves the slot of this channel\\r\\n",
+    "-ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot\\r\\n",
   );
   const heard = client.reply("SSUBSCRIBE", `{${tag}}b`);
   await (await proxy.connect()).ask("PING"); // after this round trip the proxy has read the SSUBSCRIBE
@@ -360,7 +367,7 @@ test("before a cluster: who subscribes while nodes do not agree on a slot is tol
   expect(printable((await heard).raw)).toStartWith("*3");
 });
 
-test("before a cluster: a transaction finds its keys while their slot moves one by one", async () => {
+test("cluster backend: a transaction follows its keys during a key-by-key migration", async () => {
   const { servers, nodes } = await startCluster(scope, { ours: 2, redis: 1 }, 0);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
   const client = await proxy.connect();
@@ -389,7 +396,7 @@ test("before a cluster: a transaction finds its keys while their slot moves one 
 }, 60_000);
 
 test.skipIf(!hasNutcracker)(
-  "Twemproxy is led to the new master by a script of docs/sentinel, and ours asks for it",
+  "after a Sentinel failover, docs/sentinel/nutcracker.sh reconfigures Twemproxy and the slotmesh proxy finds the new master itself",
   async () => {
     const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
     const other = await startRedis(scope);
@@ -420,14 +427,14 @@ test.skipIf(!hasNutcracker)(
     await eventually(
       async () => (await client.reply("SET", "key", "new")).value.kind === "simple",
       5000,
-      "ours writes",
+      "the slotmesh proxy accepts writes",
     );
     await again.stop();
   },
   180_000,
 );
 
-test("several workers share the port, and one that ends is replaced", async () => {
+test("several workers share the port, and a killed worker is replaced", async () => {
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const statsPort = await freePort();
   const proxy = await startProxy(scope, { workers: 2, stats_port: statsPort, servers: serverLines(shards) });
@@ -443,10 +450,10 @@ test("several workers share the port, and one that ends is replaced", async () =
     await look();
     return pids.size === count;
   };
-  await eventually(haveSeen(2), 20_000, "two processes answer");
+  await eventually(haveSeen(2), 20_000, "two workers have replied");
   const numbers = await fetch(`http://127.0.0.1:${statsPort}`);
   expect(await numbers.json()).toMatchObject({ total_connections: looks, pool: { client_err: 0 } });
   const worker = [...pids].find((pid) => pid !== proxy.child.pid)!;
   process.kill(worker, "SIGKILL");
-  await eventually(haveSeen(3), 20_000, "another one answers");
+  await eventually(haveSeen(3), 20_000, "a new worker has replied");
 }, 120_000);

@@ -52,7 +52,7 @@ beforeAll(async () => {
   publisher = await servers[0]!.connect();
 }, 60_000);
 
-test("what nobody is subscribed to stays where it is published, but for a few", async () => {
+test("few messages are sent to a node that has no subscriber for them", async () => {
   const end = publishInVain();
   const [, listening, idle] = servers as [Server, Server, Server];
   const listener = await listening.connect();
@@ -60,7 +60,7 @@ test("what nobody is subscribed to stays where it is published, but for a few", 
   await eventually(
     async () => (await countOf(servers[0]!, "publish_sent")) > 10,
     10_000,
-    "some go to everybody",
+    "the first messages are broadcast to all nodes",
   );
   // Retry: on a busy machine, a node may renew its subscription summary late, and receives every message
   // until it does.
@@ -71,11 +71,11 @@ test("what nobody is subscribed to stays where it is published, but for a few", 
       expect(plain((await listener.read()).value)).toEqual(["message", "somebody", String(n)]);
     return (await countOf(idle, "publish_received")) - before < 500;
   };
-  await eventually(areFew, 20_000, "few of a thousand go where nobody listens");
+  await eventually(areFew, 20_000, "fewer than 500 messages reach the node without subscribers");
   await end();
 }, 60_000);
 
-test("a client that was told it is subscribed hears what is published elsewhere at once", async () => {
+test("a message published on another node right after the subscription is confirmed is delivered", async () => {
   const end = publishInVain();
   const listener = await servers[1]!.connect();
   for (let n = 0; n < 300; n++) {
@@ -87,13 +87,17 @@ test("a client that was told it is subscribed hears what is published elsewhere 
   await end();
 }, 60_000);
 
-test("one that stands still delays the confirmation by a second at most, and does not miss the client when it goes on", async () => {
+test("a paused publisher delays a subscription's confirmation by about a second, and delivers to it after resuming", async () => {
   const end = publishInVain();
   const [{ child }, , listening] = servers as [Server, Server, Server];
   const waits: number[] = [];
   for (let n = 0; n < 3; n++) {
     const listener = await listening.connect();
-    await eventually(() => isSpared(listening), 10_000, "it knows what is wanted there");
+    await eventually(
+      () => isSpared(listening),
+      10_000,
+      "the publisher filters messages for the subscriber's node",
+    );
     child.kill("SIGSTOP");
     const startMs = performance.now();
     // The reply to the pipelined PING must follow the delayed confirmation.

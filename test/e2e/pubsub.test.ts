@@ -32,7 +32,7 @@ async function expectNoMore(client: Client): Promise<void> {
   expect(await client.ask("PING", "end")).toEqual(["pong", "end"]);
 }
 
-describe("a cluster of both kinds", () => {
+describe("a cluster of slotmesh and redis-server nodes", () => {
   let servers: Server[];
   let nodes: NodeLine[];
   const serverOf = (port: number): Server => servers.find((server) => server.port === port)!;
@@ -49,7 +49,7 @@ describe("a cluster of both kinds", () => {
     await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
   }, 150_000);
 
-  test("what is published on any node is heard on all, once", async () => {
+  test("a message published on any node is delivered once on every node", async () => {
     const listeners = await Promise.all(servers.map((server) => server.connect()));
     for (const [i, listener] of listeners.entries())
       await (i % 2 === 0 ? listener.ask("SUBSCRIBE", "news") : listener.ask("PSUBSCRIBE", "n?ws"));
@@ -68,7 +68,7 @@ describe("a cluster of both kinds", () => {
     }
   });
 
-  test("a sharded message is heard by its shard alone, whichever of its nodes it is published on", async () => {
+  test("SPUBLISH on a master or its replica is delivered within that shard only", async () => {
     for (const master of masters()) {
       const slot = Number(master.slots[0]!.split("-")[0]);
       const channel = await channelIn(slot, Number(master.slots[0]!.split("-")[1]), serverOf(master.port));
@@ -92,7 +92,7 @@ describe("a cluster of both kinds", () => {
     }
   });
 
-  test("a slot that is resharded away takes its subscribers' channels with it", async () => {
+  test("moving a slot unsubscribes clients from its shard channels", async () => {
     for (const [from, to] of [
       [0, 1],
       [1, 0],
@@ -112,7 +112,7 @@ describe("a cluster of both kinds", () => {
     await untilAgreed(servers.map(({ port }) => port));
   });
 
-  test("ioredis: a cluster's subscriber hears what any node publishes", async () => {
+  test("ioredis: a cluster subscriber receives messages published through another client", async () => {
     const [subscriber, publisher] = [1, 0].map(
       (n) => new Cluster([{ host: "127.0.0.1", port: servers[n]!.port }]),
     );
@@ -123,13 +123,13 @@ describe("a cluster of both kinds", () => {
     await subscriber!.subscribe("io:news");
     await subscriber!.psubscribe("io:o*");
     for (let n = 0; n < 20; n++) await publisher!.publish(n % 2 === 0 ? "io:news" : "io:other", String(n));
-    await eventually(() => heard.length === 20, 10_000, "all were heard");
+    await eventually(() => heard.length === 20, 10_000, "all messages have arrived");
     expect(heard.toSorted()).toEqual(
       Array.from({ length: 20 }, (_, n) => (n % 2 === 0 ? `io:news ${n}` : `io:o* io:other ${n}`)).toSorted(),
     );
   });
 
-  test("node-redis: channels and sharded channels of a cluster", async () => {
+  test("node-redis: a cluster subscriber receives messages on channels and shard channels", async () => {
     const cluster = createCluster({ rootNodes: [{ url: `redis://${servers[0]!.address}` }] });
     cluster.on("error", () => {});
     scope.defer(() => cluster.destroy());
@@ -140,7 +140,7 @@ describe("a cluster of both kinds", () => {
       await cluster.sSubscribe(`nr:${n}`, (text, channel) => heard.push(`${channel} ${text}`));
     await cluster.publish("nr:news", "plain");
     for (let n = 0; n < 10; n++) expect(await cluster.sPublish(`nr:${n}`, "sharded")).toBe(1);
-    await eventually(() => heard.length === 11, 10_000, "all were heard");
+    await eventually(() => heard.length === 11, 10_000, "all messages have arrived");
     expect(heard.toSorted()).toEqual(
       [...Array.from({ length: 10 }, (_, n) => `nr:${n} sharded`), "plain"].toSorted(),
     );
@@ -157,11 +157,11 @@ describe("a cluster of both kinds", () => {
 });
 
 describe.each([
-  ["a replica of ours", startRedis, startSlotmesh],
-  ["a replica of theirs", startSlotmesh, startRedis],
-  ["a replica of ours, of ours", startSlotmesh, startSlotmesh],
-])("without a cluster: %s", (_, startMaster, startReplica) => {
-  test("hears what is published on its master, and its replica what it hears", async () => {
+  ["a slotmesh replica of a redis-server master", startRedis, startSlotmesh],
+  ["a redis-server replica of a slotmesh master", startSlotmesh, startRedis],
+  ["a slotmesh replica of a slotmesh master", startSlotmesh, startSlotmesh],
+])("standalone: %s", (_, startMaster, startReplica) => {
+  test("receives its master's messages and forwards them to its sub-replica", async () => {
     const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
     const [master, replica, last] = await Promise.all([
       startMaster(scope, flags),
@@ -176,7 +176,7 @@ describe.each([
       await client.ok("REPLICAOF", "127.0.0.1", String(to.port));
       const isUp = async (): Promise<boolean> =>
         (await client.text("INFO", "replication")).includes("master_link_status:up");
-      await eventually(isUp, 20_000, "the replica follows");
+      await eventually(isUp, 20_000, "the replication link is up");
     }
     const listeners = await Promise.all([replica.connect(), last.connect()]);
     for (const listener of listeners) {
@@ -213,7 +213,7 @@ describe.each([
 
 describe("one node", () => {
   test.each(SOCKET_RUNTIMES)(
-    "under %s cuts a subscriber that does not read, and serves the others",
+    "under %s, disconnects a subscriber that does not read and keeps serving the others",
     async (runtime) => {
       const server = await startSlotmesh(
         scope,
@@ -233,7 +233,7 @@ describe("one node", () => {
         for (let n = 0; n < 100; n++, sent++) await publisher.ask("PUBLISH", "news", text);
         return (await publisher.ask("PUBSUB", "NUMSUB", "news"))?.toString() === "news,1";
       };
-      await eventually(isCut, 30_000, "the slow one is cut");
+      await eventually(isCut, 30_000, "the slow subscriber is disconnected");
       expect((await messages(quick, sent)).length).toBe(sent);
       slow.resume();
       await slow.untilClosed();
@@ -241,7 +241,7 @@ describe("one node", () => {
     120_000,
   );
 
-  test("redis-cli and ioredis hear keyspace notifications", async () => {
+  test("ioredis receives keyspace notifications, and redis-cli shows their configuration", async () => {
     const server = await startSlotmesh(scope, { "notify-keyspace-events": "Ex$" });
     const client = new Redis(server.port);
     const writer = new Redis(server.port);
@@ -250,7 +250,7 @@ describe("one node", () => {
     client.on("message", (channel, key) => heard.push(`${channel} ${key}`));
     await client.subscribe("__keyevent@0__:expired", "__keyevent@0__:set");
     await writer.set("gone", "soon", "PX", 20);
-    await eventually(() => heard.length === 2, 10_000, "it expires by itself");
+    await eventually(() => heard.length === 2, 10_000, "the set and expired events have arrived");
     expect(heard).toEqual(["__keyevent@0__:set gone", "__keyevent@0__:expired gone"]);
     expect(await redisCli(["-p", server.port, "config", "get", "notify-keyspace-events"])).toContain("$xE");
   });

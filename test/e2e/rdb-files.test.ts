@@ -57,19 +57,26 @@ test.each([
   ["ours", "ours", {}],
   ["ours", "redis", { rdbcompression: "no" }],
   ["redis", "ours", { rdbcompression: "no", "list-compress-depth": 2 }],
-] as const)("%s writes, %s reads, with %p", async (writer: Kind, reader: Kind, flags: Flags) => {
-  const first = await KINDS[writer](flags);
-  const client = await first.connect();
-  await fill(client);
-  await eventually(async () => (await client.ask("EXISTS", "gone")) === 0, 5000, "what expires is gone");
-  const digest = await digestOf(client);
-  await client.ok("SAVE");
-  await first.stop("SIGKILL");
-  expect(existsSync(join(first.dir, "dump.rdb"))).toBe(true);
-  const second = await KINDS[reader]({}, first.dir);
-  const found = await second.connect();
-  expect(await digestOf(found)).toBe(digest);
-});
+] as const)(
+  "an RDB file saved by %s loads in %s with the same digest (%p)",
+  async (writer: Kind, reader: Kind, flags: Flags) => {
+    const first = await KINDS[writer](flags);
+    const client = await first.connect();
+    await fill(client);
+    await eventually(
+      async () => (await client.ask("EXISTS", "gone")) === 0,
+      5000,
+      "the short-lived key has expired",
+    );
+    const digest = await digestOf(client);
+    await client.ok("SAVE");
+    await first.stop("SIGKILL");
+    expect(existsSync(join(first.dir, "dump.rdb"))).toBe(true);
+    const second = await KINDS[reader]({}, first.dir);
+    const found = await second.connect();
+    expect(await digestOf(found)).toBe(digest);
+  },
+);
 
 test.each([
   ["redis", "ours", "allkeys-lru"],
@@ -77,7 +84,7 @@ test.each([
   ["redis", "ours", "volatile-lfu"],
   ["ours", "redis", "volatile-lfu"],
 ] as const)(
-  "%s writes, %s reads how long or how often keys were used under %s",
+  "an RDB file saved by %s loads in %s with the idle time or frequency of its keys (%s)",
   async (writer, reader, policy) => {
     const flags = { "maxmemory-policy": policy, "lfu-decay-time": 0 };
     const isLfu = policy.endsWith("lfu");

@@ -49,18 +49,18 @@ const ALONE = { "cluster-enabled": "no" };
 const AT_ONCE = { "repl-diskless-sync-delay": 0 };
 
 for (const clients of [1, 16]) {
-  test(`redis-server follows ours, which ${clients} write to at once`, async () => {
+  test(`redis-server replicates a slotmesh master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
     await seeded((random) => follow(ours, redis, random, clients));
   }, 120_000);
 
-  test(`ours follows redis-server, which ${clients} write to at once`, async () => {
+  test(`slotmesh replicates a redis-server master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
     await seeded((random) => follow(redis, ours, random, clients));
   }, 120_000);
 }
 
-test("what a master has done is done by ours, however short its own strings may be", async () => {
+test("a slotmesh replica applies its master's writes even if strings exceed its own proto-max-bulk-len", async () => {
   const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
   const [master, replica] = [await redis.connect(), await ours.connect()];
   await replica.ok("CONFIG", "SET", "proto-max-bulk-len", "1mb");
@@ -114,7 +114,7 @@ function replicaIsUp(replica: Client): Promise<unknown> {
 
 function hasHeardAll(master: Client, replica: Client): Promise<unknown> {
   const isEqual = async (): Promise<boolean> => (await offsetOf(master)) === (await offsetOf(replica));
-  return eventually(isEqual, 20_000, "the replica has heard all");
+  return eventually(isEqual, 20_000, "the replica has caught up");
 }
 
 /**

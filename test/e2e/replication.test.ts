@@ -58,8 +58,8 @@ describe.each<[Kind, Kind]>([
   ["ours", "theirs"],
   ["theirs", "ours"],
   ["ours", "ours"],
-])("%s followed by %s", (masterKind, replicaKind) => {
-  test("copies 15 000 keys while more are written, streams, and comes back after the link broke", async () => {
+])("master: %s, replica: %s", (masterKind, replicaKind) => {
+  test("full-syncs 15 000 keys under writes, streams commands, and does a partial resync after a disconnect", async () => {
     const [masterServer, replicaServer] = [await start(masterKind), await start(replicaKind)];
     const master = await masterServer.connect();
     await fill(master, 15_000);
@@ -128,7 +128,7 @@ describe.each<[Kind, Kind]>([
   }, 120_000);
 });
 
-test("a chain ours - ours - theirs - ours passes every byte on, and its middle can be promoted", async () => {
+test("a chain of slotmesh and redis-server replicas forwards the stream exactly, and a middle node can be promoted", async () => {
   const servers = [await start("ours"), await start("ours"), await start("theirs"), await start("ours")];
   const top = await (servers[0] as Server).connect();
   await fill(top, 2000);
@@ -139,7 +139,11 @@ test("a chain ours - ours - theirs - ours passes every byte on, and its middle c
   await fill(top, 2000, 2000);
   await top.ok("SET", "last", "word");
   for (const replica of clients.slice(1)) {
-    await eventually(async () => (await replica.ask("GET", "last")) === "word", 10_000, "the write arrives");
+    await eventually(
+      async () => (await replica.ask("GET", "last")) === "word",
+      10_000,
+      "the write is replicated",
+    );
     await expectSame(top, replica);
   }
   const told = (field: string): Promise<(string | undefined)[]> =>
@@ -148,7 +152,7 @@ test("a chain ours - ours - theirs - ours passes every byte on, and its middle c
   expect(new Set(ids).size).toBe(1);
   // Poll, because a replication PING may be in flight.
   const isEven = async (): Promise<boolean> => new Set(await told("master_repl_offset")).size === 1;
-  await eventually(isEven, 10_000, "all are at one offset");
+  await eventually(isEven, 10_000, "all nodes have the same replication offset");
 
   const promoted = clients[1] as Client;
   await promoted.ok("REPLICAOF", "NO", "ONE");
@@ -158,13 +162,13 @@ test("a chain ours - ours - theirs - ours passes every byte on, and its middle c
     await eventually(
       async () => (await replica.ask("GET", "after")) === "promotion",
       20_000,
-      "the write arrives",
+      "the write is replicated",
     );
     await expectSame(promoted, replica);
   }
 }, 120_000);
 
-test("a replica that cannot reach its master serves what it has, unless told not to", async () => {
+test("with replica-serve-stale-data no, a disconnected replica replies -MASTERDOWN until it is promoted", async () => {
   const [masterServer, replicaServer] = [
     await start("ours"),
     await start("ours", { "replica-serve-stale-data": "no" }),
@@ -186,7 +190,7 @@ test("a replica that cannot reach its master serves what it has, unless told not
   expect(await replica.ask("GET", "a")).toBe("1");
 }, 120_000);
 
-test("a master asks for good replicas before it writes, where it is told to", async () => {
+test("min-replicas-to-write and WAIT count the connected replicas", async () => {
   const [masterServer, replicaServer] = [
     await start("ours", { "min-replicas-to-write": 1 }),
     await start("theirs"),
@@ -194,7 +198,11 @@ test("a master asks for good replicas before it writes, where it is told to", as
   const master = await masterServer.connect();
   expect(await master.ask("SET", "a", "1")).toBe("-NOREPLICAS Not enough good replicas to write.");
   const replica = await attachReplica(replicaServer, masterServer);
-  await eventually(async () => (await master.ask("SET", "a", "1")) === "OK", 5000, "the replica counts");
+  await eventually(
+    async () => (await master.ask("SET", "a", "1")) === "OK",
+    5000,
+    "the master accepts writes",
+  );
   expect(await master.ask("WAIT", 1, 5000)).toBe(1);
   expect(await master.ask("WAIT", 2, 50)).toBe(1);
   // WAIT without a timeout returns once enough replicas exist, or fails if the master becomes a replica.
@@ -206,7 +214,7 @@ test("a master asks for good replicas before it writes, where it is told to", as
   const impatient = outsider.ask("WAIT", 3, 0);
   const waits = async (): Promise<boolean> =>
     (await master.text("INFO", "clients")).includes("blocked_clients:1\r");
-  await eventually(waits, 5000, "it waits");
+  await eventually(waits, 5000, "WAIT is blocked");
   await second.ok("REPLICAOF", "NO", "ONE");
   await replica.ok("REPLICAOF", "NO", "ONE");
   await master.ok("REPLICAOF", "127.0.0.1", other.port);
@@ -217,11 +225,11 @@ test("a master asks for good replicas before it writes, where it is told to", as
   await eventually(
     async () => (await master.ask("SET", "a", "2")) === "-NOREPLICAS Not enough good replicas to write.",
     5000,
-    "the master notices",
+    "the master rejects writes again",
   );
 }, 120_000);
 
-test("a replica with a password follows a master that asks for one", async () => {
+test("a replica authenticates to its master with masterauth", async () => {
   const masterServer = await startRedis(scope, { "repl-diskless-sync-delay": 0 }, { password: "secret" });
   const master = await masterServer.connect();
   await master.ok("SET", "a", "1");
@@ -231,7 +239,7 @@ test("a replica with a password follows a master that asks for one", async () =>
 }, 120_000);
 
 test.each(SOCKET_RUNTIMES)(
-  "under %s a replica that does not read is dropped at its limit, and the next is served",
+  "under %s, a replica that does not read is disconnected at its output buffer limit, and the next replica syncs",
   async (runtime) => {
     const server = await startSlotmesh(
       scope,
@@ -248,7 +256,7 @@ test.each(SOCKET_RUNTIMES)(
     await eventually(
       async () => (await replicationInfo(master)).get("connected_slaves") === "1",
       5000,
-      "it is a replica",
+      "the connection is registered as a replica",
     );
     socket.pause();
     const value = "x".repeat(100_000);
@@ -256,7 +264,7 @@ test.each(SOCKET_RUNTIMES)(
     await eventually(
       async () => (await replicationInfo(master)).get("connected_slaves") === "0",
       5000,
-      "the one that does not read is dropped",
+      "the replica that does not read is disconnected",
     );
     socket.resume();
     await dropped.promise;
@@ -266,7 +274,7 @@ test.each(SOCKET_RUNTIMES)(
   120_000,
 );
 
-test("transactions and publications of a real master pass", async () => {
+test("a slotmesh replica handles MULTI/EXEC and PUBLISH from a redis-server master", async () => {
   const [masterServer, replicaServer] = [await start("theirs"), await start("ours")];
   const master = await masterServer.connect();
   const replica = await attachReplica(replicaServer, masterServer);
@@ -281,7 +289,7 @@ test("transactions and publications of a real master pass", async () => {
   expect(await replica.ask("MGET", "a", "b")).toEqual(["1", "5"]);
 }, 120_000);
 
-test("a command unknown here breaks the link and says so", async () => {
+test("an unknown command in the replication stream breaks the link and is logged", async () => {
   const id = "6".repeat(40);
   const copy = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);
   const master = await startFakeMaster(scope, (socket) => {
@@ -292,13 +300,13 @@ test("a command unknown here breaks the link and says so", async () => {
   const replica = await server.connect();
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);
   await eventually(
-    () => server.child.output.includes("MYMODULE1, unknown here"),
+    () => server.child.output.includes("the unknown command 'MYMODULE1'"),
     10_000,
-    "the reason is in the log",
+    "the reason is logged",
   );
 }, 120_000);
 
-test("a copy that breaks off, or is damaged, costs a replica nothing of what it had", async () => {
+test("a replica keeps its data if an RDB transfer is truncated or corrupt", async () => {
   const id = "5".repeat(40);
   const copy = Buffer.from(`REDIS0010\xfe\0\0\x03new\x01n\xff`, "latin1");
   const whole = Buffer.concat([copy, Buffer.alloc(8)]);
@@ -320,10 +328,14 @@ test("a copy that breaks off, or is damaged, costs a replica nothing of what it 
   const replica = await server.connect();
   await replica.ok("SET", "old", "o");
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);
-  await eventually(() => master.psyncRequests.length >= 2, 10_000, "the replica comes again");
+  await eventually(() => master.psyncRequests.length >= 2, 10_000, "the replica reconnects");
   expect(await replica.ask("GET", "old")).toBe("o");
   hasLooked.resolve();
-  await eventually(async () => (await replica.ask("GET", "k")) === "v", 10_000, "the third copy is taken");
+  await eventually(
+    async () => (await replica.ask("GET", "k")) === "v",
+    10_000,
+    "the third full sync has succeeded",
+  );
   expect(await replica.ask("MGET", "old", "new")).toEqual([null, "n"]);
   // The replication offset counts only complete commands.
   const offset = 100 + "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n".length;

@@ -96,7 +96,7 @@ describe("a master with a replica", () => {
     await client.closed;
   });
 
-  test("the slow log, statistics and DEBUG switches start over", async () => {
+  test("the slow log, statistics and DEBUG switches are reset", async () => {
     await ask(master, "CONFIG", "SET", "slowlog-log-slower-than", "0", "latency-monitor-threshold", "1");
     await ask(master, "DEBUG", "SLEEP", "0.005");
     await ask(master, "DEBUG", "SET-ACTIVE-EXPIRE", "0");
@@ -131,7 +131,7 @@ describe("a master with a replica", () => {
     expect(await reply).toBe("-ERR the cluster was reset");
   });
 
-  test("a snapshot does not bring keys back at a later restart", async () => {
+  test("an RDB file saved before the reset does not restore keys at a later restart", async () => {
     await ask(master, "SAVE");
     await cluster.reset();
     await master.restart();
@@ -143,12 +143,12 @@ describe("a master with a replica", () => {
     ["CLUSTER FORGET", () => ask(master, "CLUSTER", "FORGET", replica.id)],
     ["CLUSTER RESET HARD", () => ask(replica, "CLUSTER", "RESET", "HARD")],
     ["CLUSTER DELSLOTS on a replica", () => ask(replica, "CLUSTER", "DELSLOTS", "0")],
-    ["another port", async () => ask(master, "CONFIG", "SET", "port", String(await freePortRun(1)))],
+    ["a change of port", async () => ask(master, "CONFIG", "SET", "port", String(await freePortRun(1)))],
     ["a partition and a pause", () => [cluster.partition([master], ["clients"]), replica.pause()]],
-    ["a damaged snapshot", () => master.kill().then(() => writeFileSync(`${master.dir}/dump.rdb`, "x"))],
+    ["a corrupt RDB file", () => master.kill().then(() => writeFileSync(`${master.dir}/dump.rdb`, "x"))],
     ["a restart in progress", () => void master.restart().catch(() => {})],
     ["addNode in progress", () => void cluster.addNode().catch(() => {})],
-  ])("after %s", async (_, change) => {
+  ])("a reset succeeds after %s", async (_, change) => {
     await change();
     await expectFreshAfterReset();
   });
@@ -169,7 +169,7 @@ test.each([{ "min-replicas-to-write": 3 }, { "rename-command": ["FLUSHALL", ""] 
   },
 );
 
-test("the reply to a blocked command arrives although it waits for an fsync and the node restarts", async () => {
+test("a blocked command gets its reply during a reset that restarts nodes, even with appendfsync always", async () => {
   await using cluster = await startCluster({
     masters: 1,
     config: { appendonly: true, appendfsync: "always" },
@@ -182,7 +182,7 @@ test("the reply to a blocked command arrives although it waits for an fsync and 
   expect(await popped).toBeNull();
 });
 
-test("a kept directory has no data and no added nodes afterwards", async () => {
+test("a reset removes the data and the added nodes from a persistent dir", async () => {
   const dir = tempDir(scope);
   const options = { masters: 1, replicas: 0, dir, config: { appendonly: true } };
   for (const isRestarted of [false, true]) {
@@ -194,7 +194,7 @@ test("a kept directory has no data and no added nodes afterwards", async () => {
     await cluster.reset();
     await node.restart();
     expect([await ask(node, "DBSIZE"), await ask(node, "FUNCTION", "LIST")]).toEqual([0, []]);
-    if (added !== undefined) await expect(added.restart()).rejects.toThrow("has ended for good");
+    if (added !== undefined) await expect(added.restart()).rejects.toThrow("has been stopped permanently");
   }
   expect(readdirSync(dir)).toEqual(["node-1"]);
 });

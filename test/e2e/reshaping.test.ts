@@ -39,12 +39,12 @@ const slotCount = ({ slots }: NodeLine): number =>
 async function shares(entry: Server): Promise<Record<number, number | string>> {
   const nodes = await nodesOf(entry.port);
   const shareOf = (node: NodeLine): number | string =>
-    node.master === "-" ? slotCount(node) : `copies ${nodes.find(({ id }) => id === node.master)?.port}`;
+    node.master === "-" ? slotCount(node) : `replica of ${nodes.find(({ id }) => id === node.master)?.port}`;
   return Object.fromEntries(nodes.map((node) => [node.port, shareOf(node)]));
 }
 
 test(
-  "a master joins, gets a replica and goes again; clients lose nothing and see no error",
+  "a master joins, gets a replica and is drained, without errors or lost writes for clients",
   async () => {
     const { servers } = await startCluster(scope, { ours: 3 }, 0);
     const [a, b, c] = servers as [Server, Server, Server];
@@ -69,11 +69,11 @@ test(
     expect(changes(data, await readContents([a.port, b.port, c.port, d.port]))).toEqual([]);
 
     const output = await run(d, "drain", d.port);
-    expect(output).toContain(`${d.port} has no slots, and no other node knows it any more`);
+    expect(output).toContain(`${d.port} has no slots and was removed from the cluster`);
     const left = await shares(b);
     expect([left[a.port], left[b.port], left[c.port]].toSorted()).toEqual([5461, 5461, 5462]);
     expect(left[d.port]).toBeUndefined();
-    expect([a.port, b.port, c.port].map((port) => `copies ${port}`)).toContain(String(left[e.port]));
+    expect([a.port, b.port, c.port].map((port) => `replica of ${port}`)).toContain(String(left[e.port]));
     await run(b, "drain", e.address);
     expect(Object.keys(await shares(b))).toEqual([a.port, b.port, c.port].map(String).toSorted());
     expect(changes(data, await readContents([a.port, b.port, c.port]))).toEqual([]);
@@ -83,7 +83,7 @@ test(
 );
 
 test(
-  "masters that joined by CLUSTER MEET get the functions they lack with their first slots",
+  "masters that joined with CLUSTER MEET receive missing function libraries with their first slots",
   async () => {
     const servers = await startNodes(scope, { ours: 3 });
     const [a, b, c] = servers as [Server, Server, Server];
@@ -106,7 +106,7 @@ test(
 );
 
 test(
-  "left half-way, the same command goes on from there",
+  "an interrupted rebalance continues when it is run again",
   async () => {
     const { servers } = await startCluster(scope, { ours: 3 }, 0);
     const [a, b, c] = servers as [Server, Server, Server];
@@ -122,7 +122,7 @@ test(
     await eventually(
       async () => (await shares(a))[a.port] === 4096,
       RUN_MS,
-      "the first master has given its part",
+      "the first master's slots have migrated",
     );
     child.kill("SIGINT");
     const { code, output } = await child.exited;
@@ -132,14 +132,14 @@ test(
 
     await run(a, ...weighted);
     expect(await shares(a)).toEqual({ [a.port]: 4096, [b.port]: 8192, [c.port]: 4096 });
-    expect(await run(b, ...weighted)).toContain("Every master has its share.");
+    expect(await run(b, ...weighted)).toContain("The cluster is already balanced.");
     expect(changes(data, await readContents(ports))).toEqual([]);
   },
   RUN_MS,
 );
 
 test(
-  "a node that was alone, with a password and keys, becomes a cluster of three",
+  "a single node with a password and keys grows into a cluster of three",
   async () => {
     const password = "s3 cret";
     const secured = { masterauth: password, "cluster-enabled": "yes" };

@@ -42,39 +42,42 @@ describe("one cluster under three runtimes", () => {
     await redisCli(["-c", "-p", ports[0]!], { stdin: commands });
   }, 120_000);
 
-  test("each node tells what runs it", async () => {
+  test("each node reports its runtime in INFO", async () => {
     const told = await Promise.all(servers.map(async ({ port }) => (await info(port, "server"))["runtime"]));
     expect(told.map((runtime) => runtime?.split(" ")[0]?.toLowerCase())).toEqual([...runtimes]);
   });
 
   test.each(RUNTIMES)(
-    "a master under %s is killed: its replica takes over, and it comes back as a replica",
+    "a master under %s is killed, its replica is promoted, and it rejoins as a replica",
     async (runtime) => {
       const master = servers[RUNTIMES.indexOf(runtime)]!;
       const others = servers.filter((server) => server !== master && server.child.isRunning);
       const [witness] = others;
       await master.child.stop("SIGKILL");
       await untilOk(others.map(({ port }) => port));
-      await eventually(async () => (await keysLost(witness!)) === 0, 10_000, "every key is there");
+      await eventually(async () => (await keysLost(witness!)) === 0, 10_000, "every key is readable");
       const { port, dir } = master;
       const again = await startSlotmesh(scope, {}, { port, dir, config, runtime });
       servers[RUNTIMES.indexOf(runtime)] = again;
       const isReplica = async (): Promise<boolean> =>
         (await nodesOf(witness!.port)).some((node) => node.port === port && node.flags.join() === "slave");
-      await eventually(isReplica, 20_000, "it follows its heir");
+      await eventually(isReplica, 20_000, "the old master is a replica");
       await untilReplicating([port]);
       expect(await keysLost(again)).toBe(0);
     },
   );
 });
 
-test.each(RUNTIMES)("under %s clusters in one process leave nothing behind", async (runtime) => {
-  const samples = await manyClusters(runtime, 6);
-  // Allow less than one file per cluster, because the runtime occasionally opens files of its own.
-  expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(samples.length - 1);
-});
+test.each(RUNTIMES)(
+  "under %s, starting and stopping clusters in one process leaks no file descriptors",
+  async (runtime) => {
+    const samples = await manyClusters(runtime, 6);
+    // Allow less than one file per cluster, because the runtime occasionally opens files of its own.
+    expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(samples.length - 1);
+  },
+);
 
-test("the oldest Deno keeps two nodes apart as well, and no others", async () => {
+test("under the oldest supported Deno, file locks are exclusive per path until released", async () => {
   const [first, second] = [tempDir(scope), tempDir(scope)];
   const path = join(tempDir(scope), "locks.ts");
   writeFileSync(
@@ -92,7 +95,7 @@ test("the oldest Deno keeps two nodes apart as well, and no others", async () =>
 const PICK = ["connection", "malformed", "transactions"];
 
 test.each(["deno", "node"] as const)(
-  "under %s a server answers as redis-server does",
+  "under %s, a server replies as redis-server does",
   async (runtime) => {
     const files = PICK.map((name) => `./test/conformance/${name}.test.ts`);
     const ended = await run(

@@ -92,7 +92,7 @@ function scriptOf(random: Random, name: string): string {
 }
 
 test.each(["bun", "node"] as const)(
-  "no call with extreme arguments stops a node under %s",
+  "no call with extreme arguments crashes a node under %s",
   async (runtime) => {
     const flags = { "lua-memory-limit": "20mb", "busy-reply-threshold": 20, loglevel: "warning" };
     const client = await (await startSlotmesh(scope, flags, { runtime })).connect();

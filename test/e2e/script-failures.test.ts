@@ -16,7 +16,7 @@ const OVERFLOW_ERROR = "-ERR stack overflow in the Lua interpreter";
 const EXHAUST = `local s = ('x'):rep(1e6) s = s${" .. s".repeat(100)}`;
 const MEMORY_ERROR = "-ERR not enough memory for the script";
 const BACKTRACK = "local a = 'a' a:rep(40):find(('a*'):rep(40) .. 'b')";
-const TOO_LONG = "-ERR Script ran for too long where it cannot be suspended";
+const TOO_LONG = "-ERR Script timed out at a point where it cannot be suspended";
 
 const library = (name: string, body: string, whileLoading = ""): string =>
   `#!lua name=${name}\n${whileLoading}\nredis.register_function('${name}', function(KEYS) ${body} end)`;
@@ -48,7 +48,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
     ["a stack overflow", OVERFLOW, OVERFLOW_ERROR],
     ["exhausted memory", EXHAUST, MEMORY_ERROR],
   ])("%s", (_, code, error) => {
-    test("ends a script and a function", async () => {
+    test("aborts a script and a function", async () => {
       expect(await evaluate(code)).toBe(error);
       await client.text("FUNCTION", "LOAD", "REPLACE", library("failing", code));
       expect(await client.ask("FCALL", "failing", 0)).toBe(error);
@@ -56,7 +56,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       await expectIntact();
     });
 
-    test("rejects a library and keeps the one that it was to replace", async () => {
+    test("fails FUNCTION LOAD REPLACE and keeps the existing library", async () => {
       let reply: unknown;
       const isInTime = async (): Promise<boolean> => {
         reply = await client.ask("FUNCTION", "LOAD", "REPLACE", library("kept", "return 1", code));
@@ -83,12 +83,12 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
     `load(function() ${OVERFLOW} end)`,
     "string.gsub(('a'):rep(300000), ('a?'):rep(300000), '')",
     "string.gmatch(('a'):rep(300000), ('a?'):rep(300000))()",
-  ])("a stack overflow ends the whole script: %s", async (script) => {
+  ])("a stack overflow aborts the whole script: %s", async (script) => {
     expect(await evaluate(script)).toBe(OVERFLOW_ERROR);
     await expectIntact();
   });
 
-  test("a pattern that only some runtimes have the stack for matches or fails cleanly", async () => {
+  test("a pattern that overflows the stack only in some runtimes matches or fails cleanly", async () => {
     const reply = await evaluate("return string.find(string.rep('a',30000), string.rep('a?',30000))");
     expect([1, OVERFLOW_ERROR]).toContain(reply as string);
   });
@@ -209,7 +209,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
     await expectIntact();
   });
 
-  test("an endless pattern match rejects a library", async () => {
+  test("FUNCTION LOAD times out on an endless pattern match", async () => {
     const reply = await client.ask("FUNCTION", "LOAD", library("endless", "return 1", BACKTRACK));
     expect(reply).toBe("-ERR Error registering functions: ERR FUNCTION LOAD timeout");
     await expectIntact();
@@ -223,19 +223,19 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       "while true do string.rep('', 2^31 - 1) end",
       "error(setmetatable({}, {__index = function() while true do end end}))",
       "local function spin() while true do end end while true do xpcall(spin, spin) end",
-    ])("code that cannot be suspended is ended: %s", async (script) => {
+    ])("code that cannot be suspended is aborted: %s", async (script) => {
       // Use a transaction, in which a script is never suspended, however late its first time check runs.
       await client.pipeline([["MULTI"], ["EVAL", script, 0]]);
       expect(await client.ask("EXEC")).toEqual([expect.stringContaining(TOO_LONG)]);
       await expectIntact();
     });
 
-    test("a script that was suspended before is ended in an endless pattern match", async () => {
+    test("a script that has already been suspended is aborted in an endless pattern match", async () => {
       expect(await evaluate(`for i = 1, 2e7 do end ${BACKTRACK}`)).toBe(TOO_LONG);
       await expectIntact();
     });
 
-    test("SCRIPT KILL ends a script that spreads its instructions over many pcalls", async () => {
+    test("SCRIPT KILL stops a script that spreads its instructions over many pcalls", async () => {
       const killer = await server.connect();
       const reply = evaluate(
         "local function f(n) if n > 0 then for i = 1, 50 do pcall(f, n - 1) end end end f(30)",
@@ -246,7 +246,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
   });
 });
 
-test("FUNCTION RESTORE rejects a library that never ends", async () => {
+test("FUNCTION RESTORE rejects a library with an endless loop", async () => {
   const client = await (await startSlotmesh(scope)).connect();
   const code = Buffer.from("#!lua name=endless\nwhile true do end");
   const FUNCTION_OPCODE = 0xf5;

@@ -83,16 +83,16 @@ class Load {
   }
 }
 
-test("ioredis and node-redis write on through a failover, and read back what the new master took", async () => {
+test("ioredis and node-redis keep writing through a failover and read their writes from the new master", async () => {
   const servers = await startReplicated(scope, ["slotmesh", "slotmesh", "slotmesh"]);
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   const writers = [ioredis(sentinels), await nodeRedis(sentinels)];
   const load = writers.map((writer) => new Load(writer));
   const all = (holds: (each: Load) => boolean, what: string): Promise<unknown> =>
     eventually(() => load.every(holds), 20_000, what);
-  await all(({ written }) => written > 200, "both write");
+  await all(({ written }) => written > 200, "both clients are writing");
   const port = await replaceMaster(sentinels, servers[0]!);
-  await all(({ written, lastFailed }) => written > lastFailed + 200, "both write again");
+  await all(({ written, lastFailed }) => written > lastFailed + 200, "both clients are writing again");
   for (const each of load) await each.end();
   const heir = await servers.find((server) => server.port === port)!.connect();
   expect(await heir.ask("DBSIZE")).toBe(KEYS * writers.length);

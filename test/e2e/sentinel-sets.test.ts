@@ -46,7 +46,7 @@ async function startSet(
   return { child, port, sentinelPort };
 }
 
-test("slotmesh cluster --sentinels: a master killed is replaced, and the next start goes on from there", async () => {
+test("slotmesh cluster --sentinels: a killed master is failed over, and a restart keeps the new roles", async () => {
   const flags = { masters: 2, replicas: 1, dir: tempDir(scope) };
   const { child, port, sentinelPort } = await startSet(flags, await freePortRun(7), 4);
   const sentinels = await Promise.all([0, 1, 2].map((i) => open(sentinelPort + i)));
@@ -60,7 +60,7 @@ test("slotmesh cluster --sentinels: a master killed is replaced, and the next st
   await eventually(
     async () => (await Promise.all(sentinels.map(masterPort))).every((each) => each === port + 2),
     SENTINEL_TIMEOUT_MS,
-    "all know that the replica is the master",
+    "all sentinels report the promoted replica as the master",
   );
   expect((await fieldsOf(sentinel, "master", "mymaster2")).get("port")).toBe(String(port + 1));
   await setDownAfter(watchers, LONG_DOWN_AFTER_MS); // prevents a failover during the restart
@@ -68,11 +68,11 @@ test("slotmesh cluster --sentinels: a master killed is replaced, and the next st
 
   const again = await startSet(flags, port, 4);
   expect(await masterPort(await open(sentinelPort + 1))).toBe(port + 2);
-  await again.child.waitForOutput(`copies ${port + 2}`);
+  await again.child.waitForOutput(`replica of ${port + 2}`);
   await again.child.stop("SIGTERM");
 }, 180_000);
 
-test("a master that crashes comes back once its replica has its place, and no key is lost", async () => {
+test("a crashed master is restarted after its replica is promoted, and no key is lost", async () => {
   const flags = { requirepass: "a secret", "enable-debug-command": "yes" };
   const { child, port } = await startSet(flags, await freePortRun(5), 2);
   const connect = async (to: number): Promise<Client> => {
@@ -84,14 +84,14 @@ test("a master that crashes comes back once its replica has its place, and no ke
   for (let i = 0; i < 20; i++) await master.ok("SET", `key${i}`, i);
   expect(await master.ask("WAIT", 1, 10_000)).toBe(1);
   await master.ask("DEBUG", "PANIC").catch(() => {});
-  await child.waitForOutput(`node ${port} was started again`, SENTINEL_TIMEOUT_MS);
+  await child.waitForOutput(`node ${port} was restarted`, SENTINEL_TIMEOUT_MS);
   await untilLinked(await connect(port));
   expect(await (await connect(port)).ask("DBSIZE")).toBe(20);
   expect((await (await connect(port + 1)).text("INFO", "replication")).includes("role:master")).toBe(true);
   await child.stop("SIGINT");
 }, 180_000);
 
-test("startSentinels: all know each other when it resolves, and a simulated failure ends only its sentinel", async () => {
+test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE crashes only one sentinel", async () => {
   const crashed: number[] = [];
   const set = await startSentinels({
     masters: 1,
@@ -111,7 +111,7 @@ test("startSentinels: all know each other when it resolves, and a simulated fail
   ]);
   await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
   await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // the sentinel may crash before it replies
-  await eventually(() => crashed.length === 1, 10_000, "the sentinel is gone");
+  await eventually(() => crashed.length === 1, 10_000, "the sentinel has crashed");
   expect(crashed).toEqual([first!.port]);
   expect(await masterPort(await open(set.sentinels[1]!.port))).toBe(set.masters[0]!.port);
 }, 120_000);

@@ -71,9 +71,9 @@ const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers:
   [["redis", "redis", "redis"], ["slotmesh", "slotmesh"]],
 ]; // prettier-ignore
 
-describe.each(GROUPS)("sentinels %p over servers %p", (watchers, makes) => {
+describe.each(GROUPS)("sentinels %p monitoring servers %p", (watchers, makes) => {
   test.concurrent(
-    "replace a master killed with -9, which comes back as a replica",
+    "fail over a master after kill -9, and the master rejoins as a replica",
     async () => {
       const servers = await startReplicated(scope, makes);
       const sentinels = await watch(scope, servers, watchers);
@@ -98,7 +98,7 @@ describe.each(GROUPS)("sentinels %p over servers %p", (watchers, makes) => {
   );
 });
 
-test("an operator's failover, a sentinel killed in the middle of one, and one that was away", async () => {
+test("SENTINEL FAILOVER switches the master, and a later failover completes although its leader crashes", async () => {
   const servers = await startReplicated(scope, ["slotmesh", "slotmesh", "slotmesh"]);
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   await hurry(sentinels);
@@ -109,7 +109,7 @@ test("an operator's failover, a sentinel killed in the middle of one, and one th
   await eventually(
     async () => (await asked.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
     10_000,
-    "INFO of the replicas is fresh enough",
+    "the sentinel has recent INFO from the replicas and accepts SENTINEL FAILOVER",
   );
   const port = await untilSwitched(sentinels, servers[0]!.port);
   const text = `${MASTER} 127.0.0.1 ${servers[0]!.port} 127.0.0.1 ${port}`;
@@ -122,7 +122,7 @@ test("an operator's failover, a sentinel killed in the middle of one, and one th
     await eventually(
       async () => String(await client.ask("SENTINEL", "CKQUORUM", MASTER)).startsWith("OK 3"),
       20_000,
-      "all are there",
+      "all three sentinels are usable",
     );
     await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
   }
@@ -141,7 +141,7 @@ test("an operator's failover, a sentinel killed in the middle of one, and one th
   await untilSwitched(left, port);
 }, 210_000);
 
-test("a sentinel killed with -9 comes back as the one it was, and learns what it has missed", async () => {
+test("a sentinel restarts after kill -9 with the same ID and learns of the failover that it missed", async () => {
   const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   const [victim, ...others] = sentinels;
@@ -167,7 +167,7 @@ function writeScript(into: Scope, failures: number): { readonly path: string; ca
   return { path, calls: () => readFileSync(log, "utf8").split("\n").filter(Boolean) };
 }
 
-test("scripts are told of events and of the new master, and run again when they fail", async () => {
+test("notification and client-reconfig scripts receive events and the new master, and are retried on failure", async () => {
   const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
   const notification = writeScript(scope, 0);
   const reconfig = writeScript(scope, 2);
@@ -181,7 +181,7 @@ test("scripts are told of events and of the new master, and run again when they 
   await client.ok("SENTINEL", "DEBUG", "script-retry-delay", 200);
   const [old, heir] = servers;
   await killMaster([sentinel!], old!);
-  await eventually(() => reconfig.calls().length === 3, SENTINEL_TIMEOUT_MS, "the third try succeeds");
+  await eventually(() => reconfig.calls().length === 3, SENTINEL_TIMEOUT_MS, "the third attempt has run");
   const call = `${MASTER} leader start 127.0.0.1 ${old!.port} 127.0.0.1 ${heir!.port}`;
   expect(reconfig.calls()).toEqual([call, call, call]);
   expect(await masterPort(client)).toBe(heir!.port);
@@ -200,6 +200,6 @@ test("scripts are told of events and of the new master, and run again when they 
   await eventually(
     async () => ((await client.ask("SENTINEL", "PENDING-SCRIPTS")) as unknown[]).length === 0,
     10_000,
-    "no script is left",
+    "no script is pending",
   );
 }, 210_000);

@@ -60,7 +60,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     }
   });
 
-  test("CLUSTER INFO has every line", async () => {
+  test("CLUSTER INFO reports the state, slots, epochs and message counts", async () => {
     for (const port of ports) {
       const hasPinged = async (): Promise<boolean> => {
         const found = await clusterInfo(port);
@@ -153,7 +153,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     }
   });
 
-  test("a replica redirects writes, and reads without READONLY", async () => {
+  test("a replica redirects writes, and also redirects reads unless READONLY is set", async () => {
     const master = ownerOf("10923-16383");
     const replica = nodes.find((node) => node.master === master.id);
     if (replica === undefined) throw new Error("the master has no replica");

@@ -104,7 +104,7 @@ describe.each([
   ["atomically", moveAtomically],
   ["key by key", moveKeyByKey],
 ])("after a slot moved %s", (_, move) => {
-  test("a lagging replica deletes its keys when it is promoted", async () => {
+  test("a lagging replica deletes the slot's keys when it is promoted", async () => {
     const shards = await startShards(1);
     const { cluster, master, replica, other } = shards;
     cluster.delay(master, replica, STALLED_MS);
@@ -120,7 +120,7 @@ describe.each([
     expect(await keysOf(replica)).toEqual([SECOND, STAYING].toSorted());
   });
 
-  test("a promoted replica deletes the keys that an older dump restores", async () => {
+  test("a promoted replica deletes the slot's keys after loading them from an older RDB file", async () => {
     const shards = await startShards(1);
     const { cluster, master, replica, other } = shards;
     await ok(replica, "SAVE");
@@ -162,7 +162,7 @@ test("a promoted replica keeps the keys of a slot that was being imported back",
   expect(await ask(replica, "CLUSTER", "NODES")).toContain(`[${SLOT}-<-${other.id}]`);
 });
 
-test("a master keeps the keys of a slot that returned after its nodes.conf was written", async () => {
+test("a master keeps the keys of a slot that it regained after its nodes.conf was written", async () => {
   const { cluster, master, other } = await startShards(0);
   const path = join(master.dir, "nodes.conf");
   await moveAtomically(master, other);
@@ -178,7 +178,7 @@ test("a master keeps the keys of a slot that returned after its nodes.conf was w
   expect(await keysOf(master)).toEqual([FIRST, SECOND, STAYING].toSorted());
 });
 
-test("a returning master rejoins its shard although another master took its last slot", async () => {
+test("a restarted master rejoins its shard although another master took its last slot", async () => {
   const shards = await startShards(1, { "cluster-write-acks": 1 });
   const { cluster, master, replica, other } = shards;
   await replaceMaster(shards);

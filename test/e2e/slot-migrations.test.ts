@@ -87,7 +87,7 @@ async function untilReplicasHoldTheSame(): Promise<void> {
       digests.set(id, await (await servers.get(port)!.connect()).ask("DEBUG", "DIGEST"));
     return nodes.every((node) => isMaster(node) || digests.get(node.id) === digests.get(node.master));
   };
-  await eventually(isSame, LIMIT_MS, "replicas hold what their masters do");
+  await eventually(isSame, LIMIT_MS, "every replica has the same data as its master");
 }
 
 /** Writes 18 MB to slot 0, which is more than the socket buffers can take. */
@@ -114,7 +114,7 @@ async function halfWay({ source, target, atSource }: Ends, work: () => Promise<v
     return false;
   };
   try {
-    await eventually(isInMiddle, LIMIT_MS, "the target sleeps in the middle of a move");
+    await eventually(isInMiddle, LIMIT_MS, "the target is paused during the snapshot");
     await work();
   } finally {
     child.kill("SIGCONT");
@@ -135,7 +135,7 @@ async function untilIdle({ port }: NodeLine): Promise<void> {
   await eventually(isIdle, 2500, "the node is idle");
 }
 
-test("clients at work see one MOVED for a slot, and nothing else", async () => {
+test("clients under load see at most one MOVED per migrated slot, and no errors, ASK or TRYAGAIN", async () => {
   const [clients, moves, requests] = [6, 3, 500];
   const load = new ClusterLoad({
     ports: [...servers.keys()],
@@ -147,7 +147,7 @@ test("clients at work see one MOVED for a slot, and nothing else", async () => {
   await load.start();
   const untilWorked = async (): Promise<void> => {
     const before = load.report.requests;
-    await eventually(() => load.report.requests > before + requests, LIMIT_MS, "the load goes on");
+    await eventually(() => load.report.requests > before + requests, LIMIT_MS, "the load makes progress");
   };
   await untilWorked();
   load.resetCounters();
@@ -164,7 +164,7 @@ test("clients at work see one MOVED for a slot, and nothing else", async () => {
   await untilReplicasHoldTheSame();
 });
 
-test("values of every type arrive as they were, and expire when they would have", async () => {
+test("values of every type are migrated unchanged, with their expiry times", async () => {
   const { source, target, atSource, atTarget } = await ends();
   await fill(source.port, 30);
   const before = await heldByMasters();
@@ -176,14 +176,14 @@ test("values of every type arrive as they were, and expire when they would have"
   await migrateSlots(source, all, target.id);
   const gone = async (): Promise<boolean> =>
     (await atTarget.ask("EXISTS", `{${TAG}}:brief`, `{${TAG}}:soon`)) === 0;
-  await eventually(gone, LIMIT_MS, "what expires has expired");
+  await eventually(gone, LIMIT_MS, "the short-lived keys have expired");
   const after = await heldByMasters();
   expect(changes(before, after)).toEqual([]);
   expect(after.expiries).toEqual(before.expiries);
   await untilReplicasHoldTheSame();
 });
 
-test("the source serves its clients until the target has the keys, and sends on whoever waits", async () => {
+test("the source serves clients during the migration, then redirects blocked clients and open transactions", async () => {
   const both = await ends();
   const { source, target, atSource, atTarget } = both;
   const open = (): Promise<Client> => servers.get(source.port)!.connect();
@@ -228,7 +228,7 @@ test("the source serves its clients until the target has the keys, and sends on 
   await untilReplicasHoldTheSame();
 });
 
-test("whoever asked for a key that was not there hears of it when it comes back with its slot", async () => {
+test("WATCH and tracking on a missing key are triggered when the key arrives with an imported slot", async () => {
   const { source, target, atSource, atTarget } = await ends();
   const key = `{${TAG}}:made elsewhere`;
   const replica = (await untilWhole()).find(({ master }) => master === source.id)!;
@@ -254,7 +254,7 @@ test("whoever asked for a key that was not there hears of it when it comes back 
   }
 });
 
-test("every key is in one place from the moment a slot has moved", async () => {
+test("every key is visible on exactly one master as soon as the migration ends", async () => {
   const { source, target, atSource, atTarget } = await ends();
   const keys = Array.from({ length: 5000 }, (_, i) => ["SET", `{${TAG}}:one:${i}`, i]);
   await atSource.pipeline(keys);
@@ -274,7 +274,7 @@ test("every key is in one place from the moment a slot has moved", async () => {
   await untilReplicasHoldTheSame();
 });
 
-test("a source waits for its target without work, and keeps everything when the move is cancelled", async () => {
+test("the source is idle while it waits for the target, and keeps all keys if the migration is cancelled", async () => {
   const both = await ends();
   const { atSource, atTarget } = both;
   const sizes = async (): Promise<unknown> => [await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")];
@@ -290,7 +290,7 @@ test("a source waits for its target without work, and keeps everything when the 
   await untilReplicasHoldTheSame();
 });
 
-test("who begins a move hears when it is cancelled before the target has agreed", async () => {
+test("MIGRATESLOTS replies with an error if the migration is cancelled before the target accepts it", async () => {
   const { source, target, atSource } = await ends();
   const { child } = servers.get(target.port)!;
   child.kill("SIGSTOP");
@@ -299,14 +299,14 @@ test("who begins a move hears when it is cancelled before the target has agreed"
     const other = await servers.get(source.port)!.connect();
     const isCancelled = async (): Promise<boolean> =>
       (await other.text("CLUSTER", "CANCELSLOTMIGRATIONS")) === "OK";
-    await eventually(isCancelled, LIMIT_MS, "the move has begun, and is cancelled");
-    expect((await begun).raw.toString()).toBe("-ERR it was cancelled\r\n");
+    await eventually(isCancelled, LIMIT_MS, "the migration has started and is cancelled");
+    expect((await begun).raw.toString()).toBe("-ERR the slot migration was cancelled\r\n");
   } finally {
     child.kill("SIGCONT");
   }
 });
 
-test("FLUSHALL in the middle of a move empties the source, and no key comes back", async () => {
+test("FLUSHALL on the source fails the migration, and no key reappears", async () => {
   const both = await ends();
   const { atSource, atTarget } = both;
   const before = await atTarget.ask("DBSIZE");
@@ -317,7 +317,7 @@ test("FLUSHALL in the middle of a move empties the source, and no key comes back
   await untilReplicasHoldTheSame();
 });
 
-test("FLUSHALL at one end of a move and then at the other leaves nothing", async () => {
+test("FLUSHALL on the target fails the migration, and FLUSHALL on the source then leaves no keys", async () => {
   const both = await ends();
   const { atSource, atTarget } = both;
   let flushed: Promise<void> | undefined;
@@ -327,25 +327,25 @@ test("FLUSHALL at one end of a move and then at the other leaves nothing", async
   await flushed;
   expect(await untilMigrationEnds(atSource)).toMatchObject({
     state: "failed",
-    message: expect.stringContaining("all keys of the target were deleted"),
+    message: expect.stringContaining("the target was flushed during the migration"),
   });
   await atSource.ok("FLUSHALL");
   await untilReplicasHoldTheSame();
   expect([await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")]).toEqual([0, 0]);
 });
 
-test("nobody who sent slots is left among the clients", async () => {
+test("no migration connection remains in CLIENT LIST", async () => {
   for (const { port } of (await untilWhole()).filter(isMaster)) {
     const client = await servers.get(port)!.connect();
     await eventually(
       async () => (await client.text("CLIENT", "LIST", "TYPE", "master")) === "",
       LIMIT_MS,
-      "all have left",
+      "all migration connections are closed",
     );
   }
 });
 
-test("a target fetches slots by itself, and both ends come back from their files with what they had", async () => {
+test("CLUSTER MIGRATION IMPORT pulls slots to the target, and both nodes keep their data after a restart", async () => {
   const { source, target, atSource, atTarget } = await ends();
   await fill(source.port, 10);
   await atSource.ok("SET", `{${TAG}}:fetched`, 1);
@@ -366,7 +366,7 @@ test("a target fetches slots by itself, and both ends come back from their files
   await untilReplicasHoldTheSame();
 });
 
-test("a redis-server can neither take nor give slots whole; redis-cli moves them to it key by key", async () => {
+test("atomic migration to or from a redis-server is refused, but redis-cli migrates slots key by key", async () => {
   const { source, atSource } = await ends();
   const redis = await startRedis(scope, { "cluster-enabled": "yes" });
   await redisCli(["--cluster", "add-node", redis.address, `127.0.0.1:${source.port}`]);
@@ -374,7 +374,9 @@ test("a redis-server can neither take nor give slots whole; redis-cli moves them
   const target = (await untilWhole()).find(({ port }) => port === redis.port)!;
   const before = await heldByMasters();
   const refusal = await atSource.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
-  expect(refusal).toContain("-ERR Target node does not know how to take whole slots");
+  expect(refusal).toContain(
+    "-ERR Target node does not support atomic slot migration and cannot import the slots",
+  );
   expect((await nodesOf(source.port)).find(({ id }) => id === source.id)!.slots).toEqual(source.slots);
   const flags = { from: source.id, to: target.id, slots: 5 };
   await redisCli([
@@ -386,12 +388,12 @@ test("a redis-server can neither take nor give slots whole; redis-cli moves them
   ]);
   expect((await untilWhole()).find(({ id }) => id === target.id)!.slots).toEqual(["0-4"]);
   expect(await atSource.ask("CLUSTER", "MIGRATION", "IMPORT", 0, 4)).toContain(
-    "-ERR Source node does not know how to give whole slots",
+    "-ERR Source node does not support atomic slot migration and cannot export the slots",
   );
   expect(changes(before, await heldByMasters())).toEqual([]);
 });
 
-test("where most masters are redis-servers, which vote for replicas alone, nodes of ours hand each other slots all the same", async () => {
+test("slotmesh nodes migrate slots atomically although a majority needs redis-server masters, which vote only for replicas", async () => {
   const flags = { "cluster-enabled": "yes" };
   const ours = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const theirs = await Promise.all([startRedis(scope, flags), startRedis(scope, flags)]);

@@ -18,7 +18,7 @@ async function statsOf(client: Client, ...words: readonly (string | number)[]): 
   return (await client.ask("CLUSTER", "SLOT-STATS", ...words)) as unknown as Row[];
 }
 
-test("a shard's master and replica tell of its slots, and a slot that moves begins anew", async () => {
+test("a master and its replica report their shard's slots, and a migrated slot's counters restart at zero", async () => {
   const cluster = await startCluster({
     masters: 3,
     replicas: 1,
@@ -73,6 +73,6 @@ test("a shard's master and replica tell of its slots, and a slot that moves begi
   await eventually(
     async () => (await statsOf(replica!, "SLOTSRANGE", 0, 0)).length === 0,
     10_000,
-    "the replica knows",
+    "the replica no longer reports the slot",
   );
 });

@@ -63,53 +63,60 @@ describe("a backup taken through a pipe", () => {
     ["redis-server", "no"],
     ["ours", "yes"],
     ["ours", "no"],
-  ] as const)("of %s with repl-diskless-sync %s loads here and there", async (whose, diskless) => {
-    const flags = { "repl-diskless-sync": diskless, "repl-diskless-sync-delay": 0 };
-    const server = whose === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
-    const client = await server.connect();
-    await client.ok("SET", "key", "value");
-    const backup = await piped(server);
-    if (whose === "redis-server" && diskless === "yes")
-      expect(backup.subarray(-40).toString()).toMatch(/^[0-9a-f]{40}$/);
-    for (const isOurs of [true, false]) {
+  ] as const)(
+    "from %s with repl-diskless-sync %s loads in both slotmesh and redis-server",
+    async (whose, diskless) => {
+      const flags = { "repl-diskless-sync": diskless, "repl-diskless-sync-delay": 0 };
+      const server = whose === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
+      const client = await server.connect();
+      await client.ok("SET", "key", "value");
+      const backup = await piped(server);
+      if (whose === "redis-server" && diskless === "yes")
+        expect(backup.subarray(-40).toString()).toMatch(/^[0-9a-f]{40}$/);
+      for (const isOurs of [true, false]) {
+        const dir = tempDir(scope);
+        writeFileSync(join(dir, "dump.rdb"), backup);
+        expect(await serves(dir, isOurs)).toBe("value");
+      }
+      // A backup that is truncated before the end of its checksum does not load.
       const dir = tempDir(scope);
-      writeFileSync(join(dir, "dump.rdb"), backup);
-      expect(await serves(dir, isOurs)).toBe("value");
-    }
-    // A backup that is truncated before the end of its checksum does not load.
-    const dir = tempDir(scope);
-    writeFileSync(join(dir, "dump.rdb"), backup.subarray(0, backup.length - 48));
-    expect(await refused(dir)).toEndWith("the input ends in the middle; it is left as it is");
-  });
+      writeFileSync(join(dir, "dump.rdb"), backup.subarray(0, backup.length - 48));
+      expect(await refused(dir)).toEndWith("unexpected end of file. The file was not modified");
+    },
+  );
 });
 
-describe("dump.rdb stops the start", () => {
+describe("dump.rdb prevents startup", () => {
   test.each([
-    ["empty", "", "the input ends in the middle"],
-    ["no RDB", "this is no dump", "wrong signature, this is no RDB"],
-    ["of a version to come", "REDIS0099\xff", "cannot read RDB version 0099"],
-    ["cut off", "REDIS0010\xfe", "the input ends in the middle"],
-    ["damaged", "REDIS0010\xff12345678", "wrong checksum"],
+    ["empty", "", "unexpected end of file"],
+    ["no RDB", "this is no dump", "Wrong signature: this is not an RDB file"],
+    ["from a future version", "REDIS0099\xff", "Can't handle RDB format version 0099"],
+    ["truncated", "REDIS0010\xfe", "unexpected end of file"],
+    ["damaged", "REDIS0010\xff12345678", "Wrong RDB checksum"],
   ])("when it is %s", async (_what, content, reason) => {
     const dir = tempDir(scope);
     const path = join(dir, "dump.rdb");
     writeFileSync(path, content, "latin1");
-    expect(await refused(dir)).toBe(`slotmesh: cannot load ${path}: ${reason}; it is left as it is`);
+    expect(await refused(dir)).toBe(
+      `slotmesh: Fatal error loading the DB from ${path}: ${reason}. The file was not modified`,
+    );
     expect(readFileSync(path, "latin1")).toBe(content);
   });
 
-  test("when it is a directory, and when it cannot be reached", async () => {
+  test("when it is a directory, a symlink loop, a FIFO or a device", async () => {
     const dir = tempDir(scope);
     const path = join(dir, "dump.rdb");
     mkdirSync(path);
-    expect(await refused(dir)).toBe(`slotmesh: cannot load ${path}: Is a directory; it is left as it is`);
+    expect(await refused(dir)).toBe(
+      `slotmesh: Fatal error loading the DB from ${path}: Is a directory. The file was not modified`,
+    );
     rmSync(path, { recursive: true });
     symlinkSync("dump.rdb", path);
     expect(await refused(dir)).toBe(
-      `slotmesh: cannot load ${path}: Too many levels of symbolic links; it is left as it is`,
+      `slotmesh: Fatal error loading the DB from ${path}: Too many levels of symbolic links. The file was not modified`,
     );
     expect(readlinkSync(path)).toBe("dump.rdb");
-    const special = `slotmesh: cannot load ${path}: Not a regular file; it is left as it is`;
+    const special = `slotmesh: Fatal error loading the DB from ${path}: Not a regular file. The file was not modified`;
     rmSync(path);
     expect((await run(["mkfifo", path])).code).toBe(0); // opening the FIFO would block forever
     expect(await refused(dir)).toBe(special);
@@ -126,25 +133,25 @@ describe("dump.rdb stops the start", () => {
   });
 });
 
-test("a directory nothing can be written into stops whoever has to write there", async () => {
+test("an unwritable directory prevents startup in cluster mode or with AOF", async () => {
   const reason = "(Operation not permitted|Permission denied|Read-only file system)$";
   const dir = "/sys/kernel"; // not writable even by root
   expect(await refused(dir)).toMatch(
     new RegExp(`^slotmesh: cannot open ${dir}/nodes\\.conf\\.lock: ${reason}`),
   );
   expect(await refused(dir, "--cluster-enabled", "no", "--appendonly", "yes")).toMatch(
-    new RegExp(`^slotmesh: cannot write the append-only file: ${dir}/appendonlydir: ${reason}`),
+    new RegExp(`^slotmesh: Can't open the append-only file for writing: ${dir}/appendonlydir: ${reason}`),
   );
 });
 
-test("a pipe in the place of nodes.conf is not waited for", async () => {
+test("a FIFO in place of nodes.conf prevents startup without blocking", async () => {
   const dir = tempDir(scope);
   const path = join(dir, "nodes.conf");
   expect((await run(["mkfifo", path])).code).toBe(0);
   expect(await refused(dir)).toContain(`${path}: Not a regular file`);
 });
 
-test("a configuration that came through a pipe cannot be written anew, and is not waited for", async () => {
+test("CONFIG REWRITE fails without blocking if the configuration was read from a FIFO", async () => {
   const dir = tempDir(scope);
   const path = join(dir, "redis.conf");
   const port = await freePort();
@@ -157,7 +164,7 @@ test("a configuration that came through a pipe cannot be written anew, and is no
   expect(await client.ask("CONFIG", "REWRITE")).toBe("-ERR Rewriting config file: Not a regular file");
 });
 
-test("nodes.conf that cannot be reached stops the start, and the directory is free afterwards", async () => {
+test("an inaccessible nodes.conf prevents startup, and the directory is unlocked afterwards", async () => {
   const dir = tempDir(scope);
   const path = join(dir, "nodes.conf");
   symlinkSync("nodes.conf", path);
@@ -174,7 +181,7 @@ test("nodes.conf that cannot be reached stops the start, and the directory is fr
   await server.stop();
 });
 
-test("a directory of nodes that cannot be reached is not taken for an empty one", async () => {
+test("slotmesh cluster does not treat an inaccessible --dir as empty", async () => {
   const dir = tempDir(scope);
   symlinkSync("loop", join(dir, "loop"));
   const command = [

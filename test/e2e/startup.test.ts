@@ -32,8 +32,8 @@ function complaints(ended: ExitResult): string[] {
   return ended.output.split("\n").filter((line) => line.trim() !== "");
 }
 
-describe("what a start prints", () => {
-  test("version, runtime, ports, process id and what to do next", async () => {
+describe("startup output", () => {
+  test("includes the version, runtime, ports, process ID and a redis-cli hint", async () => {
     const server = await startSlotmesh(scope);
     await server.child.waitForOutput("redis-cli"); // the server may reply before its output has been read
     const { output, pid } = server.child;
@@ -47,7 +47,7 @@ describe("what a start prints", () => {
     expect(output).toContain("redis-cli");
   });
 
-  test("bun run server, as a user types it", async () => {
+  test("bun run server starts a working server", async () => {
     const port = await freePort();
     const command = [process.execPath, "run", "server", "--port", String(port), "--dir", tempDir(scope)];
     const child = spawn(scope, command, { cwd: ROOT, group: true });
@@ -69,7 +69,7 @@ describe("a configuration file", () => {
     return file;
   }
 
-  test("in Redis's format is read, and flags override it", async () => {
+  test("in Redis's format is loaded, and flags override it", async () => {
     const logs = tempDir(scope);
     const config = [
       "# a comment", "", "port 1", "Cluster-Enabled yes", "  maxmemory   1gb  ", "bind 127.0.0.1", `logfile "${logs}/server.log"`,
@@ -84,24 +84,26 @@ describe("a configuration file", () => {
     expect(readFileSync(`${logs}/server.log`, "utf8")).toContain(String(server.port));
   });
 
-  test.each(RELEASES)("that comes with %s starts a node", async (release) => {
+  test.each(RELEASES)("shipped with %s starts a node", async (release) => {
     const server = await startSlotmesh(scope, { pidfile: "" }, { config: stockConfiguration(release) });
     const client = await server.connect();
     await client.ok("SET", "key", "value");
   });
 
-  test("what has no effect here and does no harm is passed over, and said", async () => {
+  test("may contain harmless unsupported directives, which are ignored and logged", async () => {
     const server = await startSlotmesh(scope, { "oom-score-adj": "yes", "io-threads": 4 });
-    await server.child.waitForOutput(/'oom-score-adj' has no effect here[^]*'io-threads' has no effect here/);
+    await server.child.waitForOutput(
+      /'oom-score-adj' has no effect in slotmesh[^]*'io-threads' has no effect in slotmesh/,
+    );
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "io-threads")).toEqual(["io-threads", "4"]);
     await client.ok("CONFIG", "SET", "hz", 20, "ACLLOG-max-len", 99);
-    await server.child.waitForOutput("'acllog-max-len' has no effect here: '99' is passed over");
+    await server.child.waitForOutput("'acllog-max-len' has no effect in slotmesh: the value '99' is ignored");
     expect(await client.ask("CONFIG", "GET", "acllog-max-len")).toEqual(["acllog-max-len", "99"]);
-    expect(server.child.output.match(/has no effect here/g)).toHaveLength(3);
+    expect(server.child.output.match(/has no effect in slotmesh/g)).toHaveLength(3);
   });
 
-  test("every family of addresses is one word of bind", async () => {
+  test("can bind the IPv4 and IPv6 wildcard addresses together", async () => {
     const hasIpv6 = Object.values(networkInterfaces()).some((each) =>
       each?.some(({ family }) => family === "IPv6"),
     );
@@ -110,7 +112,7 @@ describe("a configuration file", () => {
     if (hasIpv6) expect(await redisCli(["-h", "::1", "-p", server.port, "ping"])).toBe("PONG\n");
   });
 
-  test("a mistyped directive stops the start: file, line and the nearest real name", async () => {
+  test("with a mistyped directive fails with the file, the line and the closest valid name", async () => {
     const file = configure("port 0\n\ncluster-enable yes\n");
     const ended = await attempt(file);
     expect(ended.code).toBe(1);
@@ -127,28 +129,28 @@ describe("a configuration file", () => {
     ["port 70000", /port/],
     ['dir "unbalanced', /line 1\b/],
     ["port", /line 1\b/],
-  ])("a wrong value stops the start: %s", async (line, says) => {
+  ])("with an invalid value prevents startup: %s", async (line, says) => {
     const ended = await attempt(configure(`${line}\n`));
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(says);
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
-  test("a file that is not there", async () => {
+  test("that does not exist prevents startup", async () => {
     const ended = await attempt("/nonexistent/redis.conf");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/nonexistent/redis.conf");
     expect(complaints(ended).length).toBeLessThanOrEqual(3);
   });
 
-  test("a mistyped flag", async () => {
+  test("a mistyped flag fails with the closest valid name", async () => {
     const ended = await attempt("--prot", await freePort());
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/prot\b[^]*port/);
   });
 });
 
-describe("what keeps a node from starting is one clear line and status 1", () => {
+describe("a startup failure prints one clear line and exits with 1", () => {
   test("the port is in use", async () => {
     const other = await startSlotmesh(scope);
     const ended = await attempt("--port", other.port);
@@ -169,10 +171,10 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
     expect(ended.output).toContain(String(port + 10_000));
   });
 
-  test("there is no port", async () => {
+  test("the port is 0 in cluster mode", async () => {
     const ended = await attempt("--port", 0);
     expect(ended.code).toBe(1);
-    expect(complaints(ended).at(-1)).toBe("port 0: the nodes of a cluster need a port and an address");
+    expect(complaints(ended).at(-1)).toBe("port 0: cluster mode requires a TCP port and a bind address");
   });
 
   test("the log file cannot be opened", async () => {
@@ -183,14 +185,14 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
     ]);
   });
 
-  test("the directory is not there", async () => {
+  test("dir does not exist", async () => {
     const ended = await attempt("--port", await freePort(), "--dir", "/nonexistent/place");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/nonexistent/place");
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
-  test("the directory it is started in has been removed", async () => {
+  test("the working directory has been removed", async () => {
     const port = await freePort();
     const words = ["mkdir gone; cd gone; rmdir ../gone; exec", process.execPath, MAIN, "server --port", port];
     const ended = await run(["sh", "-c", words.join(" ")], { cwd: tempDir(scope) });
@@ -198,7 +200,7 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
     expect(ended.code).toBe(1);
   });
 
-  test("the directory cannot be written to", async () => {
+  test("dir is not writable", async () => {
     // Use /proc, because ordinary file permissions do not stop root.
     const ended = await attempt("--port", await freePort(), "--dir", "/proc/self");
     expect(ended.code).toBe(1);
@@ -215,7 +217,7 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
-  test("nodes.conf is damaged", async () => {
+  test("nodes.conf is corrupt", async () => {
     const dir = tempDir(scope);
     mkdirSync(dir, { recursive: true });
     writeFileSync(join(dir, "nodes.conf"), "this is no nodes.conf\n");
@@ -225,8 +227,8 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
   });
 });
 
-describe("the end", () => {
-  test.each(["SIGTERM", "SIGINT"] as const)("%s ends it cleanly", async (signal) => {
+describe("shutdown and restart", () => {
+  test.each(["SIGTERM", "SIGINT"] as const)("%s shuts the server down cleanly", async (signal) => {
     const server = await startSlotmesh(scope);
     const client = await server.connect();
     await client.ok("SET", "a", "b");
@@ -236,7 +238,7 @@ describe("the end", () => {
     expect(server.child.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
-  test("its process id stands in pidfile while it runs", async () => {
+  test("pidfile contains the process ID and is removed at shutdown", async () => {
     const server = await startSlotmesh(scope, { pidfile: "node.pid" });
     const path = join(server.dir, "node.pid");
     const client = await server.connect();
@@ -246,7 +248,7 @@ describe("the end", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  test("SHUTDOWN ends it without a reply", async () => {
+  test("SHUTDOWN stops the server without a reply", async () => {
     const server = await startSlotmesh(scope);
     const client = await server.connect();
     client.write("*2\r\n$8\r\nSHUTDOWN\r\n$6\r\nNOSAVE\r\n");
@@ -254,13 +256,13 @@ describe("the end", () => {
     expect((await server.child.exited).code).toBe(0);
   });
 
-  test("redis-cli shutdown", async () => {
+  test("redis-cli shutdown stops the server", async () => {
     const server = await startSlotmesh(scope);
     await redisCli(["-p", server.port, "shutdown", "nosave"]);
     expect((await server.child.exited).code).toBe(0);
   });
 
-  test("is not that nobody reads its output any more", async () => {
+  test("the server keeps running after its standard output is closed", async () => {
     const port = await freePort();
     const command = `"${process.execPath}" "${MAIN}" server --port ${port} --cluster-enabled no | head -n 1`;
     spawn(scope, ["sh", "-c", command], { cwd: tempDir(scope), group: true });
@@ -270,13 +272,13 @@ describe("the end", () => {
       for (let i = 1; i < 20; i++) await client.ok("REPLICAOF", "127.0.0.1", i); // each command writes to the log
       return (await client.ask("PING")) === "PONG";
     };
-    await eventually(alive, 15_000, "the node serves");
+    await eventually(alive, 15_000, "the node replies");
     const client = await Client.open(port);
     client.write("SHUTDOWN NOSAVE\r\n");
     await client.untilClosed();
   });
 
-  test("a node that comes back is the same node", async () => {
+  test("a restarted node keeps its ID and slots", async () => {
     const first = await startSlotmesh(scope);
     const client = await first.connect();
     await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
@@ -289,7 +291,7 @@ describe("the end", () => {
     expect(await again.text("CLUSTER", "INFO")).toContain("cluster_slots_assigned:16384\r\n");
   });
 
-  test("kill -9 loses neither identity nor slots", async () => {
+  test("a node keeps its ID and slots after kill -9", async () => {
     const first = await startSlotmesh(scope);
     const client = await first.connect();
     await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 99);
@@ -302,8 +304,8 @@ describe("the end", () => {
   });
 });
 
-describe("safe by default", () => {
-  test("protected mode and the loopback", async () => {
+describe("safe defaults", () => {
+  test("protected mode is on, and the server listens only on loopback", async () => {
     const server = await startSlotmesh(scope);
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "protected-mode")).toEqual(["protected-mode", "yes"]);
@@ -327,7 +329,7 @@ describe("safe by default", () => {
     }
   });
 
-  test("a node with a password answers nobody without it", async () => {
+  test("a node with a password rejects unauthenticated clients", async () => {
     const server = await startSlotmesh(scope, {}, { password: "secret" });
     const stranger = await Client.open(server.port);
     scope.defer(() => stranger.close());

@@ -18,7 +18,7 @@ const status = (...words: (string | number)[]): Promise<ExitResult & { stdout: s
 test.each([
   ["redis-server", startRedis],
   ["slotmesh", startSlotmesh],
-] as const)("a master and its replica, %s both", async (_, start) => {
+] as const)("reports a %s master and its replica", async (_, start) => {
   const flags = { "cluster-enabled": "yes", requirepass: password, masterauth: password, save: "" };
   const [master, replica] = await Promise.all([
     start(scope, flags, { password }),
@@ -31,7 +31,7 @@ test.each([
   await eventually(
     async () => (await second.text("CLUSTER", "NODES")).includes(`${id} 127.0.0.1`),
     20_000,
-    "they have met",
+    "the replica knows the master",
   );
   await second.ok("CLUSTER", "REPLICATE", id);
 
@@ -52,10 +52,10 @@ test.each([
   const { code, stdout } = await status(`127.0.0.1:${master.port}`);
   expect(code).toBe(0);
   expect(stdout).toMatch(new RegExp(`^  ${master.port}  master +0-16383 +16,384 +1 `, "m"));
-  expect(stdout).toMatch(new RegExp(`^  ${replica.port}  replica +copies ${master.port} .*connect`, "m"));
+  expect(stdout).toMatch(new RegExp(`^  ${replica.port}  replica +replica of ${master.port} .*connect`, "m"));
 });
 
-test("the slots of a dead master are unreachable before the cluster has detected its failure", async () => {
+test("the slots of a dead master are reported as unreachable before the cluster detects the failure", async () => {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 600_000, requirepass: password };
   const [alive, dead] = await Promise.all([
     startSlotmesh(scope, flags, { password }),
@@ -79,7 +79,7 @@ test("the slots of a dead master are unreachable before the cluster has detected
   expect(await first.text("CLUSTER", "INFO")).toContain("cluster_state:ok");
 });
 
-test("a node that never met another serves every slot", async () => {
+test("a single node is reported as serving every slot", async () => {
   const { port } = await startSlotmesh(scope, { requirepass: password }, { password });
   const { code, stdout } = await status(port, "--json");
   expect(code).toBe(0);
@@ -89,7 +89,7 @@ test("a node that never met another serves every slot", async () => {
   });
 });
 
-test("a wrong password and a port without a node are told", async () => {
+test("a wrong password and an unreachable node exit with 1", async () => {
   const redis = await startRedis(scope, { "cluster-enabled": "yes", requirepass: password }, { password });
   expect(await status(redis.port, "--pass", "wrong")).toMatchObject({
     code: 1,

@@ -22,7 +22,7 @@ describe("a cluster of three masters with a replica each", () => {
 
   afterAll(() => cluster.stop());
 
-  test("a key's owner and its replica are those that clients are sent to", async () => {
+  test("ownerOf and replicaOf return the nodes that serve a key", async () => {
     for (const key of ["foo", "user:{42}:name", "{}", "ключ", ""]) {
       const owner = cluster.ownerOf(key);
       const replica = cluster.replicaOf(key)!;
@@ -33,7 +33,7 @@ describe("a cluster of three masters with a replica each", () => {
     expect(cluster.ownerOf("{42}")).toBe(cluster.ownerOf("user:{42}:name"));
   });
 
-  test("replicas that are behind are waited for", async () => {
+  test("until('ok') waits for lagging replicas", async () => {
     const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
     cluster.delay(master, replica, 500);
     await redisCli(["-p", master.port, "set", "key", "value"]);
@@ -43,15 +43,15 @@ describe("a cluster of three masters with a replica each", () => {
     cluster.heal();
   });
 
-  test("slots that are on their way are waited for", async () => {
+  test("until('resharded') waits for migrating slots", async () => {
     const [source, target] = cluster.nodes as [ClusterMember, ClusterMember];
     await redisCli(["-p", source.port, "cluster", "setslot", 0, "migrating", target.id]);
-    await expect(cluster.until("resharded", 20)).rejects.toThrow("slots are on their way");
+    await expect(cluster.until("resharded", 20)).rejects.toThrow("is still importing or exporting slots");
     await redisCli(["-p", source.port, "cluster", "setslot", 0, "stable"]);
     await cluster.until("resharded");
   });
 
-  test("keys are filled in and told, on every master, and a reset takes them away everywhere", async () => {
+  test("fill writes keys to every master and returns them, and reset deletes them on all nodes", async () => {
     await cluster.reset();
     const keys = await cluster.fill(20_000);
     expect(new Set(keys).size).toBe(20_000);
@@ -67,7 +67,7 @@ describe("a cluster of three masters with a replica each", () => {
     expect(await sizes()).toEqual([0, 0, 0, 0, 0, 0]);
   });
 
-  test("a replica takes over on demand, nothing is lost, and events tell of it", async () => {
+  test("failover promotes a replica without data loss and emits role and slot events", async () => {
     const key = "key:7";
     const master = cluster.ownerOf(key);
     const replica = cluster.replicaOf(key)!;
@@ -80,7 +80,7 @@ describe("a cluster of three masters with a replica each", () => {
     expect(await redisCli(["-p", replica.port, "get", key])).toBe("value:7\n");
     await expect(cluster.failover(replica)).rejects.toThrow("You should send CLUSTER FAILOVER to a replica");
     // `failover` has already waited for this failover, so it does not count again.
-    await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has taken");
+    await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has been promoted");
     const told: ClusterEvent[] = [];
     for await (const event of events) {
       told.push(event);
@@ -91,7 +91,7 @@ describe("a cluster of three masters with a replica each", () => {
     expect(told).toContainEqual({ type: "slots", slots, from: master, to: replica });
   });
 
-  test("slots move with their keys, and stay where they are when they cannot", async () => {
+  test("reshard moves slots with their keys, and rejects if the target already owns them", async () => {
     await cluster.fill(1000);
     const from = cluster.ownerOf("key:0");
     const to = cluster.nodes.find(({ role, port }) => role === "master" && port !== from.port)!;
@@ -107,23 +107,23 @@ describe("a cluster of three masters with a replica each", () => {
     expect(from.slots).toEqual(before);
   });
 
-  test("what does not come about is told, and what was still missing", async () => {
+  test("a timeout of until names the unmet condition", async () => {
     await expect(cluster.until("failed over", 20)).rejects.toThrow(
-      'not "failed over" within 20 ms: no replica has taken its master\'s place',
+      'timed out after 20 ms waiting for "failed over": no replica has been promoted',
     );
     await expect(cluster.until(({ nodes }) => nodes.length === 7, 20)).rejects.toThrow(
-      /not so within 20 ms: .*nodes\.length === 7 is not met/,
+      /timed out after 20 ms: .*nodes\.length === 7 is not met/,
     );
     const failing = (): boolean => {
-      throw new Error("nobody knows");
+      throw new Error("the predicate failed");
     };
-    await expect(cluster.until(failing, 20)).rejects.toThrow(/is not met: nobody knows/);
+    await expect(cluster.until(failing, 20)).rejects.toThrow(/is not met: the predicate failed/);
     const silent = (): Promise<boolean> => new Promise(() => {});
-    await expect(cluster.until(silent, 20)).rejects.toThrow(/no answer yet/);
+    await expect(cluster.until(silent, 20)).rejects.toThrow(/the first check did not finish/);
   });
 });
 
-test("without replicas there is none, and a node that was shut down serves nothing", async () => {
+test("replicaOf returns undefined without replicas, and ownerOf throws after the owner shuts down", async () => {
   const cluster = await startCluster({ masters: 2, replicas: 0 });
   try {
     expect(cluster.replicaOf("foo")).toBeUndefined();
@@ -134,7 +134,7 @@ test("without replicas there is none, and a node that was shut down serves nothi
   }
 });
 
-test("a reset brings back what the cluster was, whatever became of it", async () => {
+test("reset restores the original topology after resharding, failovers, kills and pauses", async () => {
   await using cluster = await startCluster({ config: { "cluster-node-timeout": 1000 } });
   const tell = ({ id, port, role, masterPort, slots }: ClusterMember): unknown => [
     id,
@@ -161,10 +161,10 @@ test("a reset brings back what the cluster was, whatever became of it", async ()
   await Promise.all([cluster.reset(), cluster.reset()]);
   b.pause();
   await cluster.reset();
-  await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has taken");
+  await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has been promoted");
 });
 
-test("a cluster grows by a master, which gets slots, and by its replica, until it is reset", async () => {
+test("addNode adds a master and its replica, and reset removes them", async () => {
   await using cluster = await startCluster({ replicas: 0 });
   const keys = await cluster.fill(100);
   const library = "#!lua name=l\nredis.register_function('f', function() return 'é' end)";
@@ -186,7 +186,7 @@ test("a cluster grows by a master, which gets slots, and by its replica, until i
   await cluster.fill(100);
 });
 
-test("nodes that are added at once have a directory each, and end with their cluster", async () => {
+test("nodes added concurrently get separate directories and stop with the cluster", async () => {
   const cluster = await startCluster({ masters: 1, replicas: 0 });
   await Promise.all([cluster.addNode(), cluster.addNode()]);
   expect(new Set(cluster.nodes.map(({ dir }) => dir)).size).toBe(3);
@@ -200,7 +200,7 @@ test("nodes that are added at once have a directory each, and end with their clu
   expect(() => cluster.partition([])).toThrow("the cluster was stopped");
 });
 
-test("events tell of what has changed back before anybody asked", async () => {
+test("events include changes that were reverted before the events were read", async () => {
   await using cluster = await startCluster({ masters: 1 });
   const [master, replica] = cluster.nodes as [ClusterMember, ClusterMember];
   const events = cluster.events();
@@ -214,7 +214,7 @@ test("events tell of what has changed back before anybody asked", async () => {
   expect(owners).toEqual([replica.port, master.port]);
 });
 
-test("a failover is waited for before and after it has happened, each once", async () => {
+test("until('failed over') resolves once per failover, whether it is called before or after the promotion", async () => {
   const cluster = await startCluster({ config: { "cluster-node-timeout": 1000 } });
   try {
     for (const key of ["foo", "bar"]) {
@@ -228,7 +228,7 @@ test("a failover is waited for before and after it has happened, each once", asy
       expect(cluster.ownerOf(key)).toBe(replica);
       expect(cluster.replicaOf(key)).toBeUndefined();
       await cluster.until("ok");
-      await expect(cluster.until("failed over", 0)).rejects.toThrow("no replica has taken");
+      await expect(cluster.until("failed over", 0)).rejects.toThrow("no replica has been promoted");
     }
   } finally {
     await cluster.stop();
@@ -237,4 +237,4 @@ test("a failover is waited for before and after it has happened, each once", asy
   expect((await cluster.events().next()).done).toBe(true);
 });
 
-testUnderOtherRuntimes("it does what it is told as well", "steered-cluster.mjs");
+testUnderOtherRuntimes("the cluster control methods work", "steered-cluster.mjs");

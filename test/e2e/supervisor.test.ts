@@ -29,7 +29,7 @@ async function pidsOf(ports: readonly number[]): Promise<number[]> {
 async function untilTable(child: Child, ports: readonly number[]): Promise<void> {
   const isComplete = (): boolean => ports.every((port) => child.output.includes(String(port)));
   const isReady = async (): Promise<boolean> => {
-    if (!child.isRunning) throw new Error(`it ended:\n${child.output}`);
+    if (!child.isRunning) throw new Error(`the supervisor exited:\n${child.output}`);
     if (!isComplete()) return false;
     const states = await Promise.all(ports.map(async (port) => (await clusterInfo(port))["cluster_state"]));
     return (
@@ -48,7 +48,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     return spawn(scope, [process.execPath, ...command, ...args], { cwd: ROOT, group: true });
   }
 
-  test("is made though clients write to its nodes before they know each other", async () => {
+  test("creates the cluster even if clients write to the nodes before they have met", async () => {
     const firstPort = await freePortRun(6);
     const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
     const child = start([MAIN, "cluster"], firstPort, tempDir(scope));
@@ -75,7 +75,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     await child.exited;
   });
 
-  test("serves when it says so, ends whole, and comes back as it was", async () => {
+  test("is ready when it prints the table, stops all nodes on a signal, and restarts with the same topology", async () => {
     const firstPort = await freePortRun(6);
     const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
     const dir = tempDir(scope);
@@ -111,7 +111,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     const ended = await first.exited;
     expect([0, 130]).toContain(ended.code);
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
-    await eventually(() => !pids.some(isAlive), 5000, "every node's process is gone");
+    await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
 
     const second = start([MAIN, "cluster"], firstPort, dir);
     await untilTable(second, ports);
@@ -123,18 +123,18 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     expect(timeout).toBe("cluster-node-timeout\n7000\n");
     const pidsAgain = await pidsOf(ports);
     await second.stop("SIGTERM");
-    await eventually(() => !pidsAgain.some(isAlive), 5000, "every node's process is gone after SIGTERM");
+    await eventually(() => !pidsAgain.some(isAlive), 5000, "all node processes have exited after SIGTERM");
   });
 
-  test("bun run cluster, as a user types it; a killed node takes no other with it", async () => {
+  test("bun run cluster starts a cluster, and killing one node leaves the others running", async () => {
     const firstPort = await freePortRun(6);
     const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
     const child = start(["run", "cluster"], firstPort, tempDir(scope));
     await untilTable(child, ports);
     const [victim] = await pidsOf([firstPort + 5]);
-    if (victim === undefined) throw new Error("the node tells no process id");
+    if (victim === undefined) throw new Error("the node did not report a process ID");
     process.kill(victim, "SIGKILL");
-    await eventually(() => !isAlive(victim), 5000, "the killed node is gone");
+    await eventually(() => !isAlive(victim), 5000, "the killed node has exited");
     for (const port of ports.slice(0, 5)) {
       const client = await Client.open(port);
       expect(await client.ask("PING")).toBe("PONG");
@@ -143,10 +143,10 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     expect(viewOf(await nodesOf(firstPort)).split("\n").length).toBe(6);
     const pids = await pidsOf(ports.slice(0, 5));
     await child.stop("SIGINT");
-    await eventually(() => !pids.some(isAlive), 5000, "every node's process is gone");
+    await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
   });
 
-  test("nodes do not outlive a supervisor that was killed", async () => {
+  test("nodes exit when the supervisor is killed", async () => {
     const firstPort = await freePortRun(3);
     const ports = [firstPort, firstPort + 1, firstPort + 2];
     const args = ["--masters", "3", "--replicas", "0", "--port", String(firstPort), "--dir", tempDir(scope)];
@@ -154,10 +154,10 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     await untilTable(child, ports);
     const pids = await pidsOf(ports);
     await child.stop("SIGKILL");
-    await eventually(() => !pids.some(isAlive), 5000, "every node's process is gone");
+    await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
   });
 
-  test("it goes with its terminal, unless nohup was said; no other signal that is no reason ends it", async () => {
+  test("SIGHUP stops the supervisor except under nohup; nodes ignore SIGHUP, and all processes ignore SIGALRM", async () => {
     for (const nohup of [[], ["nohup"]]) {
       const firstPort = await freePortRun(3);
       const ports = [firstPort, firstPort + 1, firstPort + 2];
@@ -184,11 +184,11 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
         child.kill("SIGTERM");
       }
       expect((await child.exited).code).toBe(0);
-      await eventually(() => !pids.some(isAlive), 5000, "every node's process is gone");
+      await eventually(() => !pids.some(isAlive), 5000, "all node processes have exited");
     }
   });
 
-  test("a port in use is one clear line and leaves nothing running", async () => {
+  test("a port in use gives a clear error and leaves no node running", async () => {
     const firstPort = await freePortRun(6);
     await startRedis(scope, {}, { port: firstPort + 3 });
     const child = start([MAIN, "cluster"], firstPort, tempDir(scope));

@@ -242,7 +242,7 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   { name: "jest", ...JEST, command: ["npx", "jest", "--detectOpenHandles", LIMIT, "test.js$"] },
   { name: "ts-jest", ...JEST, command: ["env", "FORCE_COLOR=0", "node", "pass-and-fail.mjs"] },
   {
-    name: "Node's own runner",
+    name: "node --test",
     packages: ["ioredis"],
     files: { "cluster.test.mjs": `import { test } from "node:test";${IMPORTS}${STORY}` },
     command: ["node", "--test"],

@@ -13,7 +13,7 @@ export const recipesOf = (page: string, runner: string): readonly string[] =>
 export function recipeFor(runner: string): string {
   const [recipe, ...others] = recipesOf("docs/testing.md", runner);
   if (recipe === undefined || others.length > 0)
-    throw new Error(`docs/testing.md needs one recipe for ${runner}`);
+    throw new Error(`docs/testing.md must have exactly one recipe for ${runner}`);
   return recipe;
 }
 
@@ -25,6 +25,6 @@ export const INJECTED_FAILURE = "an injected failure";
  */
 export function withFailure(recipe: string): string {
   const firstCheck = /^ {2}(?=(await )?(expect\(|assert\.|cluster\.until\())/m;
-  if (!firstCheck.test(recipe)) throw new Error(`a recipe checks nothing:\n${recipe}`);
+  if (!firstCheck.test(recipe)) throw new Error(`the recipe has no assertion or wait:\n${recipe}`);
   return recipe.replace(firstCheck, `  await Promise.reject(new Error("${INJECTED_FAILURE}"));\n  `);
 }
