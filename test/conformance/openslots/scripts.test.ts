@@ -8,9 +8,10 @@ const scene = bothEnds(fileScope());
 
 const READ = "redis.pcall('mget', unpack(KEYS))";
 const USE = "redis.pcall(unpack(ARGV))";
+/** Values by placeholder name: `$read` in a test script is replaced with `VALUES.read`. */
 const VALUES = {
   read: `return ${READ}`,
-  recordAccess: `return ${USE}`,
+  use: `return ${USE}`,
   held: `#!lua\nreturn ${USE}`,
   writes: "return {redis.call('set', KEYS[1], 'by a script'), redis.pcall('get', ARGV[1])}",
   library: `#!lua name=open
