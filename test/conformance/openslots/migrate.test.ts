@@ -53,7 +53,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     b: mget 1 2 3
     a: set 1 again | set 3 again | migrate 127.0.0.1 $BP '' 0 20000 copy keys 2 1 3 | migrate 127.0.0.1 $BP '' 0 20000 replace keys 2 1 3 | dbsize
     b: mget 1 2 3`,
-  databases: `
+  "MIGRATE selects the destination database": `
     a: set m v | migrate 127.0.0.1 $BP m -1 20000 copy | migrate 127.0.0.1 $BP m -1 20000 copy | del m
     b: del m
     a: set k zero | select 3 | set k three | migrate 127.0.0.1 $BP k 5 20000 | exists k | select 0 | get k
@@ -124,7 +124,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
     a: command getkeys migrate 127.0.0.1 1 '' 0 1 auth2 keys keys keys keys | command getkeys migrate 127.0.0.1 1 k 0 1 keys x
     a: command getkeys migrate 127.0.0.1 1 '' 0 1 keys | command getkeys migrate 127.0.0.1 1 k 0 | command getkeysandflags migrate 127.0.0.1 1 '' 0 1 keys x y
     a: command info migrate restore-asking asking | command count x`,
-  statistics: `
+  "INFO counts MIGRATE calls and errors": `
     a: config resetstat | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k x 20000 | set k v | migrate 127.0.0.1 $BP k 0 20000 replace
     a: migrate 127.0.0.1 1 k 0 20000 | set k v | migrate 127.0.0.1 $BP k 0 20000 | migrate 127.0.0.1 $BP k | migrate 127.0.0.1 1 k 0 20000`,
 };

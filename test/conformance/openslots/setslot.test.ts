@@ -136,7 +136,7 @@ scene(
   a: cluster delslots 3300 | cluster nodes | cluster setslot 3300 migrating $B | cluster addslots 3300 | cluster nodes
   a: cluster setslot 3300 stable | cluster setslot 3300 migrating $B | cluster delslotsrange 3300 3301 | cluster nodes
   a: cluster addslotsrange 3300 3301 | cluster nodes | cluster setslot 3300 stable | cluster flushslots | del {b}1
-  // The source claims the slot again with its next heartbeat: what is told in between is told in one go.
+  // The source's next heartbeat claims the slot again, so these steps run in one transaction.
   b: multi | cluster delslots 3300 | cluster nodes | cluster setslot 3300 importing $A | cluster nodes | cluster delslots 3300 | cluster addslots 3300 | cluster nodes | cluster delslots 3300 | cluster nodes | exec
   b: cluster setslot 3300 importing $A | cluster setslot 3300 node $A | cluster nodes
   b: cluster setslot 3300 stable | cluster nodes

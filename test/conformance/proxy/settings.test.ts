@@ -289,12 +289,12 @@ test.skipIf(Bun.which("ss") === null)("backlog and tcpkeepalive are applied to t
     const connected = await run(["ss", "-tnoH", `sport = :${port}`]);
     return [
       listening.output.split(/\s+/)[2]!,
-      connected.output.includes("keepalive") ? "asks" : "no keepalive",
+      connected.output.includes("keepalive") ? "keepalive" : "no keepalive",
     ];
   };
   for (const port of await both({ servers })) expect(await seen(port)).toEqual(["512", "no keepalive"]);
   for (const port of await both({ backlog: 33, tcpkeepalive: true, servers }))
-    expect(await seen(port)).toEqual(["33", "asks"]);
+    expect(await seen(port)).toEqual(["33", "keepalive"]);
 });
 
 test("SELECT requires the database on all shards, but does not wait for a stalled shard", async () => {
