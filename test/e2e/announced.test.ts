@@ -29,7 +29,7 @@ async function meet(server: Server, peer: Client): Promise<void> {
 }
 
 test.each([
-  ["ours", startSlotmesh],
+  ["slotmesh", startSlotmesh],
   ["redis-server", startRedis],
 ] as const)(
   "clearing the announced address restores the real one, with a %s peer",

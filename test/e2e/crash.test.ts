@@ -33,12 +33,12 @@ describe("a server", () => {
       expect(code).toBe(CODE);
       expect(output).toContain(`Error: engine trap, RuntimeError: ${says}`);
       expect(output).toContain("Request: debug, from client");
-      expect(output).toContain(`Arguments: 2, sizes in bytes: 5 ${how.length}`);
+      expect(output).toContain(`Arguments: 2, sizes in bytes: 5 ${how.length}\n`);
       expect(output).toMatch(/Build: slotmesh [\d.]+, release engine [0-9a-f]{64}, Bun /);
       expect(output).toMatch(
         /Stack:\n.* {2}at assembly\/keyspace\/fault\/fault\n(?:.* {2}at .*\n)?.* {2}at debug \(.*debug\.ts:\d+:\d+\)/,
       );
-      expect(output.trimEnd().split("\n").at(-1)).toContain("END OF THE CRASH REPORT");
+      expect(output.trimEnd().split("\n").at(-1)).toContain("BUG REPORT END");
     });
   }
 
@@ -48,7 +48,7 @@ describe("a server", () => {
     const { code, output } = await server.child.exited;
     expect(code).toBe(CODE);
     expect(output.trimEnd().split("\n").at(-1)).toContain("Error: engine trap, RuntimeError: ");
-    expect(output).not.toContain("CRASH REPORT");
+    expect(output).not.toContain("BUG REPORT");
   });
 
   for (const [what, code] of [

@@ -215,7 +215,7 @@ test("a daemon that crashes writes the bug report to its log", async () => {
   await redisCli(["-p", port, "debug", "panic"], { mayFail: true });
   const pidFile = join(dir, "slotmesh.pid");
   await eventually(() => !existsSync(pidFile), 5000, "the pidfile is removed");
-  expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("=== END OF THE CRASH REPORT");
+  expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("=== SLOTMESH BUG REPORT END");
 });
 
 describe("supervised", () => {

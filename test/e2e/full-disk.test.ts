@@ -65,6 +65,6 @@ test("a new node does not start if it cannot save nodes.conf", async () => {
     "cluster-enabled": "yes",
     "cluster-config-file": "/dev/full/nodes.conf",
   });
-  expect(attempt).rejects.toThrow(/cannot (save|open) \/dev\/full\/nodes\.conf/);
+  expect(attempt).rejects.toThrow(/(can't update cluster config file|Can't open) \/dev\/full\/nodes\.conf/);
   await attempt.catch(() => {});
 });
