@@ -145,7 +145,7 @@ async function sameBytes({ theirs, ours }: Judged, protocol: 2 | 3): Promise<voi
     const [expected, found] = await Promise.all(
       [theirs, ours].map((server) => heard(server, form.split(" "), protocol)),
     );
-    expect({ form, heard: found }).toEqual({ form, heard: expected });
+    expect({ form, received: found }).toEqual({ form, received: expected });
   }
 }
 

@@ -1,6 +1,7 @@
 // Compares write commands with redis-server's on values just below, at and just above each size at which the
-// encoding changes. A script is a short sequence of requests that builds such a value, runs one command on it
-// and reads it back. SLOTMESH_STEPS overrides the number of scripts per data type.
+// encoding changes. A script is a short sequence of requests that builds such a value, runs commands that may
+// cross the threshold, and reads the value back after each one. SLOTMESH_STEPS overrides the number of scripts
+// per data type.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { fileScope } from "../support/cleanup.ts";
