@@ -89,7 +89,7 @@ describe("a backup taken through a pipe", () => {
 describe("dump.rdb prevents startup", () => {
   test.each([
     ["empty", "", "unexpected end of file"],
-    ["no RDB", "this is no dump", "Wrong signature: this is not an RDB file"],
+    ["not an RDB file", "this is no dump", "Wrong signature: this is not an RDB file"],
     ["from a future version", "REDIS0099\xff", "Can't handle RDB format version 0099"],
     ["truncated", "REDIS0010\xfe", "unexpected end of file"],
     ["damaged", "REDIS0010\xff12345678", "Wrong RDB checksum"],
