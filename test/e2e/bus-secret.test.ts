@@ -106,7 +106,7 @@ test("a secret can be rotated node by node without any refused link", async () =
   const [first] = cluster.ports;
   expect(await redisCli(["-p", first!, "config", "get", SECRET])).toBe(`${SECRET}\nnew\n`);
   expect(await redisCli(["-p", first!, "config", "set", SECRET, "a b c"])).toContain("at most two secrets");
-  // Check the log, not the counter of refused links: a connection also closes during its handshake when both
+  // Only this warning indicates a wrong secret. A connection may also close during its handshake because both
   // nodes connect to each other at the same time.
   for (const node of cluster.nodes) expect(warnings(node, "the peer does not know this node's")).toBe(0);
 }, 60_000);

@@ -130,11 +130,11 @@ const TRIES = {
     zmodload zsh/zpty
     zpty shell 'zsh -f -i'
     zpty -w shell "autoload -Uz compinit; compinit -D -u; source $1; echo rea''dy"
-    zpty -r shell told '*ready*'
+    zpty -r shell output '*ready*'
     for line in 'server --maxmemory-p' reb; do
       zpty -w -n shell "slotmesh $line"$'\\t'
-      zpty -r shell told '*(policy|rebalance)*'
-      print -r -- $told
+      zpty -r shell output '*(policy|rebalance)*'
+      print -r -- $output
       zpty -w -n shell $'\\C-U'
     done
     zpty -d shell`,
