@@ -1,4 +1,4 @@
-// Bits of strings against a list of bits, and fields against numbers of any length.
+// Tests the bitmap commands against reference models: an array of bits, and BigInt arithmetic for BITFIELD.
 import { expect, test } from "bun:test";
 import { InProcess } from "../../support/inprocess.ts";
 import { seeded } from "../../support/random.ts";

@@ -6,7 +6,7 @@ import { seeded } from "../../support/random.ts";
 const memory = new Memory({ seed: [1, 2, 3, 4] });
 const room = memory.alloc(4096);
 
-/** The definition, bit by bit. */
+/** Computes CRC16 bit by bit, following its definition. */
 function reference(bytes: Uint8Array): number {
   let crc = 0;
   for (const byte of bytes) {

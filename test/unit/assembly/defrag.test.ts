@@ -12,7 +12,7 @@ const READS: Readonly<Record<string, (key: string) => readonly [EngineName, ...s
 };
 const KINDS = Object.keys(READS);
 
-/** Adds something to a key; small values and big ones, of every encoding. */
+/** Adds `count` random elements to a collection of the given type, or overwrites a string. */
 function grow(space: Keyspace, random: Random, kind: string, key: string, count: number): void {
   const text = (): string => "x".repeat(random.below(60)) + String(random.below(1000));
   const parts = Array.from({ length: count }, text);
@@ -26,7 +26,9 @@ function grow(space: Keyspace, random: Random, kind: string, key: string, count:
   else run("zadd", key, ...parts.flatMap((part) => [String(random.below(5)), part]));
 }
 
-/** All keys with what they hold. (Fields of a hash come in no order that may change.) */
+/**
+ * Returns the contents of each key as a raw reply. Defragmentation must not change the order of hash fields.
+ */
 function contents(space: Keyspace, keys: Iterable<string>): Map<string, string | number> {
   return new Map(
     Array.from(keys, (key) => [key, space.run(...READS[key.slice(key.indexOf(":") + 1)]!(key))]),
@@ -36,7 +38,7 @@ function contents(space: Keyspace, keys: Iterable<string>): Map<string, string |
 test("blocks of every kind of value move, and nothing else changes", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
-    // Limits so low that all encodings arise.
+    // Use low encoding thresholds so that all encodings occur.
     for (const at of [176, 180, 188, 192]) space.memory.setU32(at, random.below(40));
     space.memory.setU32(168, random.between(1, 200));
     const keys = new Set<string>();
@@ -66,9 +68,9 @@ test("blocks of every kind of value move, and nothing else changes", async () =>
     while (wasm.defrag(random.between(1, 300)) !== 0) continue;
     wasm.endQuarantine();
     expect(wasm.takeMovedCount()).toBeGreaterThan(1000);
-    expect(wasm.sparseBytes()).toBeLessThan(sparse * 0.7); // what is left shares pages with blocks of few sizes
+    expect(wasm.sparseBytes()).toBeLessThan(sparse * 0.7); // some pages remain partly filled
     expect(contents(space, keys)).toEqual(before);
-    expect(Math.abs(space.memory.usedBytes - used)).toBeLessThan(200_000); // the arena of replies, expansions of lists
+    expect(Math.abs(space.memory.usedBytes - used)).toBeLessThan(200_000); // allows for the reply arena and the list decompression cache
     // Every value can still be changed and deleted.
     for (const key of keys)
       if (random.chance(0.5)) grow(space, random, key.slice(key.indexOf(":") + 1), key, 3);

@@ -1,4 +1,5 @@
-// Doubles read and printed by the engine, against exact arithmetic on big integers and the host's own conversions.
+// Tests the engine's parsing and formatting of doubles against exact BigInt arithmetic and JavaScript's own
+// conversions.
 import { expect, test } from "bun:test";
 import { compileParts } from "../../support/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
@@ -10,7 +11,7 @@ const view = new DataView(new ArrayBuffer(8));
 function parse(text: string, name = "parseDouble"): number | undefined {
   const bytes = parts.bytes;
   for (let i = 0; i < text.length; i++) bytes[AT + i] = text.charCodeAt(i);
-  bytes[AT + text.length] = 55; // what follows in memory is not part of the number
+  bytes[AT + text.length] = 55; // a digit just past the end, which the parser must not read
   return parts.call(name, AT, text.length) === 0 ? undefined : parts.global("parsedDouble");
 }
 
@@ -24,7 +25,7 @@ const fromBits = (bits: bigint): number => {
   return view.getFloat64(0);
 };
 
-/** %.17g by its definition: the exact value as a fraction of big integers, divided out. */
+/** Formats a double like printf's %.17g, using exact BigInt division. */
 function reference(value: number): string {
   if (value === 0) return Object.is(value, -0) ? "-0" : "0";
   if (value < 0) return `-${reference(-value)}`;
@@ -37,7 +38,7 @@ function reference(value: number): string {
   const mantissa = biased === 0 ? fraction : fraction | (1n << 52n);
   const above = mantissa << BigInt(Math.max(exponent, 0));
   const below = 1n << BigInt(Math.max(-exponent, 0));
-  let first = Math.floor(Math.log10(value)) - 2; // too low, even where the logarithm is off
+  let first = Math.floor(Math.log10(value)) - 2; // starts too low, even if the logarithm is imprecise
   let digits: bigint;
   do {
     first++;
@@ -58,7 +59,7 @@ function reference(value: number): string {
   return `${text.slice(0, first + 1)}.${text.slice(first + 1)}`;
 }
 
-/** Doubles of every size, with those that people write and those beside which rounding is hard. */
+/** Returns a random double of any magnitude, including short decimals and values that are hard to round. */
 function double(random: Random): number {
   const bits = (BigInt(random.below(2 ** 32)) << 32n) | BigInt(random.below(2 ** 32));
   const any = (): number => {
@@ -129,7 +130,7 @@ test("numbers half-way between two doubles go to the even one, and by one digit 
     }
   }));
 
-/** All digits of the number between two neighbours, as digits.e-power. */
+/** Returns the exact midpoint of two adjacent doubles, in the form `<digits>.e-1076`. */
 function exactHalf(low: number, high: number): string {
   const scaled = (value: number): bigint => {
     view.setFloat64(0, value);
@@ -138,7 +139,7 @@ function exactHalf(low: number, high: number): string {
     const fraction = bits & ((1n << 52n) - 1n);
     return biased === 0n ? fraction * 2n : (fraction | (1n << 52n)) << biased; // times 2^1075
   };
-  const sum = scaled(low) + scaled(high); // twice the half, times 2^1075
+  const sum = scaled(low) + scaled(high); // twice the midpoint, times 2^1075
   return `${sum * 5n ** 1076n}.e-1076`;
 }
 

@@ -1,10 +1,10 @@
-// Packed nodes of lists are read through a few expansions that many readers share.
+// Tests the decompression cache, a small cache through which all compressed quicklist nodes are read.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { InProcess } from "../../support/inprocess.ts";
 import { plain } from "../../support/resp.ts";
 
-/** Nodes of one element each, all but the ends packed. */
+/** Creates the list `k` with one element per node. The nodes away from both ends are compressed. */
 function longList(elements: readonly string[]): InProcess {
   const engine = new InProcess();
   engine.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
@@ -16,7 +16,7 @@ test("an element stays what it is while the next node is read, whatever was read
   const elements = Array.from({ length: 14 }, (_, i) => String.fromCharCode(97 + i).repeat(500));
   const engine = longList(elements);
   for (let first = 1; first < 13; first++) {
-    // The expansion of `first` is the oldest when the walk comes to it, and the next node has none.
+    // When the iteration reaches node `first`, its cache entry is the oldest and the next node is not cached.
     const others = [3, 5, 7].map((step) => 1 + ((first + step) % 12));
     for (const index of [first, ...others]) engine.run("LINDEX", "k", index);
     expect(plain(engine.run("SORT", "k", "BY", "nosort").reply.value)).toEqual(elements);
@@ -31,7 +31,10 @@ test("expansions go with their nodes, however often the next list has longer one
     while (engine.keys.release(1000));
     return engine.memory.usedBytes;
   };
-  /** Ends a list's packed nodes in one way or another, after some of them were read. */
+  /**
+   * Builds a list, reads some of its compressed nodes, calls `end` to remove them, and returns the bytes in
+   * use after a flush.
+   */
   const used = (length: number, end: () => void): number => {
     for (let i = 0; i < 14; i++) engine.run("RPUSH", "k", String(i % 10).repeat(length));
     for (let index = 4; index < 10; index++) engine.run("LINDEX", "k", index);

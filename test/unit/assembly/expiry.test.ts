@@ -168,12 +168,12 @@ test("the sweep, gone on with while a twentieth of what it sees is dead, leaves 
     deaths.forEach((atMs, i) => space.put(`${i % 3 === 0 ? "{tag}" : ""}${i}`, "x", atMs));
     deaths.sort();
     let dead = 0;
-    // Ten rounds a second, as the cron makes them, until a tenth of the keys is left.
+    // Run ten cycles per second, like the server cron, until 10% of the keys remain.
     for (let nowMs = startMs; dead < keys * 0.9; nowMs += 100) {
       space.memory.nowMs = nowMs;
       for (let goesOn = true; goesOn;) {
         const { expired, examined } = space.keys.expireCycle(1024);
-        // A step is as short as its cost says, however many keys are dead.
+        // The budget bounds each step, however many keys have expired.
         expect(expired).toBeLessThan(130);
         goesOn = examined > 0 && expired >= examined * 0.05;
       }

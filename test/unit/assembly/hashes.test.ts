@@ -6,7 +6,7 @@ import { Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 import { plain, ReplyReader } from "../../support/resp.ts";
 
-/** Less than the hashes of a test take. */
+/** A memory limit, in bytes, that is too small for the hashes of a test. */
 const FULL = 6 * 2 ** 20;
 
 type Model = Map<string, Map<string, string>>;
@@ -22,7 +22,7 @@ function hashspace(
   return space;
 }
 
-/** A flat array of bulk strings. */
+/** Runs a command and returns its array reply as strings. */
 function texts(space: Keyspace, ...[name, ...args]: Parameters<Keyspace["run"]>): string[] {
   const raw = space.run(name, ...args);
   if (typeof raw === "number") throw new Error(`refused: ${raw}`);
@@ -48,7 +48,7 @@ function someValue(random: Random): string {
   ]);
 }
 
-/** Runs a command; the request itself may not fit into memory either. */
+/** Runs a command. Also returns the out-of-memory code if the request itself does not fit in memory. */
 function run(space: Keyspace, ...[name, ...args]: Parameters<Keyspace["run"]>): string | number {
   try {
     return space.run(name, ...args);
@@ -58,7 +58,10 @@ function run(space: Keyspace, ...[name, ...args]: Parameters<Keyspace["run"]>): 
   }
 }
 
-/** One random change to engine and model; false = refused for want of memory, and the model is left alone. */
+/**
+ * Applies a random HSET or HDEL to the engine and the model. Returns false, without changing the model, if
+ * the engine is out of memory.
+ */
 function change(space: Keyspace, random: Random, model: Model): boolean {
   const key = `h${random.below(20)}`;
   const fields = Array.from({ length: random.between(1, 8) }, () =>
@@ -148,7 +151,7 @@ test.each([
       drawn.set(name, (drawn.get(name) ?? 0) + 1);
     }
   }
-  // Each field is drawn `mean` times with a deviation of its root or less.
+  // Each field is expected `mean` times, with a standard deviation of at most sqrt(mean).
   const mean = (rounds * taken) / size;
   const far = 6 * Math.sqrt(mean);
   expect(drawn.size).toBe(size);

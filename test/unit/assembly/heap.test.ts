@@ -24,7 +24,7 @@ function isAll(bytes: Uint8Array, mark: number): boolean {
   );
 }
 
-/** Blocks with a pattern of their own in them, to see that nothing else writes there. */
+/** Allocated blocks, each filled with a marker byte in order to detect stray writes. */
 class Blocks {
   readonly all: { ptr: number; length: number; mark: number }[] = [];
 
@@ -67,7 +67,10 @@ class Blocks {
   }
 }
 
-/** Gives idle pages back as the host does; what they held is anything afterwards. */
+/**
+ * Takes the idle pages as the host does to return them to the OS, and overwrites them because their contents
+ * become undefined.
+ */
 function giveIdle(heap: Memory, limit: number): void {
   for (let run = heap.takeIdle(limit); run !== undefined; run = heap.takeIdle(limit)) {
     heap.bytes.fill(0xaa, run.ptr, run.ptr + run.length);
@@ -109,7 +112,7 @@ test("pages are idle from when they are given back until the system has them", (
   expect(heap.takeIdle(3 * MIB)).toEqual({ ptr: a, length: 3 * MIB });
   expect(heap.takeIdle(MIB)).toEqual({ ptr: a + 3 * MIB, length: MIB });
   expect(heap.idleBytes).toBe(4 * MIB);
-  // A part of it is taken again: three of the pages the system has, and none of the idle ones.
+  // This allocation reuses the pages that were returned to the OS, and none of the idle ones.
   expect(heap.alloc(4 * MIB)).toBe(a);
   expect(heap.idleBytes).toBe(4 * MIB);
   expect(heap.resize(b, MIB, MIB / 2)).toBe(b);
@@ -135,7 +138,7 @@ test("slabs of few blocks are quarantined, and nothing is taken from them until 
   expect(heap.wasm.sparseBytes()).toBeLessThan(MIB / 4);
   expect(heap.idleBytes).toBeGreaterThan(4 * MIB);
   for (const ptr of moved) heap.free(ptr);
-  // What is still quarantined can be used again.
+  // Slabs that are still quarantined become usable again when the quarantine ends.
   const again = Array.from({ length: 5000 }, () => heap.alloc(100));
   again.forEach((ptr, i) => i % 9 !== 0 && heap.free(ptr));
   expect(heap.wasm.beginQuarantine()).toBeGreaterThan(0);
@@ -152,7 +155,7 @@ test("memory that was in small blocks comes back as one run", () => {
   const full = heap.bytes.length;
   expect(full).toBeGreaterThan(22 * MIB);
   while (blocks.all.length > 0) blocks.remove(blocks.all.length - 1);
-  // Each size class may keep a page; they may lie anywhere.
+  // Each size class may retain one page, at any address.
   const run = heap.wasm.alloc(8 * MIB) >>> 0;
   expect(run).not.toBe(0);
   expect(heap.bytes.length).toBe(full);

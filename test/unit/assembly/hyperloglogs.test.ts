@@ -1,11 +1,12 @@
-// HyperLogLogs in the engine; their bytes are compared with redis-server's by the conformance tests.
+// Tests the engine's HyperLogLog commands. The conformance tests compare the stored bytes with
+// redis-server's.
 import { expect, test } from "bun:test";
 import { STATE_HLL_SPARSE_MAX_BYTES } from "../../../assembly/abi.ts";
 import { InProcess } from "../../support/inprocess.ts";
 import { plain } from "../../support/resp.ts";
 
 function engineWith(): InProcess {
-  const engine = new InProcess({ shortcuts: true }); // PFDEBUG's handler only refuses
+  const engine = new InProcess({ shortcuts: true }); // valid PFDEBUG subcommands run only through the engine's fast path
   engine.memory.setU32(STATE_HLL_SPARSE_MAX_BYTES, 3000);
   return engine;
 }
@@ -43,7 +44,7 @@ test("estimates are good, and the same for both forms", () => {
 test("what is refused has changed nothing", () => {
   const engine = engineWith();
   engine.run("PFADD", "k", "a");
-  // Runs of the first registers alone: an element beyond them shows that the others are missing.
+  // The sparse runs cover only the first registers. An element that maps beyond them exposes the corruption.
   const damaged = Buffer.from("HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x5f\xff", "latin1");
   engine.run("SET", "k", damaged);
   const { reply, records } = engine.run("PFADD", "k", ...Array.from({ length: 50 }, (_, i) => `e${i}`));

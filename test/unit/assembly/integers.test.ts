@@ -1,4 +1,4 @@
-// Integers printed by the engine: every length, both signs, and the edges of the arithmetic behind them.
+// Tests the engine's integer formatting: every length, both signs, and values near powers of 2 and 10.
 import { expect, test } from "bun:test";
 import { Keyspace } from "../../support/keyspace.ts";
 import { Random } from "../../support/random.ts";

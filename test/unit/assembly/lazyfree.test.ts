@@ -21,7 +21,7 @@ test("a flushed database is empty at once and comes back in small steps", () => 
   expect(space.names()).toEqual([]);
   expect(space.memory.usedBytes).toBe(full);
   expect(space.keys.lazyFreePendingObjects).toBe(20_000);
-  // No step gives back much more than it was told to.
+  // No step frees much more than its budget allows.
   let held = full;
   do {
     const now = space.memory.usedBytes;
@@ -67,7 +67,7 @@ test("slots and databases wait together, while new keys take their place", async
     expect(space.names().length).toBe(model.size);
     space.keys.flush();
     drain(space, 100);
-    expect(space.memory.usedBytes - before).toBeLessThan(70_000); // the lists that names and events are told through are kept
+    expect(space.memory.usedBytes - before).toBeLessThan(70_000); // the buffers for key names and events stay allocated
   });
 });
 
@@ -82,7 +82,8 @@ test("memory that waits is room for what comes", () => {
   expect(first).toBeGreaterThan(8000);
   space.keys.flush();
   expect(fill("b")).toBeGreaterThan(first - 100);
-  // MSET, which asks before it begins, and a large block, which needs pages side by side.
+  // Also test MSET, which checks for memory before it writes, and a large value, which needs contiguous
+  // pages.
   space.keys.flush();
   const pairs = Array.from({ length: 2000 }, (_, i) => [`m${i}`, "v".repeat(1000)]).flat();
   expect(space.run("mset", ...pairs)).toBe("+OK\r\n");

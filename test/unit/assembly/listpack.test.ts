@@ -1,11 +1,14 @@
-// Listpacks against arrays, and against the bytes redis-server's DUMP holds for the same elements.
+// Tests listpacks against an array model, and against the bytes in redis-server's DUMP of the same elements.
 import { expect, test } from "bun:test";
 import { compileParts } from "../../support/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
 
 const SCRATCH = 0x10_0000;
 const LISTPACK = 0x40_0000;
-/** More elements than any listpack here has: an index so near to it is sought from the end. */
+/**
+ * An element count larger than any listpack in these tests. `seekElement` seeks an index close to it from the
+ * end.
+ */
 const FAR = 1_000_000;
 
 const parts = compileParts("formats/listpack", "formats/listpackelement", "formats/listpackcheck");
@@ -26,7 +29,7 @@ const part = {
   isListpack: (lp: number, bytes: number) => parts.call("isListpack", lp, bytes) === 1,
   bytes: (lp: number) => view.readUInt32LE(lp),
   end: (lp: number) => lp + view.readUInt32LE(lp) - 1,
-  /** The element that is `back` before the end. */
+  /** Returns the address of the element that is `back` positions before the end. */
   fromEnd: (lp: number, back: number) => parts.call("seekElement", lp, FAR - back, FAR),
 };
 
@@ -51,7 +54,10 @@ function someElement(random: Random): Buffer {
   ]);
 }
 
-/** Puts elements in the place of `had` ones, as the file's opening comment says. */
+/**
+ * Replaces `oldCount` elements at `index` with `elements`, using the steps described in
+ * assembly/formats/listpack.ts.
+ */
 function splice(index: number, had: number, elements: readonly Buffer[], count: number): void {
   const at = part.seekElement(LISTPACK, index, count);
   const hadBytes = part.skipElements(at, had) - at;
@@ -142,13 +148,13 @@ test("damaged bytes are refused, and nothing beyond them is read", async () => {
       const good = Buffer.from(view.subarray(LISTPACK, LISTPACK + bytes));
       const bad = Buffer.from(good);
       for (let n = random.between(1, 3); n > 0; n--) bad[random.below(bytes)] = random.below(256);
-      // At the very end of memory, so that a read beyond it would trap.
+      // Place the listpack at the very end of memory, so that an out-of-bounds read traps.
       const at = parts.memory.buffer.byteLength - bytes;
       view.set(bad, at);
       const accepted = part.isListpack(at, bytes);
       if (bad.equals(good)) expect(accepted).toBe(true);
       if (!accepted) continue;
-      // What is accepted can be walked both ways.
+      // An accepted listpack can be iterated in both directions.
       let here = at + 6;
       const places: number[] = [];
       for (; view[here] !== 255; here += part.elementBytes(here)) places.push(here);
@@ -159,7 +165,8 @@ test("damaged bytes are refused, and nothing beyond them is read", async () => {
 });
 
 test("bytes are what DUMP of redis-server holds", () => {
-  // RPUSH list 1 -1 127 128 4096 -32769 2147483648 abc <64 x> "": payload without type, lengths and footer.
+  // The DUMP payload after `RPUSH list 1 -1 127 128 4096 -32769 2147483648 abc <64 x> ""`, without type,
+  // lengths and footer.
   const model = ["1", "-1", "127", "128", "4096", "-32769", "2147483648", "abc", "x".repeat(64), ""];
   part.emptyListpack(LISTPACK);
   splice(0, 0, model.map((text) => Buffer.from(text)), 0); // prettier-ignore

@@ -1,4 +1,5 @@
-// Lists against arrays: every command, on lists of one listpack, of few nodes and of nodes that are packed.
+// Tests the list commands against an array model, on single listpacks, short quicklists and quicklists with
+// compressed nodes.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
@@ -13,7 +14,10 @@ const NIL_ARRAY = "*-1\r\n";
 
 type Outcome = readonly [name: EngineName, args: readonly (string | number)[], expected: string | number];
 
-/** Elements that compress, that do not, and that are numbers; few enough to be met again. */
+/**
+ * Returns a compressible, incompressible or integer element. Some come from a small set, so that duplicates
+ * occur.
+ */
 function someElement(random: Random): string {
   return random.weighted<string>([
     [8, () => `element:${String(random.below(40)).padStart(10, "0")}`],
@@ -24,7 +28,7 @@ function someElement(random: Random): string {
   ]);
 }
 
-/** A range as its readers mean it. */
+/** Converts an inclusive LRANGE-style range to arguments for `Array.slice`. */
 function cut(start: number, stop: number, length: number): [from: number, to: number] {
   const from = start < 0 ? Math.max(0, start + length) : start;
   const to = Math.min(stop < 0 ? stop + length : stop, length - 1);
@@ -37,7 +41,7 @@ function place(random: Random, length: number): number {
     : random.between(-length * 2 - 3, length * 2 + 3);
 }
 
-/** A command with what it must answer; `list` becomes what it leaves behind. */
+/** Returns a random command with its expected reply, and applies the command to `list`. */
 function draw(random: Random, list: string[], grows: boolean): Outcome {
   const length = list.length;
   const element = length > 0 && random.chance(0.7) ? random.pick(list) : someElement(random);
@@ -139,7 +143,7 @@ function rotate(random: Random, list: string[]): Outcome {
   return ["lmove", ["k", "k", from, to], moved === undefined ? NIL : bulk(moved)];
 }
 
-/** Bytes in use but for the reply arena, which stays as long as it became. */
+/** Returns the bytes in use, excluding the reply arena, which keeps its size after it has grown. */
 function usedBytes({ memory }: Keyspace): number {
   return memory.usedBytes - memory.getU32(abi.STATE_REPLY_LIMIT) + memory.getU32(abi.STATE_REPLY);
 }
@@ -166,7 +170,7 @@ test.each([[-2], [-1], [-5], [1], [3], [100], [0]])(
       space.run("del", "k");
       while (space.memory.wasm.releaseWaiting(1000)) continue;
       expect(space.run("exists", "k")).toBe(":0\r\n");
-      // The request at hand, and the nodes last read as they were expanded.
+      // Allow for the current request and the decompression cache.
       expect(usedBytes(space) - before).toBeLessThan(300_000);
     });
   },
@@ -199,13 +203,13 @@ function answer(space: Keyspace, name: EngineName, args: readonly (string | numb
   try {
     return space.run(name, ...args.map((arg) => bytesOf(String(arg))));
   } catch (error) {
-    // Not even the request's arguments found room.
+    // The request's arguments did not fit in memory.
     if (error !== OUT_OF_MEMORY) throw error;
     return abi.REFUSED_OUT_OF_MEMORY;
   }
 }
 
-/** Takes what memory there is, and gives a little of it back. */
+/** Fills the available memory with keys, then deletes a few of them. */
 function fillUp(space: Keyspace, at: number): void {
   let count = at;
   try {

@@ -1,7 +1,10 @@
 import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 
-/** Of a keyspace that is worth it: one in the caches is not looked at. */
+/**
+ * A keyspace large enough for prefetching. The engine skips the look-ahead for data that fits in the CPU
+ * caches.
+ */
 const space = new Keyspace(1);
 for (let i = 0; i < 40_000; i++) space.put(`some key ${i}`, "v");
 

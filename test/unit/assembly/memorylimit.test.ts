@@ -19,7 +19,10 @@ test("full memory is refused before any change, and never traps", async () => {
   });
 });
 
-/** One random command to engine and model; false = refused, and the model is left alone. */
+/**
+ * Applies a random command to the engine and the model. Returns false, without changing the model, if the
+ * engine is out of memory.
+ */
 function step(space: Keyspace, random: Random, model: Map<string, string>): boolean {
   const key = random.chance(0.5) ? `{tag}${random.below(3000)}` : `k${random.below(3000)}`;
   const value = "v".repeat(random.chance(0.02) ? random.below(300_000) : random.below(1500));
@@ -67,7 +70,7 @@ function done(run: () => string | number, note: () => unknown): boolean {
   try {
     result = run();
   } catch (error) {
-    // Not even the request's arguments found room.
+    // The request's arguments did not fit in memory.
     if (error !== OUT_OF_MEMORY) throw error;
     result = REFUSED_OUT_OF_MEMORY;
   }

@@ -1,4 +1,4 @@
-// Places on a map in the engine: what is found is held against a look at every member.
+// Tests the engine's geospatial commands. Search results are compared with a brute-force scan of all members.
 import { expect, test } from "bun:test";
 import { InProcess } from "../../support/inprocess.ts";
 import { seeded } from "../../support/random.ts";
@@ -19,7 +19,8 @@ test("a search finds all members within the radius, the nearest first", async ()
     }
     for (let i = 0; i < 60; i++) {
       const centre = random.pick(names);
-      // A search reaches no further than the cells around the centre's, which is less than all around the earth.
+      // A search covers only the geohash cells around the centre, so the radius must be well below the size
+      // of the earth.
       const km = random.unit() * (isTown ? 100 : 3000);
       const distances = new Map(
         names.map((name) => [name, Number(ask(engine, "GEODIST", "k", centre, name, "km"))]),

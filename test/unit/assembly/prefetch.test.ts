@@ -3,7 +3,9 @@ import { STATE_STREAM_MAX_ENTRIES } from "../../../assembly/abi.ts";
 import { Keyspace } from "../../support/keyspace.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
-/** Looks ahead at requests as they come in a pipeline; returns the share of their bytes that was looked at. */
+/**
+ * Runs the prefetch look-ahead on a pipeline of requests. Returns the fraction of the bytes that it consumed.
+ */
 function lookAhead({ memory }: Keyspace, ...requests: readonly (readonly string[])[]): number {
   const bytes = Buffer.concat(requests.map((words) => encodeRequest(words)));
   const ptr = memory.alloc(bytes.length);
@@ -44,7 +46,7 @@ test("prefetching members of big collections, and what only looks like one, chan
     (words) => keys.map((key) => ["NAME", key].concat(words)),
   );
   const seen = (): unknown[] => [
-    space.run("sismember", "set", "member 7"), // from here on members are prefetched
+    space.run("sismember", "set", "member 7"), // enables member prefetching
     space.run("scard", "set"),
     space.run("hget", "hash", "member 7"),
     space.run("zscore", "zset", "member 9"),
@@ -79,7 +81,7 @@ test("members of a request whose last bytes have not come are not read", () => {
     "*3\r\n$4\r\nSADD\r\n$3\r\nset\r\n$8\r\nmember 1\r\n".repeat(2) +
       "*3\r\n$4\r\nSADD\r\n$3\r\nset\r\n$65000\r\nm",
   );
-  // At the very end of memory: reading on would trap.
+  // Place the input at the very end of memory, so that an out-of-bounds read traps.
   const ptr = memory.bytes.length - bytes.length;
   const covered = memory.bytes.slice(ptr);
   memory.bytes.set(bytes, ptr);
@@ -92,7 +94,7 @@ test("members of a request whose last bytes have not come are not read", () => {
 test("nobody looks ahead where all is in the caches", () => {
   const space = new Keyspace(4);
   space.run("sadd", "set", "a");
-  const broken = ["GET"]; // without a key, a look ahead would end before it
+  const broken = ["GET"]; // a look-ahead would stop at this keyless request
   expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBe(1);
   space.run("sadd", "set", ...members(20_000));
   space.run("sismember", "set", "a");

@@ -1,6 +1,8 @@
-// Nothing in the engine throws, so what a function returns is all that says whether it had memory, and where a value
-// is after it moved. A dropped result once let a list write into the block of another key. So: no result is dropped.
-// Where a result cannot be the bad one, `assert(…)` says so, and the debug engine checks it.
+// Checks the engine's source code for ignored return values and stale pointers.
+//
+// The engine has no exceptions, so a return value is the only way to learn that an allocation failed or that
+// a value moved. Ignoring it can corrupt another key's memory. Where failure is impossible, the caller wraps
+// the call in `assert(…)`, which the debug engine checks.
 import { expect, test } from "bun:test";
 import {
   KIND,
@@ -14,15 +16,15 @@ import {
   visit,
 } from "../../support/assembly-sources.ts";
 
-/** Functions whose result may be dropped, for what it is. */
+/** Functions whose return value may be ignored, grouped by reason. */
 const INFORMATION = new Set([
-  // where the next one goes
+  // They return the next write position.
   "writeElement",
   "writeInteger",
   "writePair",
   "replaceBytes",
   "render",
-  // looked up for what the look-up notes: the place where an insertion goes, an expired key that is deleted
+  // They are called for a side effect, such as recording an insertion position or deleting an expired key.
   "find",
   "lookupWrite",
   "searchMember",
@@ -33,9 +35,9 @@ const INFORMATION = new Set([
   "seekWeight",
   "endCell",
   "parseDouble",
-  // a walk that is known not to be at its end
+  // The caller knows that the iteration has not ended.
   "nextCell",
-  // done as far as there is memory, and looked at again later
+  // They are best effort: work that is skipped for lack of memory is retried later.
   "merge",
   "releaseWaiting",
   "recordExpired",
@@ -44,9 +46,9 @@ const INFORMATION = new Set([
   "Sample.add",
   "releaseElements",
   "unpack",
-  // by how much what follows moved
+  // It returns how far the following bytes moved.
   "changeInteger",
-  // how many keys there were
+  // They return the number of keys removed.
   "retireSlot",
   "retireDatabase",
 ]);
@@ -57,7 +59,7 @@ for (const file of files)
   for (const found of functionsOf(file))
     functions.set(found.name, [...(functions.get(found.name) ?? []), found]);
 
-/** The function of ours that a call means: of the file it stands in, or imported there. */
+/** Resolves a call to an engine function that is declared in, or imported into, the calling file. */
 function calledBy(call: SyntaxNode): SourceFunction | undefined {
   const name = textOf(call["expression"] as SyntaxNode);
   const { source } = call.range;
@@ -102,7 +104,10 @@ test("where something was is not looked at again once it may have moved", () => 
   expect(stale).toEqual([]);
 });
 
-/** Uses of a name behind a call that was given it to move, in the order of the text. */
+/**
+ * Lists the uses of a variable that follow, in source order, a call that may have moved the value it points
+ * to.
+ */
 function staleUses(body: SyntaxNode): string[] {
   const uses: string[] = [];
   const parents = new Map<SyntaxNode, SyntaxNode>();
@@ -127,7 +132,10 @@ function isAssignment(node: SyntaxNode | undefined): node is SyntaxNode {
   return node !== undefined && node.kind === KIND["Binary"] && / = /.test(textOf(node));
 }
 
-/** Whether no run of the function comes from the call to the use: they are two branches, or the call's branch returns. */
+/**
+ * Returns true if control cannot flow from the call to the use: they are in different branches, or the call's
+ * branch returns.
+ */
 function isApart(call: SyntaxNode, use: SyntaxNode, parents: ReadonlyMap<SyntaxNode, SyntaxNode>): boolean {
   let branch = call;
   for (let above = parents.get(branch); above !== undefined; above = parents.get(branch)) {

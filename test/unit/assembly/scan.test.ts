@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
-/** A whole SCAN; `between` runs after each step. */
+/** Runs a full SCAN and returns how often each key was seen. Calls `between` after each step. */
 function scanAll(space: Keyspace, count: number, between: () => void): Map<string, number> {
   const seen = new Map<string, number>();
   let cursor = 0n;
@@ -30,7 +30,8 @@ test.each([
         stays.push(`${tag}stay${i}`);
         space.put(`${tag}stay${i}`, "x");
       }
-      // From few to many, from many to few, or both in turn: the table passes through all its sizes meanwhile.
+      // Alternate between growing and shrinking, so that the table passes through all its sizes during the
+      // scan.
       let grows = round % 2 === 0;
       if (!grows) for (let i = 0; i < crowd; i++) space.put(`${tag}${i}`, "x");
       let edge = grows ? 0 : crowd;

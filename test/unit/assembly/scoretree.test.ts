@@ -1,4 +1,5 @@
-// The tree of sorted sets by random operations, against a sorted array.
+// Tests the B+tree of large sorted sets against a sorted array, using random operations. A cell is one
+// element of the tree: a score and a member.
 import { expect, test } from "bun:test";
 import { compileParts } from "../../support/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
@@ -28,7 +29,7 @@ function order(a: Cell, b: Cell): number {
   );
 }
 
-/** A tree beside the array it must equal. */
+/** A tree and the sorted array that it must match. */
 class Model {
   readonly tree = parts.call("alloc", 8) >>> 0;
   cells: Cell[] = [];
@@ -91,7 +92,10 @@ class Model {
     this.cells.splice(this.#place(moved), 0, moved);
   }
 
-  /** Ranks of members and of bounds that may fall on a score, between two, or outside of all. */
+  /**
+   * Checks the rank of a random member, and of a score that may equal a member's, lie between two, or lie
+   * outside the range.
+   */
   checkSearch(score: number): void {
     const { cells, random, tree } = this;
     const isPast = random.chance(0.5);
@@ -126,7 +130,10 @@ class Model {
 
 type Placed = Omit<Cell, "member">;
 
-/** Walks the tree by its own links: counts, first cells and the chain of leaves must all agree. */
+/**
+ * Traverses the tree and returns its cells. Verifies the subtree counts, each subtree's first cell and the
+ * links between leaves.
+ */
 function checkNode(tree: number): Placed[] {
   const view = new DataView(parts.memory.buffer);
   const u32 = (at: number): number => view.getUint32(at, true);
@@ -159,7 +166,7 @@ function checkNode(tree: number): Placed[] {
   return cells;
 }
 
-/** Scores that come in any order, in one, or as very few. */
+/** Returns a score generator: random, ascending, descending, constant, or with few distinct values. */
 function scoring(random: Random): () => number {
   let next = 0;
   return random.pick([

@@ -1,12 +1,12 @@
-// Sets against JavaScript's: small ones that pass between their encodings, big ones that pass through all forms of a
-// table, and what memory they leave behind.
+// Tests the set commands against JavaScript Sets: encoding conversions of small sets, every hash table layout
+// of large sets, and memory leaks.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 
-/** The bulk strings of a reply; the heads of arrays and sets are passed over. */
+/** Returns the bulk strings of a reply, skipping array and set headers. */
 function bulks(reply: string | number): string[] {
   if (typeof reply === "number") throw new Error(`refused: ${reply}`);
   const found: string[] = [];
@@ -38,7 +38,7 @@ function check(space: Keyspace, key: string, model: ReadonlySet<string>): void {
   expect(sorted(bulks(space.run("smembers", key)))).toEqual(sorted(model));
 }
 
-/** Takes some out of the set and the model alike. */
+/** Runs SPOP and removes the popped members from the model. */
 function pop(space: Keyspace, key: string, model: Set<string>, count: number): void {
   const popped = bulks(space.run("spop", key, String(count)));
   expect(popped.length).toBe(Math.min(count, model.size));
@@ -141,7 +141,7 @@ test("full memory is refused before any change", async () => {
     const model = new Map<string, Set<string>>();
     const of = (key: string): Set<string> => model.get(key) ?? model.set(key, new Set()).get(key)!;
     let refused = 0;
-    /** A reply, or the refusal; not even the request's arguments may find room. */
+    /** Runs a command. Also returns the out-of-memory code if the request itself does not fit in memory. */
     const run = (...request: Parameters<typeof space.run>): string | number => {
       try {
         return space.run(...request);
@@ -150,7 +150,7 @@ test("full memory is refused before any change", async () => {
         return abi.REFUSED_OUT_OF_MEMORY;
       }
     };
-    /** Notes what was done, unless it was refused. */
+    /** Updates the model if the command succeeded, and otherwise counts an out-of-memory failure. */
     const done = (reply: string | number, note: () => void): void => {
       if (typeof reply === "string") return note();
       expect(reply).toBe(abi.REFUSED_OUT_OF_MEMORY);
@@ -223,14 +223,15 @@ test("every member is drawn about as often as any other", () => {
       drawn.set(member, (drawn.get(member) ?? 0) + 1);
   }
   expect(drawn.size).toBe(100);
-  // 500 times by hundreds and 500 times by sixties: 800 expected, deviation about 25; seven of them.
+  // 500 samples of 100 and 500 of 60 give a mean of 800 and a standard deviation of about 25. Allow 7
+  // deviations.
   for (const [member, count] of drawn) expect([member, Math.abs(count - 800) < 175]).toEqual([member, true]);
 });
 
 test("what a set of 200 000 took is given back when they go", () => {
   const space = new Keyspace(7);
   space.put("other", "x");
-  // The request at hand takes room as well.
+  // The current request also uses memory, so include one in the baseline.
   space.run("srem", "s", "member:199999");
   const before = space.memory.usedBytes;
   for (let i = 0; i < 200_000; i++) space.run("sadd", "s", `member:${i}`);

@@ -1,5 +1,6 @@
-// Commands of all types in an engine that has hardly a block left, beside one that has all it wants: what is refused leaves
-// everything as it was, what is done is done whole, and in the end nothing is left behind.
+// Tests commands of all types under memory pressure. Each command runs on an engine that is almost out of
+// memory and on one with no limit. It must either fail without changing anything or give the same result on
+// both, and it must not leak memory.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { EVENT_CLASSES } from "../../../src/engine/events.ts";
@@ -29,12 +30,18 @@ const LIMITS = new Map([
   ["hll-sparse-max-bytes", abi.STATE_HLL_SPARSE_MAX_BYTES],
   ["stream-node-max-entries", abi.STATE_STREAM_MAX_ENTRIES],
 ]);
-/** What needs a server, or is answered by chance (SPOP is known by its record). */
+/**
+ * Commands that need a server or have nondeterministic replies. SPOP is tested by replaying the command that
+ * it propagates.
+ */
 const LEFT_OUT = new Set([
   "select", "swapdb", "move", "flushall", "flushdb", "object", "multi", "exec", "scan", "sscan", "hscan", "zscan", "keys",
   "randomkey", "srandmember", "hrandfield", "zrandmember", "lolwut", "lcs", "config",
 ]); // prettier-ignore
-/** Of a set that is not sorted, a result has whatever order the set has; a payload tells how a value is kept. */
+/**
+ * Commands whose replies are not compared, because they depend on a set's iteration order or on a value's
+ * encoding.
+ */
 const UNORDERED = new Set(["sort", "sort_ro", "dump"]);
 
 const key = (random: Random): string => `{f}${random.below(8)}`;
@@ -43,7 +50,7 @@ function list<T>(random: Random, make: () => T): T[] {
   return Array.from({ length: random.pick([1, 2, 3, 5, 10, 30, 100, 300]) }, make);
 }
 
-/** Of all sizes, so that blocks of all sizes are needed. */
+/** Returns a string of widely varying length, so that many allocation size classes are used. */
 function word(random: Random): string {
   return random.weighted<string>([
     [6, () => String(random.below(200))],
@@ -53,7 +60,7 @@ function word(random: Random): string {
   ]);
 }
 
-/** Requests of many elements, which grow and convert what they meet. */
+/** Returns a random request, often with many elements, so that values grow and change encoding. */
 function largeRequest(random: Random): Argument[] {
   const from = key(random);
   const to = key(random);
@@ -146,7 +153,7 @@ class Twins {
     expect(digestOf(tight)).toBe(digestOf(free));
   }
 
-  /** Bytes in use when all keys are gone. */
+  /** Deletes all keys and returns the bytes that the limited engine still uses. */
   emptied(): number {
     this.#squeeze.release();
     for (const { memory } of [this.tight, this.free]) {
@@ -158,7 +165,7 @@ class Twins {
   }
 }
 
-/** What a request may have so that it comes in at once. */
+/** Maximum total size of a request's arguments, so that the request itself fits in memory. */
 const MOST_BYTES = 500_000;
 const lengthOf = (args: readonly Argument[]): number =>
   args.reduce<number>(
@@ -167,7 +174,10 @@ const lengthOf = (args: readonly Argument[]): number =>
   );
 const nameOf = (args: readonly Argument[]): string => String(args[0]).toLowerCase();
 const digestOf = (engine: InProcess): string => Buffer.from(engine.rdb.digest()).toString("hex");
-/** Tables that could not grow show their elements in another order. */
+/**
+ * Sorts the bytes of a reply, because a hash table that could not grow returns its elements in a different
+ * order.
+ */
 const sorted = (bytes: Buffer): Uint8Array => bytes.toSorted();
 
 test("with hardly a block left, a command does all or nothing, and forgets nothing", async () => {
@@ -180,7 +190,7 @@ test("with hardly a block left, a command does all or nothing, and forgets nothi
     }
     expect(twins.done).toBeGreaterThan(500);
     expect(twins.refused).toBeGreaterThan(200);
-    // Buffers grow to what requests and replies need and stay so; what is lost would be more after every round.
+    // Request and reply buffers grow and keep their size. A leak would increase the usage in every round.
     expect(used.some((bytes, round) => round > 0 && bytes <= used[round - 1]!)).toBe(true);
     expect(Math.max(...used) - used[0]!).toBeLessThan(MIB);
   });
@@ -212,7 +222,7 @@ test("LREM sees every node, of whatever length, or refuses", async () => {
     const engine = new InProcess();
     const { memory } = engine;
     memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
-    // Each node, packed but for those at the ends, is expanded into a block of another size.
+    // Each compressed node (all but those at the ends) needs a block of a different size to decompress.
     const elements = Array.from({ length: 40 }, (_, i) => String.fromCharCode(65 + i).repeat(1000 + i * 750));
     for (const element of elements) engine.run("RPUSH", "k", element);
     const squeeze = new MemoryPressure(memory, random);

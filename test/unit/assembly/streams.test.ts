@@ -1,4 +1,5 @@
-// Streams against arrays, with listpacks of so few entries that their index is several levels high.
+// Tests streams against an array model. The listpacks are kept small so that their index tree has several
+// levels.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { Keyspace } from "../../support/keyspace.ts";
@@ -9,7 +10,7 @@ const idOf = (entry: number): string => `${entry >> 2}-${entry & 3}`;
 const entries = (some: readonly number[]): string =>
   `*${some.length}\r\n${some.map((entry) => `*2\r\n${bulk(idOf(entry))}*2\r\n${bulk("f")}${bulk(String(entry))}`).join("")}`;
 
-/** A stream whose entries are numbers, and the array of them. */
+/** A stream whose entries are numbers, and the array that it must match. */
 class Model {
   readonly #keyspace: Keyspace;
   #entries: number[] = [];
@@ -35,7 +36,7 @@ class Model {
     this.#expect(bulk(idOf(entry)), "xadd", idOf(entry), "f", String(entry));
   }
 
-  /** Deletes some that are near each other, which may be gone. */
+  /** Deletes up to `most` consecutive IDs, some of which may not exist. */
   delete(most: number): void {
     const first = this.random.below(this.#next);
     const some = Array.from({ length: this.random.between(1, most) }, (_, i) => first + i);
@@ -72,13 +73,13 @@ class Model {
     this.#expect(entries(this.#entries.toReversed()), "xrevrange", "+", "-");
   }
 
-  /** Bytes in use when the stream is gone. */
+  /** Deletes the stream and returns the bytes in use. */
   emptied(): number {
     const { memory } = this.#keyspace;
     this.#entries = [];
     this.#keyspace.run("del", "k");
     while (memory.wasm.releaseWaiting(1000)) continue;
-    // The reply arena stays as long as it became.
+    // Exclude the reply arena, which keeps its size after it has grown.
     return memory.usedBytes - memory.getU32(abi.STATE_REPLY_LIMIT) + memory.getU32(abi.STATE_REPLY);
   }
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
 
-/** Keys of all slots, or of one by a hash tag. */
+/** Returns a random key. If `tag` is a hash tag, all keys are in one slot. */
 function someKey(random: Random, tag: string, range: number): string {
   const n = random.below(range);
   return n % 50 === 0 ? `${tag}${"long".repeat(80)}${n}` : `${tag}${n}`;
@@ -27,7 +27,8 @@ test.each([
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const model = new Map<string, string>();
-    // Phases of mostly adding and mostly deleting, so that tables grow and shrink through all their forms.
+    // Alternate between mostly adding and mostly deleting, so that tables grow and shrink through all their
+    // layouts.
     for (let phase = 0; phase < 6; phase++) {
       const adds = phase % 2 === 0 ? 0.8 : 0.1;
       for (let i = 0; i < range * 1.5; i++) {
@@ -104,6 +105,6 @@ test("every key is drawn about as often as any other", () => {
     drawn.set(key, (drawn.get(key) ?? 0) + 1);
   }
   expect(drawn.size).toBe(100);
-  // 1000 expected, deviation about 32: seven of them.
+  // The mean is 1000 and the standard deviation about 32. Allow 7 deviations.
   for (const [key, count] of drawn) expect([key, Math.abs(count - 1000) < 225]).toEqual([key, true]);
 });

@@ -1,5 +1,5 @@
-// Sorted sets as the engine holds them: big ones against a map, what memory they leave behind, and what becomes of them when
-// there is none. (Small ones, and every reply, are held against redis-server: test/conformance/sortedsets.test.ts.)
+// Tests the engine's sorted sets: large ones against a Map model, memory leaks, and out-of-memory handling.
+// test/conformance/sortedsets.test.ts compares small sorted sets and all replies with redis-server.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { bindCommand, engine } from "../../../src/engine/exports.ts";
@@ -14,16 +14,16 @@ const pairs = (cells: readonly (readonly [string, number])[]): string =>
 const inOrder = (model: ReadonlyMap<string, number>): [string, number][] =>
   [...model].toSorted(([a, x], [b, y]) => x - y || (a < b ? -1 : 1));
 
-/** A keyspace whose small sorted sets have up to `entries` members. */
+/** Creates a keyspace with zset-max-listpack-entries set to `entries`. */
 function keyspace(random: Random, entries: number, limitBytes?: number): Keyspace {
   const space = new Keyspace(random.seed, limitBytes);
-  space.arena.reserve(500_000); // it would grow otherwise while memory is compared
+  space.arena.reserve(500_000); // otherwise the reply arena would grow between memory measurements
   space.memory.setU32(abi.STATE_ZSET_MAX_ENTRIES, entries);
   space.memory.setU32(abi.STATE_ZSET_MAX_VALUE, 64);
   return space;
 }
 
-/** Leaves nothing to be given back later. */
+/** Finishes all lazy freeing and returns the bytes in use. */
 function settle(space: Keyspace): number {
   space.arena.reset();
   while (space.memory.wasm.releaseWaiting(1000) !== 0);
@@ -101,7 +101,7 @@ test("without memory a command is refused whole", () =>
       try {
         space.request("zadd", "z", ...added.flatMap(([member, score]) => [String(score), member]));
       } catch {
-        // There is not even room for the request.
+        // The request itself does not fit in memory.
         refused++;
         continue;
       }
@@ -111,7 +111,7 @@ test("without memory a command is refused whole", () =>
       else for (const [member, score] of added) model.set(member, score);
     }
     expect(refused).toBe(100);
-    limit(space.memory.bytes.length + 131_072); // the next request has to come in
+    limit(space.memory.bytes.length + 131_072); // space for the next request
     const stored = (command: "zunionstore" | "zinterstore" | "zdiffstore"): string | number =>
       space.run(command, "d", "1", "z");
     expect([integer(model.size), abi.REFUSED_OUT_OF_MEMORY]).toContain(stored("zunionstore"));

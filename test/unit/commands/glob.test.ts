@@ -1,4 +1,5 @@
-// The matcher against redis-server's KEYS: patterns made mostly of what is special in them.
+// Tests glob pattern matching against redis-server's KEYS, using patterns that consist mostly of special
+// characters.
 import { beforeAll, expect, test } from "bun:test";
 import { Glob } from "../../../src/commands/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";

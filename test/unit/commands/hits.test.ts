@@ -1,5 +1,5 @@
-// Which requests count as hits, misses and changes, and how often: INFO's keyspace_hits, keyspace_misses and
-// rdb_changes_since_last_save move as redis-server's do, request by request.
+// Tests that each request changes INFO's keyspace_hits, keyspace_misses and rdb_changes_since_last_save by
+// the same amounts as in redis-server.
 import { beforeAll, expect, test } from "bun:test";
 import {
   STATE_HITS,
@@ -48,7 +48,10 @@ async function theirChanges(): Promise<number> {
   return Number(/_since_last_save:(\d+)/.exec(await redis.text("INFO", "persistence"))?.[1]);
 }
 
-/** Where encodings differ, PFDEBUG and trimming change other things. */
+/**
+ * Creates an engine with Redis's default encoding thresholds, which affect the changes counted by PFDEBUG and
+ * stream trimming.
+ */
 function withUsualLimits(): InProcess {
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   ours.memory.setU32(STATE_HLL_SPARSE_MAX_BYTES, 3000);
@@ -57,7 +60,7 @@ function withUsualLimits(): InProcess {
   return ours;
 }
 
-/** Runs a request on both; what each counted. */
+/** Runs a request on redis-server and slotmesh, and returns how the counters of each changed. */
 async function countBoth(
   ours: InProcess,
   args: readonly Argument[],
@@ -73,8 +76,9 @@ async function countBoth(
 }
 
 /**
- * Not run in process, free to look at as many keys as it likes, or decided by chance. BITFIELD may lengthen a string and
- * write nothing: that is a change here, so that replicas have the same.
+ * Commands that are not compared: they need a server, may look up any number of keys, or are random. BITFIELD
+ * can extend a string without setting a field. slotmesh counts that as a change, so that it is propagated to
+ * replicas.
  */
 const LEFT_OUT = /^(BITFIELD|SELECT|FLUSHALL|RANDOMKEY|CONFIG|SCAN|SPOP|B[LRZ].*)$/i;
 

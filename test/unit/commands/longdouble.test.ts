@@ -1,4 +1,5 @@
-// Every sum is held against redis-server's own, digit by digit.
+// Tests the long double arithmetic behind INCRBYFLOAT by comparing each sum with redis-server's, digit by
+// digit.
 import { beforeAll, expect, test } from "bun:test";
 import { addLongDoubles, parseLongDouble, printLongDouble } from "../../../src/commands/longdouble.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -45,7 +46,7 @@ const EDGES = [
   "0", "-0", "+0", "1", ".5", "5.", ".", "", "+", "-", "e5", "1e", "1e+", "1e5", "1E-5", "0e99999999999", "1e99999999999999999999",
   "1e-99999999999999999999", "inf", "-inf", "INFINITY", "infinit", "nan", "NaN(1)", "0x", "0x.p1", "0x1p", "0x1p3", "0X.8P-1",
   "0x1.8", "0x0p99999999", " 1", "1 ", "\t1", "1\0", "1_0", "1,5", "١", "--1", "+-1", "0x-1",
-  // The edges of the range, and of what is lost between two neighbours.
+  // The limits of the long double range, and rounding boundaries between adjacent values.
   "1.18973149535723176502e4932", "1.18973149535723176506e4932", "1.2e4932", "1e5000", "3.6e-4951", "1.8e-4951", "1.9e-4951", "1e-5000",
   "0x1p-16445", "0x1p-16446", "0x1.8p-16446", "0x1.000001p-16446", "0x1p16383", "0x1p16384", "0x1.fffffffffffffffep16383",
   "0x1.ffffffffffffffffp16383", "0x1.fffffffffffffffefp16383", "18446744073709551615", "18446744073709551616", "18446744073709551617",

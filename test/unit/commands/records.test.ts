@@ -1,4 +1,5 @@
-// What replicas are told about strings, lists and keys, record by record, as a replica of redis-server hears it.
+// Compares the commands that slotmesh propagates for string, list and key commands with redis-server's
+// replication stream. A record is one propagated command.
 import { connect } from "node:net";
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
@@ -8,11 +9,11 @@ import { type Random, seeded } from "../../support/random.ts";
 import { ReplyReader } from "../../support/resp.ts";
 import { startRedis } from "../../support/servers.ts";
 
-/** Moments of expiry were reckoned by two clocks. */
+/** Allowed difference between absolute expiry times, which the two servers compute at different moments. */
 const TOLERANCE_MS = 60_000;
 const END = ["SET", "the end", "of a round"];
 
-/** A replica that only listens: what the master sends behind its snapshot, as requests. */
+/** A fake replica that sends SYNC and collects the commands that follow the RDB. */
 class Listener {
   #bytes = Buffer.alloc(0);
   #snapshotLeft = -1;
@@ -27,12 +28,12 @@ class Listener {
     socket.write("SYNC\r\n");
   }
 
-  /** Done when the snapshot has passed: from here on every change is heard. */
+  /** Resolves once the RDB has been received. Every later change is collected. */
   async ready(): Promise<void> {
     while (this.#snapshotLeft !== 0) await new Promise<void>((resolve) => (this.#wake = resolve));
   }
 
-  /** Records up to the one that ends a round, without what only keeps the link alive. */
+  /** Returns the records before the next END marker, without SELECT, PING, MULTI and EXEC. */
   async round(): Promise<Record[]> {
     for (;;) {
       const end = this.#records.findIndex((record) => record[1] === END[1]);
@@ -61,7 +62,9 @@ class Listener {
     }
   }
 
-  /** Whether the snapshot, newlines and length before it, has passed. */
+  /**
+   * Skips the RDB and the newlines and length that precede it. Returns true once all of it has been skipped.
+   */
   #skipSnapshot(): boolean {
     if (this.#snapshotLeft < 0) {
       const head = /^\n*\$(\d+)\r\n/.exec(this.#bytes.toString("latin1", 0, 100));
@@ -86,7 +89,7 @@ beforeAll(async () => {
   await listener.ready();
 }, 60_000);
 
-/** The same moment, give or take what two clocks differ. */
+/** Returns true if two arguments are equal, or are timestamps within TOLERANCE_MS of each other. */
 function isSame(theirs: string, ours: string): boolean {
   if (theirs === ours) return true;
   const isMoment = /^\d{13,}$/;
@@ -130,7 +133,7 @@ const LIST_REQUESTS = [
   "rename l m", "copy l m replace", "expire l 1000", "persist l",
 ].map((line) => line.split(" ")); // prettier-ignore
 
-/** A string, as DUMP gives it: one whose checksum has no byte beyond ASCII. */
+/** The DUMP payload of a string, chosen so that its checksum contains only ASCII bytes. */
 const PAYLOAD = "\0\x02ha\n\0NVx\x11xK\x06d";
 const RESTORES: string[][] = [
   ["restore", "r", "1", PAYLOAD, "ABSTTL"], ["restore", "r", "1", PAYLOAD, "ABSTTL", "REPLACE"], ["restore", "r", "0", "damaged"],
@@ -145,8 +148,8 @@ async function judge(requests: readonly (readonly string[])[]): Promise<void> {
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   await redis.ok("FLUSHALL");
   await redis.pipeline([...requests, END]);
-  const theirs = (await listener.round()).slice(1); // FLUSHALL
-  // One by one, so that a difference is found where it arises.
+  const theirs = (await listener.round()).slice(1); // skip the FLUSHALL
+  // Compare request by request, so that a failure names the request that caused it.
   let at = 0;
   for (const request of requests) {
     const { records } = ours.run(...request);

@@ -1,4 +1,4 @@
-// What must hold for every row of every family, whatever the command.
+// Checks invariants of every row (one command's entry) in the command table. A family is a group of rows.
 import { expect, test } from "bun:test";
 import type { Family } from "../../../src/commands/family.ts";
 import { commandTable, families } from "../../../src/commands/families.ts";
@@ -42,7 +42,10 @@ each("%s has a summary, a version and sensible flags", (_, { command }) => {
   expect(command.flags.includes("write") && command.flags.includes("readonly")).toBe(false);
 });
 
-/** Their arity lets shorter requests through than their syntax says, in Redis as here: they have an answer to those too. */
+/**
+ * Commands whose arity allows fewer arguments than their documented syntax, as in Redis. They handle such
+ * requests.
+ */
 const TAKES_LESS: ReadonlySet<string> = new Set(["cluster|migrateslots", "geohash", "geopos", "pfmerge"]);
 
 each("%s has arguments that fit its arity and its key specs", (_, row) => {
@@ -67,7 +70,7 @@ function keySpecsIn(parts: readonly Argument[]): number[] {
   ]);
 }
 
-/** How few arguments the shortest request of this syntax has behind its name. */
+/** Returns the minimum number of arguments for this syntax, excluding the command name. */
 function shortest(parts: readonly Argument[]): number {
   return parts.reduce((sum, part) => sum + (part.optional ? 0 : lengthOf(part)), 0);
 }

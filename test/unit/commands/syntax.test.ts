@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { type Argument, parseSyntax } from "../../../src/commands/syntax.ts";
 
-/** A tree without what is false or empty. */
+/** Returns an argument tree without its false, undefined and empty fields. */
 function brief(argument: Argument): object {
   const { parts, ...rest } = argument;
   const fields = Object.entries(rest).filter(([, value]) => value !== false && value !== undefined);

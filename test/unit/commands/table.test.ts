@@ -72,7 +72,10 @@ test("a container's subcommands are found inside it alone", () => {
   expect(find("kill", id("ping"))).toBeUndefined();
 });
 
-/** A request laid out as the decoder leaves it. */
+/**
+ * Lays out a request in memory as the decoder does, and returns the full name of the command that it resolves
+ * to.
+ */
 function resolve(...words: string[]): string | undefined {
   const argv = new Uint32Array(2 + words.length * 2);
   let at = 5;
@@ -181,7 +184,7 @@ test("commands called by other names, or by none", () => {
     }
     return renamed.rows[renamed[how](bytes, argv, 0, words.length)]?.fullName;
   };
-  expect(found("resolve", "")).toBeUndefined(); // the first row has no name any more
+  expect(found("resolve", "")).toBeUndefined(); // GET, the first row, is disabled and must not match an empty name
   expect(found("resolve", "get", "k")).toBeUndefined();
   expect(found("resolveAny", "get", "k")).toBe("get");
   expect([found("resolve", "PUT", "k"), found("resolve", "Set", "kill")]).toEqual(["set", "client|kill"]);

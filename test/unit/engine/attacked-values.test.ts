@@ -1,5 +1,5 @@
-// Values and files that are wrong in some place, with right checksums: each is refused, or it is a value like any other.
-// test/long has many more of them.
+// Fuzzes RESTORE and the RDB loader. Corrupt input with a valid checksum must either be rejected or load as a
+// valid value. test/long runs many more cases.
 import { expect, test } from "bun:test";
 import { runFuzzer } from "../../support/fuzz/fuzzer.ts";
 

@@ -1,4 +1,5 @@
-// Engine commands where exact replies matter; random streams against redis-server are the conformance tests' part.
+// Tests the exact replies of the engine's string and key commands. The conformance tests compare random
+// commands with redis-server.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";

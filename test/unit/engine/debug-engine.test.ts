@@ -1,4 +1,5 @@
-// The debug engine notices what is wrong with a value: each damage done on purpose is an assertion that names its place.
+// Tests the consistency checks of the engine's debug build. Each deliberate corruption must fail the matching
+// assertion.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import type { Checks } from "../../../src/engine/checked.ts";
@@ -16,7 +17,7 @@ beforeAll(() => {
 });
 afterAll(() => chooseEngine(before));
 
-/** A keyspace with the settings of a server and one value of each encoding. */
+/** Creates a keyspace with encoding thresholds set, and values in several encodings. */
 function filled(): Keyspace {
   const space = new Keyspace(7);
   const { memory } = space;
@@ -36,7 +37,10 @@ function filled(): Keyspace {
   return space;
 }
 
-/** Where bytes stand in the engine's memory, behind the request that brought them. */
+/**
+ * Returns the address of the last occurrence of the bytes in engine memory, which skips the copy in the
+ * request.
+ */
 function placeOf(space: Keyspace, text: string | Uint8Array): number {
   const { bytes } = space.memory;
   const sought = typeof text === "string" ? bytesOf(text) : text;
@@ -135,7 +139,7 @@ test.each(damages)("%s is noticed", (_, key, damage, says) => {
 
 test("a block that is given back twice is noticed", () => {
   const { memory } = new Keyspace(1);
-  memory.alloc(100); // the slab stays
+  memory.alloc(100); // keeps the slab allocated
   const block = memory.alloc(100);
   memory.free(block);
   expect(() => memory.free(block)).toThrow("given back before");

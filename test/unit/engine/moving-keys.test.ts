@@ -1,4 +1,4 @@
-// The names of keys that are on their way: few are looked through, many have an index.
+// Tests the key list of a MIGRATE command. A short list is searched linearly, and a long list has an index.
 import { expect, test } from "bun:test";
 import { Keyspace } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";

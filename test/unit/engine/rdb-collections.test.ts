@@ -59,7 +59,10 @@ class Bench {
     }
   }
 
-  /** As from a stream, in pieces of at most `size` bytes. */
+  /**
+   * Loads a value incrementally, as from an RDB stream, in chunks of `size` bytes or as many as the loader
+   * needs.
+   */
   load(value: readonly number[], size: number): void {
     const bytes = Uint8Array.from(value);
     const incoming = this.rdb.incoming(Buffer.from("key"), bytes[0]!, 0, true, () => {
@@ -74,7 +77,7 @@ class Bench {
     incoming.store(0);
   }
 
-  /** Bytes in use when all keys are gone. */
+  /** Deletes all keys and returns the bytes in use. */
   settle(): number {
     this.keys.flushAll();
     while (this.memory.wasm.releaseWaiting(1e6) !== 0);
@@ -90,7 +93,10 @@ class Bench {
   }
 }
 
-/** Different texts; `longest` in units of five bytes, and what a small hash may hold if not told otherwise. */
+/**
+ * Returns up to `count` distinct strings. `longest` bounds their length in units of 5 bytes. The default fits
+ * a listpack-encoded hash.
+ */
 const texts = (random: Random, count: number, longest = 13): string[] => [
   ...new Set(
     Array.from({ length: count }, () =>
@@ -103,7 +109,7 @@ const texts = (random: Random, count: number, longest = 13): string[] => [
   ),
 ];
 
-/** One random collection in all forms there are for it. */
+/** Returns one random collection, serialized in each of its RDB encodings. */
 function randomForms(random: Random): number[][] {
   const count = 1 + random.below(random.pick([4, 20, 60]));
   switch (random.below(5)) {

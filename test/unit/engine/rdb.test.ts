@@ -21,7 +21,7 @@ class Bench {
   readonly rdb = new Rdb(this.memory);
   readonly #budgets = new Budgets();
 
-  /** Bytes in linear memory, as a request's arguments are. */
+  /** Copies bytes into engine memory, like a request's argument. */
   slice(value: Uint8Array): Slice {
     const ptr = this.memory.alloc(Math.max(value.length, 1));
     this.memory.bytes.set(value, ptr);
@@ -184,7 +184,8 @@ describe("DUMP payloads", () => {
       incoming.abandon();
       return needed;
     };
-    // Lists, sets, hashes and sorted sets of elements, and those that are one string.
+    // Lists, sets, hashes and sorted sets stored element by element, then encodings stored as a single
+    // string.
     for (const [type, head] of [
       [1, [1]],
       [2, [1]],
@@ -204,7 +205,7 @@ describe("DUMP payloads", () => {
 
   test("with damaged LZF never do harm", () => {
     const bench = new Bench();
-    bench.restore(payload([0, 1, 97])); // what the first key takes
+    bench.restore(payload([0, 1, 97])); // includes the first key's allocations in the baseline
     const used = bench.memory.usedBytes;
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.nat(3000), (packed, length) => {
@@ -216,7 +217,8 @@ describe("DUMP payloads", () => {
         } catch (error) {
           expect(String(error)).toContain("Bad data format");
         }
-        // The plain one reads zeros past the end; what it refuses, the engine must refuse.
+        // The reference decompressor reads zeros past the end, so it is more lenient. The engine must reject
+        // everything that the reference rejects.
         if (expected === undefined) expect(found).toBeUndefined();
         else if (found !== undefined) expect(hex(found)).toBe(hex(expected));
       }),
@@ -230,7 +232,7 @@ describe("DUMP payloads", () => {
 });
 
 describe("long strings", () => {
-  /** One that LZF can do something with, and one it cannot. */
+  /** Returns one compressible and one incompressible string. */
   const texts = (random: Random, length: number): Buffer[] => [
     Buffer.from(
       Array.from({ length: length / 8 + 2 }, () => `${random.below(50)} words `)

@@ -1,4 +1,5 @@
-// What DEBUG HTSTATS and MEMORY MALLOC-STATS tell, against what was put there.
+// Tests the statistics behind DEBUG HTSTATS, DEBUG LISTPACK, DEBUG QUICKLIST and MEMORY MALLOC-STATS against
+// known data.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { heapShape } from "../../../src/engine/shapes.ts";
@@ -56,7 +57,7 @@ test("listpacks: the elements of a small hash, and where each begins", () => {
   space.run("hset", "hash", "field", "1000", "f", long);
   const elements = space.keys.packedElements(bytesOf("hash"));
   expect(elements.map(({ text }) => Buffer.from(text).toString())).toEqual(["field", "1000", "f", long]);
-  // Six bytes of head; each element is a byte longer than its body at least.
+  // The header takes 6 bytes. Each element is at least one byte longer than its body.
   expect(elements.map(({ offset, bytes }) => [offset, bytes])).toEqual([
     [6, 7],
     [13, 3],

@@ -24,7 +24,7 @@ class Bench extends BigValues {
     return dump;
   }
 
-  /** What DUMP answers. */
+  /** Returns the payload that DUMP produces in a single call. */
   whole(key: string): Uint8Array {
     const slice = this.slice(key);
     const payload = this.memory.copy(this.rdb.dump(slice, LOOKUP_NO_TOUCH)!);
@@ -32,7 +32,7 @@ class Bench extends BigValues {
     return payload;
   }
 
-  /** What may happen between two steps. */
+  /** Performs a random operation that could happen between two steps. Keys in `kept` are not deleted. */
   disturb(keys: readonly string[], kept: ReadonlySet<string>): void {
     const { random, memory } = this;
     const key = random.pick(keys);
@@ -53,7 +53,7 @@ class Bench extends BigValues {
       () => {
         if (memory.beginDefrag()) while (memory.defrag(3000) && random.chance(0.97)) continue;
         memory.endDefrag();
-        // Others take the places that were left.
+        // Overwrite the memory that defragmentation vacated.
         for (let i = 0; i < 3000; i++)
           this.run(
             "set",
@@ -69,7 +69,7 @@ class Bench extends BigValues {
       },
       () => (this.rdb.compression = random.chance(0.5)),
       () => {
-        // A neighbour in the slot's table comes or goes: that grows and shrinks.
+        // Add and delete other keys in the same slot, so that its table grows and shrinks.
         for (let i = 0; i < 60; i++) this.run("set", `{t}n${random.below(900)}`, "v");
         for (let i = 0; i < 60; i++) this.run("del", `{t}n${random.below(900)}`);
       },
@@ -89,11 +89,12 @@ describe("a payload written in steps", () => {
   test("is what DUMP answers, whatever happens between the steps", async () => {
     await seeded((random) => {
       let movedCount = 0;
-      // Some rounds leave little for defragmentation to move: there are more of them until enough has moved.
+      // Defragmentation moves little in some rounds, so add rounds until it has moved enough.
       for (let round = 0; round < 4 || (movedCount <= 1000 && round < 40); round++) {
         const bench = new Bench(random);
         const keys = Array.from({ length: 12 }, (_, i) => `{t}${i}`);
-        // Each has a neighbour that goes again: so its memory is sparse, and defragmentation moves what is left.
+        // Interleave each key with one that is then deleted. Memory becomes sparse, so defragmentation moves
+        // the remaining keys.
         for (const key of keys) {
           bench.fill(key);
           bench.fill(`${key} gone`);
@@ -113,7 +114,8 @@ describe("a payload written in steps", () => {
           const at = random.below(open.length);
           const { dump, pieces, budget, key } = open[at]!;
           bench.memory.database = random.below(16);
-          // A small budget begins and ends steps at every place; only for a while, it takes long.
+          // A small budget puts step boundaries at every position. It is slow, so use it only for the first
+          // steps.
           pieces.push(dump.step(steps++ < 3000 ? budget : Math.max(budget, 20_000)));
           bench.memory.database = DATABASE;
           if (dump.state !== "open") open.splice(at, 1);
@@ -180,7 +182,7 @@ describe("a payload written in steps", () => {
         }
         return used();
       };
-      const before = giveUp(); // with the block that what is written stands in
+      const before = giveUp(); // the baseline includes the output buffer
       expect(giveUp()).toBe(before);
     });
   });

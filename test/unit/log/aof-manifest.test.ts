@@ -1,4 +1,5 @@
-// What a manifest says, what is refused in one, and which files follow which.
+// Tests the AOF manifest: parsing, formatting, rejection of invalid manifests, and the file changes of a
+// rewrite.
 import { describe, expect, test } from "bun:test";
 import {
   type AofManifest,

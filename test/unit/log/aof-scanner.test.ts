@@ -1,4 +1,5 @@
-// Where the requests of an append-only file end, however its bytes come, and what is refused in one.
+// Tests the AOF scanner, which finds the end of the last complete command and rejects malformed input,
+// however the input is split into chunks.
 import { describe, expect, test } from "bun:test";
 import { AofError, AofScanner } from "../../../src/log/aof-scanner.ts";
 import { type Random, seeded } from "../../support/random.ts";

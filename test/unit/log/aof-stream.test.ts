@@ -1,4 +1,4 @@
-// What the append-only file is given, and when.
+// Tests AofStream, which buffers the commands to be appended to the AOF.
 import { expect, test } from "bun:test";
 import { AofStream } from "../../../src/log/aof-stream.ts";
 import { encodeRequest } from "../../support/resp.ts";

@@ -1,4 +1,5 @@
-// Who reads records by slot, and applies those of one slot alone, comes to hold what that slot holds.
+// Tests the mutation log, which propagates each keyspace change to its readers as a record (a RESP command).
+// A unit is a group of records that must be applied atomically.
 import { expect, test } from "bun:test";
 import { NO_SLOT } from "../../../assembly/abi.ts";
 import { MutationLog, type LogRecord, type RecordReader } from "../../../src/log/mutation-log.ts";
@@ -17,7 +18,7 @@ function bytesOf(record: LogRecord): Buffer {
   return Buffer.concat([record.head, ...record.blocks, record.tail]);
 }
 
-/** Keeps records with their slots. */
+/** A reader that stores each record with its slot. */
 class SlotReader implements RecordReader {
   readonly wantsRecords = true;
   readonly bySlot = true;
@@ -37,7 +38,7 @@ class SlotReader implements RecordReader {
     this.#records.push([slot, bytesOf(record)]);
   }
 
-  /** Records of one slot, and those of none, which concern all. */
+  /** Returns the records of one slot, and the records without a slot, which apply to all slots. */
   of(wanted: number): readonly Buffer[] {
     return this.#records.filter(([slot]) => slot === wanted || slot === NO_SLOT).map(([, bytes]) => bytes);
   }

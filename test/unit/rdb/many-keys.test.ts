@@ -1,4 +1,5 @@
-// Keys that the engine takes out of a file by itself, beside the same keys handed in one by one.
+// Tests the RDB loader's fast path, in which the engine parses many keys per call, against loading the same
+// keys one by one.
 import { expect, test } from "bun:test";
 import { codecOf, KeyspaceSink, type KeyspaceSinkOptions } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
@@ -8,7 +9,7 @@ import { Random } from "../../support/random.ts";
 
 const FILES = 150;
 
-/** Whole files with keys of all types and whatever may stand between them. */
+/** Generates and loads complete RDB files with keys of all types and other opcodes between them. */
 class Files extends RdbFileFuzzer {
   whole(index: number): Uint8Array {
     const body = Buffer.concat([this.body(new Random(index)), Buffer.from([255])]);
@@ -16,7 +17,9 @@ class Files extends RdbFileFuzzer {
     return this.withChecksum(body);
   }
 
-  /** What there is when the file is read in pieces of `size`, or why it is refused. */
+  /**
+   * Loads a file in chunks of `size` bytes. Returns "<error message, if any> <key count> <keyspace digest>".
+   */
   load(file: Uint8Array, size: number, options: Partial<KeyspaceSinkOptions>): string {
     const { memory, keys, rdb } = this.executor;
     const sink = new KeyspaceSink({ memory, keys, rdb, loadedDatabases: 16 }, { aux: () => {}, ...options });
@@ -87,5 +90,5 @@ test("a long string takes its place as it comes, in pieces of any size", () => {
     expect(files.load(file.subarray(0, 100_000), 32_768, {})).toStartWith("the input ends in the middle 0 ");
     return files.end();
   });
-  expect(used.at(-1)).toBe(used.at(-2)!); // what is kept for the next use grows at first
+  expect(used.at(-1)).toBe(used.at(-2)!); // reusable buffers grow during the first loads
 });

@@ -47,7 +47,7 @@ function recording(): { seen: Seen; sink: RdbSink } {
   return { seen, sink };
 }
 
-/** A whole file around `records`, with its checksum. */
+/** Builds a complete RDB file from `records`, with header and checksum. */
 function file(records: number[], version = 10): Uint8Array {
   const body = Uint8Array.from([...ascii(`REDIS${String(version).padStart(4, "0")}`), ...records, 255]);
   const all = new Uint8Array(body.length + 8);
@@ -74,7 +74,7 @@ const EVERYTHING = [
   [248, 0x41, 0x00, 0, ...string("idle"), 0xc2, 0x15, 0xcd, 0x5b, 0x07],
   [249, 200, 0, ...string("frequency"), ...string("")],
   [245, 0, 244, 1, 2, 3],
-  // LZF: "a" literal, then 20 bytes from one byte back.
+  // LZF: the literal "a", then a back-reference of length 20 at distance 1.
   [254, 0x41, 0x00, 0, ...string("packed"), 0xc3, 5, 21, 0, 97, 0xe0, 11, 0],
   [0, 0x80, 0, 0, 0, 4, ...ascii("long"), 0x81, 0, 0, 0, 0, 0, 0, 0, 3, ...ascii("far")],
 ].flat();
@@ -154,7 +154,7 @@ describe("the RDB reader", () => {
       ];
       for (const records of places) {
         const reader = new RdbReader(recording().sink, plainCodec);
-        // Refused before another byte is asked for.
+        // The length is rejected without waiting for more input.
         expect(() => reader.feed(Uint8Array.from([...ascii("REDIS0010"), ...records]))).toThrow(RdbError);
       }
     }
@@ -180,7 +180,7 @@ describe("the RDB reader", () => {
     expect(begin(longest, head + longest)).toBe(longest);
     expect(() => begin(longest, head + longest - 1)).toThrow("ends in the middle");
     expect(() => begin(longest + 1, Infinity)).toThrow("a string said to be 300001 bytes long");
-    // A short one is waited for.
+    // A short string is buffered until it is complete, so `text` is not called.
     expect(begin(1000, entry(1000).length + 1000)).toBe(0);
     expect(() => begin(1000, entry(1000).length + 999)).toThrow("ends in the middle");
   });
@@ -208,7 +208,7 @@ test("the RDB reader answers any damage with an RdbError", () => {
   const engine = new Rdb(memory);
   const codec = codecOf(engine);
   const whole = file(EVERYTHING, 12);
-  // Without a checksum every change reaches the reader.
+  // Zero the checksum to disable its verification.
   whole.fill(0, whole.length - 8);
   const damage = fc.array(fc.tuple(fc.integer({ min: 9, max: whole.length - 1 }), fc.nat(255)), {
     minLength: 1,

@@ -1,5 +1,5 @@
-// Snapshots of big values and crowded slots, in small steps, while all sorts of things happen between them: what is in the
-// file is what was there at the cut.
+// Tests incremental snapshots of large values and crowded slots, with writes and defragmentation between the
+// steps. The file must contain the state at the start of the snapshot.
 import { expect, test } from "bun:test";
 import { Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";
@@ -18,7 +18,7 @@ const SMALL = Array.from({ length: 3000 }, (_, i) => `{t}small${i}`);
 class Bench extends BigValues {
   snapshot: Snapshot | undefined;
   readonly pieces: Uint8Array[] = [];
-  /** Steps that wrote more than a piece or two. */
+  /** Maximum number of bytes written by one step. */
   longest = 0;
   #written = 0;
 
@@ -45,7 +45,7 @@ class Bench extends BigValues {
     this.longest = Math.max(this.longest, this.#written - before);
   }
 
-  /** Waits, with steps, until a key may change. */
+  /** Advances the snapshot until the key may be modified. */
   prepare(key: string): void {
     const slot = this.keys.slotOf(bytesOf(key));
     while (this.snapshot?.prepare(slot, bytesOf(key)) === false) this.step(this.snapshot);
@@ -56,7 +56,10 @@ class Bench extends BigValues {
     return Buffer.from(this.rdb.digestOf(this.keys.copyIn(bytesOf(key)))).toString("hex");
   }
 
-  /** What a write of a client does, a key that goes by itself, or what moves things about. @returns a key that has gone */
+  /**
+   * Performs a random operation: a client write, defragmentation, lazy freeing or a simulated expiry. Returns
+   * the key if one expired.
+   */
   disturb(): string | undefined {
     const { random, memory } = this;
     const key = random.pick(random.chance(0.05) ? BIG : SMALL);
@@ -89,14 +92,14 @@ class Bench extends BigValues {
       },
       () => void this.keys.release(50),
       () => {
-        this.run("del", key); // as if it had expired
+        this.run("del", key); // like an expiry, this does not call `prepare`
         return key;
       },
     ])() as string | undefined;
   }
 }
 
-/** Loads what was written; a key met twice is an error. */
+/** Loads the snapshot and returns a function that gives a key's digest. Throws on a duplicate key. */
 function load(pieces: readonly Uint8Array[]): (key: string) => string {
   const memory = new Memory({ seed: [5, 6, 7, 8] });
   const [keys, rdb] = [new Keys(memory, () => 0.5), new Rdb(memory)];
@@ -146,7 +149,8 @@ test("what is written is the state at the cut", () =>
       }
       for (let i = 0; i < 5000; i++)
         if (digestOf(`{t}new${i}`) !== nothing) throw new Error(`{t}new${i} is there`);
-      // A piece of 64 KiB, and what may stand behind it: one more text, and entries that waited.
+      // A step writes a 64 KiB chunk, and possibly one more string and the keys that were buffered in the
+      // meantime.
       expect(bench.longest).toBeLessThan(600_000);
     }
   }));
@@ -162,7 +166,8 @@ test("a snapshot given up amid a long value leaves nothing behind", () =>
     for (const key of BIG) bench.run("del", key);
     snapshot.close();
     while (bench.keys.release(1000)) continue;
-    // What replicas are told of a read by a group may be long, and stays until they are told something else.
+    // The buffer for propagated XREADGROUP effects may be large, and stays allocated until another stream
+    // command replaces it.
     bench.run("xadd", "{t}small stream", "*", "field", "value");
-    expect(bench.memory.usedBytes - before).toBeLessThan(1_200_000); // the block that is written into
+    expect(bench.memory.usedBytes - before).toBeLessThan(1_200_000); // allows for the output buffer
   }));

@@ -10,7 +10,7 @@ import { Snapshot, type SnapshotSource } from "../../../src/rdb/snapshot.ts";
 const bytes = (value: string): Uint8Array => Buffer.from(value);
 const text = (value: Uint8Array): string => Buffer.from(value).toString();
 
-/** A keyspace and a snapshot of it whose bytes are kept. */
+/** A keyspace that can be snapshotted into memory. */
 class Bench {
   readonly memory = new Memory({ seed: [1, 2, 3, 4] });
   readonly keys = new Keys(this.memory, () => 0.5);
@@ -40,7 +40,7 @@ class Bench {
     return this.snapshot;
   }
 
-  /** What a reader finds: `database/key` to value and expiry; a key met twice is an error. */
+  /** Parses the snapshot into a map from `database/key` to `value@expiry`. Throws on a duplicate key. */
   read(): Map<string, string> {
     const found = new Map<string, string>();
     const reader = new RdbReader(
@@ -101,7 +101,7 @@ describe("a snapshot", () => {
     expect([snapshot.keysDone, bench.pieces.length]).toEqual([0, length]);
     snapshot.complete();
     const written = Buffer.concat(bench.pieces).toString("latin1");
-    expect(written.match(/\{slot\}\w+.before/g)!.at(-1)).toBe("{slot}7\x06before"); // behind the others
+    expect(written.match(/\{slot\}\w+.before/g)!.at(-1)).toBe("{slot}7\x06before"); // written after the other keys
     expect(snapshot.keysDone).toBe(count);
     const found = bench.read();
     expect([found.size, found.get("0/{slot}7")]).toEqual([count, "before@undefined"]);

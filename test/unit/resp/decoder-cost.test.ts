@@ -1,9 +1,10 @@
-// What a request costs that comes in many chunks: nothing of it is looked at or copied anew for each.
+// Tests that decoding a request that arrives in many chunks takes linear time: earlier chunks are not
+// rescanned or copied again.
 import { expect, test } from "bun:test";
 import { Decoder, type Decoded, INCOMPLETE, REQUEST, type RequestMemory } from "../../../src/resp/decoder.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
-/** The same array, and each look at one of its elements is counted. */
+/** Wraps an array in a proxy that reports every element access. */
 function counted<T extends Uint8Array | Uint32Array>(array: T, note: (count: number) => void): T {
   return new Proxy(array, {
     get(target, name) {
@@ -23,7 +24,7 @@ function counted<T extends Uint8Array | Uint32Array>(array: T, note: (count: num
   });
 }
 
-/** Looks at memory while a request comes in many chunks of `chunkBytes`, per byte of it. */
+/** Returns the memory accesses per request byte when the request arrives in chunks of `chunkBytes`. */
 function looksPerByte(request: Uint8Array, chunkBytes: number, outcome: Decoded = REQUEST): number {
   const words = new Uint32Array(20_000);
   let looks = 0;

@@ -1,15 +1,19 @@
-// The request decoder: each case whole, byte by byte and split at random, its bytes moved and the old ones spoilt in
-// between. What is expected was taken from redis-server 7.0.15, which got the same bytes.
+// Tests the RESP request decoder. Each case is fed whole, byte by byte and in random chunks. Between chunks,
+// the pending input is moved and its old location is overwritten. The expected results are those of
+// redis-server 7.0.15 for the same bytes.
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Decoder, INCOMPLETE, MALFORMED, REQUEST, type RequestMemory } from "../../../src/resp/decoder.ts";
 
-/** From here on an address is negative as a signed word. */
+/** The first address that is negative as a signed 32-bit integer. */
 const HIGH = 2 ** 31;
-/** All tests share it: pages that nobody writes into cost nothing. */
+/** Memory shared by all tests. Pages that are never written use no physical memory. */
 const BYTES = new Uint8Array(HIGH + 2 ** 18);
 
-/** Plain memory in place of WASM's; its argv table moves, and its old words are spoilt, each time it grows. */
+/**
+ * A stand-in for WebAssembly memory. Each time the argv table grows, it moves and the old table is
+ * overwritten.
+ */
 class PlainMemory implements RequestMemory {
   readonly bytes = BYTES;
   u32 = new Uint32Array(8);
@@ -28,7 +32,7 @@ class PlainMemory implements RequestMemory {
     return true;
   }
 
-  /** What another client's request would do to the shared table. */
+  /** Overwrites the shared argv table, as another client's request would. */
   spoilArgv(): void {
     this.u32.fill(0xeeeeeeee);
   }
@@ -47,7 +51,10 @@ interface Settings {
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1");
 
-/** Feeds the chunks as a connection would: what is not decoded moves elsewhere before the next chunk is added. */
+/**
+ * Feeds the chunks like a connection: undecoded input moves to another address before the next chunk is
+ * appended.
+ */
 function decode(chunks: readonly Uint8Array[], { trusted = true, bulkLimit }: Settings = {}): Outcome {
   const memory = new PlainMemory();
   const decoder = new Decoder();
@@ -85,7 +92,7 @@ function argumentsOf(decoder: Decoder, memory: PlainMemory): string[] {
   });
 }
 
-/** Cuts bytes where the numbers say; each is taken modulo what is left. */
+/** Splits bytes into chunks of the given lengths. Any remainder becomes the last chunk. */
 function cut(bytes: Uint8Array, lengths: readonly number[]): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   let at = 0;
@@ -123,14 +130,14 @@ const cases: readonly Case[] = [
   [multibulk("A", "1".repeat(99), "2".repeat(100)), [["A", "1".repeat(99), "2".repeat(100)]]],
   [multibulk("PING").repeat(7), Array.from({ length: 7 }, () => PING)],
   [multibulk("A", "b") + "PING\r\n" + multibulk("C"), [["A", "b"], PING, ["C"]]],
-  // Counts that ask for nothing.
+  // A zero or negative argument count is skipped.
   ["*0\r\nPING\r\n", [PING]],
   ["*-1\r\nPING\r\n", [PING]],
   ["*-9223372036854775808\r\nPING\r\n", [PING]],
-  // Bytes in place of a line's LF and of a bulk's CRLF are not looked at.
+  // The decoder does not check the LF of a line or the CRLF after a bulk string.
   ["*1\rx$4\rxPINGyy", [PING]],
   [`*1\r\n$4\r\nPINGxx${multibulk("PING")}`, [PING, PING]],
-  // Counts and lengths that are none.
+  // Invalid counts and lengths.
   ["*\r\n", [], LENGTH],
   ["*abc\r\n", [], LENGTH],
   ["*1 \r\n", [], LENGTH],
@@ -154,10 +161,10 @@ const cases: readonly Case[] = [
   ["*1\r\n:1\r\n", [], "Protocol error: expected '$', got ':'"],
   ["*2\r\n$4\r\nECHO\r\nPING\r\n", [], "Protocol error: expected '$', got 'P'"],
   ["*1\r\n\r\n", [], "Protocol error: expected '$', got '\r'"],
-  // A NUL hides the rest of its line for good.
+  // After a NUL, the end of the line is never found.
   ["*1\0\r\n$4\r\nPING\r\n", []],
   ["PING\0\r\nPING\r\n", []],
-  // Unfinished.
+  // Incomplete requests.
   ["*", []],
   ["*1\r", []],
   ["*2\r\n$4\r\nPING\r\n", []],
@@ -353,7 +360,7 @@ test("what lies behind the bytes that came is not taken for the rest of a reques
   const whole = "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n";
   for (let length = 0; length < whole.length; length++) {
     const decoder = new Decoder();
-    memory.bytes.set(bytesOf(whole), 64); // an earlier chunk, longer than this one
+    memory.bytes.set(bytesOf(whole), 64); // left over from an earlier, longer chunk
     decoder.resume(64);
     expect(decoder.next(memory, 64 + length)).toBe(INCOMPLETE);
     expect(decoder.keepFrom).toBe(64);

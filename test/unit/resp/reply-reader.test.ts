@@ -1,4 +1,4 @@
-// Replies read by a client of our own: every kind, however the bytes come.
+// Tests the RESP2 reply parser that slotmesh uses when it acts as a client.
 import { expect, test } from "bun:test";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../../src/resp/reply-reader.ts";

@@ -1,4 +1,5 @@
-// The interpreter and its face: bytes in and out, host functions, errors in both directions, the limit of memory.
+// Tests the Lua interpreter and its TypeScript wrapper: binary strings, host functions, error propagation and
+// the memory limit.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { LUA_ERRMEM, LUA_GLOBALSINDEX, LUA_MULTRET, LUA_OK } from "../../../src/scripting/lua/c-api.ts";
@@ -17,7 +18,7 @@ function fresh(limitBytes = 64 << 20): Lua {
   return lua;
 }
 
-/** Runs a chunk; says its status and its first result as text. */
+/** Runs a Lua chunk and returns its status and its first result as text. */
 function run(lua: Lua, source: string): [number, string] {
   const { api, state } = lua;
   api.lua_settop(state, 0);

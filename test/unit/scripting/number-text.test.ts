@@ -1,4 +1,4 @@
-// Numbers as text, against the printf that the interpreter has inside.
+// Tests `formatG` (%g formatting) against the C printf inside the Lua interpreter.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { LUA_GLOBALSINDEX } from "../../../src/scripting/lua/c-api.ts";
@@ -27,7 +27,7 @@ const draw = (random: Random): number =>
   random.weighted([
     [1, () => random.bytes(8).readDoubleLE()],
     [1, () => (random.unit() - 0.5) * 10 ** random.between(-8, 20)],
-    // Many of these lie exactly between two decimals.
+    // Many of these values are exact rounding ties.
     [2, () => random.below(2 ** 40) / 2 ** random.below(40)],
   ]);
 

@@ -1,4 +1,5 @@
-// The sandbox contains every failure of the interpreter, and no failure of the server.
+// Tests that the sandbox catches every failure of the Lua interpreter, and lets exceptions from the server's
+// code propagate.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { compileLua } from "../../../src/scripting/lua/compile.ts";
@@ -7,7 +8,7 @@ import { Sandbox, type ScriptStop } from "../../../src/scripting/sandbox/sandbox
 
 const modules = compileLua(readModule("lua"), readModule("lua.allocator"));
 
-/** A sandbox whose scripts have the global function `host`. */
+/** Creates a sandbox in which scripts can call the global function `host`. */
 const sandboxWith = (host: HostFunction): Sandbox =>
   new Sandbox(
     modules,

@@ -1,5 +1,5 @@
-// Slots that move as a whole, over a node that only notes what it is asked: each reply as the documentation of Valkey 9 and of
-// Redis 8.4 has it, each refusal in their words.
+// Tests the CLUSTER subcommands for atomic slot migration against a mock that records the calls. Replies and
+// error texts follow Valkey 9 and Redis 8.4.
 import { describe, expect, test } from "bun:test";
 import type { SlotMigrationJob, SlotMigrations } from "../../../../src/commands/cluster/slot-migrations.ts";
 import type { Context } from "../../../../src/commands/context.ts";
@@ -15,7 +15,7 @@ import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../../cluster/one-n
 const JOB = "5371b28997de6fd0bbe813ad8ebdfdf2faadb308";
 const X = "0".repeat(40);
 
-/** A move of slots 0 to 10 from A to B, done. */
+/** A completed migration of slots 0 to 10 from A to B. */
 const exported: SlotMigrationJob = {
   id: JOB,
   operation: "export",
@@ -37,7 +37,7 @@ const exported: SlotMigrationJob = {
 
 const imported: SlotMigrationJob = { ...exported, operation: "import", source: B, target: A, pauseMs: 0 };
 
-/** As a job is while it goes on. */
+/** Field overrides for a job that is in progress. */
 const active = { phase: "copying", endedAtMs: undefined } as const;
 
 class NotedMigrations implements SlotMigrations {
@@ -77,7 +77,7 @@ interface Stage {
   readonly cannotBlock?: boolean;
 }
 
-/** What `CLUSTER line` is answered at once, as it goes over the wire. */
+/** Runs `CLUSTER <line>` and returns the immediate reply as raw RESP. Returns "" if the reply is deferred. */
 function ask(line: string, stage: Stage = {}): string {
   const {
     node = new OneNode(THREE_MASTERS),
@@ -101,7 +101,7 @@ function ask(line: string, stage: Stage = {}): string {
   return Buffer.from(arena.bytes.subarray(0, arena.end)).toString();
 }
 
-/** Names and values as either protocol writes a map of them. */
+/** Encodes fields as a RESP3 map or a flat RESP2 array. */
 function wireMap(protocol: 2 | 3, fields: Readonly<Record<string, string | number>>): string {
   const parts = Object.entries(fields).flat();
   const head = protocol === 3 ? `%${parts.length / 2}` : `*${parts.length}`;

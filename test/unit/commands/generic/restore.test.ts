@@ -1,5 +1,6 @@
-// RESTORE in the engine beside its handler: the same requests to both, which answer, store and log the same, whatever they
-// are given. What is ordinary the engine does by itself.
+// Compares the two implementations of RESTORE: the engine's fast path and the TypeScript handler. For any
+// request, both must reply, store and propagate the same. The fast path must handle ordinary requests without
+// falling back to the handler.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
 import { InProcess, type InProcessOptions } from "../../../support/inprocess.ts";
@@ -16,7 +17,7 @@ import {
 import { type Argument, plain } from "../../../support/resp.ts";
 
 const NOW = 1_700_000_000_000;
-/** Longest payload the engine reads by itself, bytes. */
+/** Maximum payload size for the fast path, in bytes. */
 const LONGEST = 65_536;
 
 class Both {
@@ -53,14 +54,16 @@ class Both {
     return found!;
   }
 
-  /** RESTORE of a payload nothing is wrong with, which is no affair of the handler's. */
+  /** Restores a valid payload and checks that the fast path did not fall back to the handler. */
   restore(value: Uint8Array, ...more: readonly Argument[]): void {
     const { fallbackCount } = this.engine;
     expect(this.run("RESTORE", "k", more[0] ?? "0", value, ...more.slice(1))).toContain('"OK"');
     expect(this.engine.fallbackCount).toBe(fallbackCount);
   }
 
-  /** What was sent is read again: by the handler, by whoever logs it. */
+  /**
+   * Checks that the request's bytes were not modified, because the handler and propagation read them again.
+   */
   #expectAsSent(request: readonly Argument[]): void {
     const [engine, handler] = [this.engine, this.handler].map((side) => side.isAsSent(request));
     if (!engine || !handler) expect({ engine, handler }).toEqual({ engine: true, handler: true });
@@ -105,7 +108,7 @@ function dumpOf(side: InProcess): Uint8Array {
   return Uint8Array.from(value.bytes);
 }
 
-/** Of every type, form and encoding; payloads of some bytes. */
+/** Returns small payloads of several types, RDB encodings and in-memory encodings. */
 function smallPayloads(): Uint8Array[] {
   const made = new InProcess();
   const dumps = [
@@ -229,13 +232,16 @@ describe("the engine's RESTORE and the handler's", () => {
     }
   });
 
-  /** A listpack that does not say how many elements it has. */
+  /** Returns a listpack whose header has the element count 65535, which means unknown. */
   const uncounted = (elements: readonly string[]): number[] => listpack(elements).fill(255, 4, 6);
   const node = (bytes: readonly number[]): number[] => [2, ...string(bytes)];
   const short = ["a", "1"];
   const long = names(200, 9);
   const many = Array.from({ length: 70_000 }, (_, i) => String(i % 100));
-  /** The value; the same with an end that does not fit, so that it is refused when all before that has been read. */
+  /**
+   * Each row has a valid value, and a variant that is invalid at its end and so is rejected only after the
+   * rest was read.
+   */
   const uncountedForms: readonly (readonly [what: string, value: number[], damaged: number[]])[] = [
     ["a short list", [18, 1, ...node(uncounted(short))], [18, 2, ...node(uncounted(short))]],
     ["a long list", [18, 1, ...node(uncounted(long))], [18, 2, ...node(uncounted(long))]],
@@ -257,7 +263,7 @@ describe("the engine's RESTORE and the handler's", () => {
       const restored = both.run("RESTORE", "k", "5000", sent);
       expect(restored).toContain('"OK"');
       expect(both.engine.fallbackCount).toBe(sent.length > LONGEST ? 1 : 0);
-      // Whoever is told of it reads the payload as well, and finds the same.
+      // A replica that applies the propagated command must get the same value.
       const replica = new InProcess({ nowMs: NOW, shortcuts: true });
       const [record] = (JSON.parse(restored) as { records: string[][] }).records;
       const { reply } = replica.run(...record!.map((part) => Buffer.from(part, "latin1")));
@@ -301,7 +307,8 @@ describe("the engine's RESTORE and the handler's", () => {
   ] as const) {
     test(`every time to live, option and key that is there: ${what}`, () => {
       const values = [stringPayload("text"), stringPayload("17"), payload(hashForms(pairs(["f"]))[0]!)];
-      // One pair for all: engines by the hundred in one process make each further one cost a garbage collection.
+      // Reuse one pair of engines: with hundreds of engines in a process, each new one triggers a garbage
+      // collection.
       const both = new Both({ keepsExpired });
       for (const made of before) {
         for (const ttl of ttls) {

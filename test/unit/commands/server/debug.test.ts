@@ -1,4 +1,5 @@
-// What DEBUG does to a node. What it replies is compared with redis-server's in test/conformance.
+// Tests the effects of DEBUG subcommands on a node. test/conformance compares their replies with
+// redis-server's.
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -96,7 +97,7 @@ test("SET-SKIP-CHECKSUM-VALIDATION lets in what was changed by hand, by RESTORE 
 
 test("QUICKLIST-PACKED-THRESHOLD gives large elements that are pushed nodes of their own", () => {
   const peer = new Peer(bareNode(scope, ALLOWED));
-  /** The second byte of a list's payload is how many nodes it has. */
+  /** Returns a list's node count, which is the second byte of its DUMP payload. */
   const nodesOf = (key: string): number | undefined =>
     peer
       .ask("DUMP", key)

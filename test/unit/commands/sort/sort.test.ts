@@ -1,11 +1,12 @@
-// What random streams beside redis-server leave out of SORT: numbers at the edges, long lists, what replicas are told.
+// Tests the parts of SORT that the random conformance tests miss: edge-case numbers, long lists and
+// propagation.
 import { expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
 import { parseWeight } from "../../../../src/commands/sort/order.ts";
 import { InProcess } from "../../../support/inprocess.ts";
 import { plain } from "../../../support/resp.ts";
 
-// As redis-server 7.0.15 sorts them, each alone.
+// The expected results are those of redis-server 7.0.15, sorting each value on its own.
 test.each([
   ["", 0],
   ["\0", 0],

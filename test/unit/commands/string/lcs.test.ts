@@ -1,5 +1,5 @@
-// The one-row table with its direction bits against the plain definition, and against redis-server's choice among
-// subsequences of equal length.
+// Tests the memory-saving LCS algorithm against the textbook algorithm, and checks that it picks the same
+// subsequence as redis-server when several have the maximum length.
 import { beforeAll, expect, test } from "bun:test";
 import { commonLength, commonSubsequence } from "../../../../src/commands/string/lcs.ts";
 import { fileScope } from "../../../support/cleanup.ts";
