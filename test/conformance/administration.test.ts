@@ -1,5 +1,5 @@
-// Dialogues of more than one step with clients and the node: each is held with redis-server and with ours, and both
-// must have been told the same.
+// Multi-step scenarios for administrative commands (CLIENT, MONITOR, SLOWLOG, CONFIG, LATENCY). Each scenario
+// runs against redis-server and against slotmesh, and the results must be equal.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -14,7 +14,7 @@ import { judged } from "./harness/conformance.ts";
 const pair = judged("alone");
 const scope = fileScope();
 
-/** What differs between any two servers, blotted out. */
+/** Masks the text that differs between any two servers: addresses, timestamps and client IDs. */
 const blot = (text: string): string =>
   text
     .replace(/127\.0\.0\.1:\d+/g, "<address>")
@@ -27,7 +27,10 @@ async function same(dialogue: (server: Server) => Promise<unknown>): Promise<voi
   expect(got).toEqual(wanted);
 }
 
-/** Sends lines as they are, then a last PING, and gives everything that came until its reply. */
+/**
+ * Sends the requests in one write, followed by a marker PING. Returns everything received up to the marker's
+ * reply, masked.
+ */
 async function say(client: Client, ...requests: readonly (readonly Argument[])[]): Promise<string> {
   const before = client.received.length;
   client.write(
@@ -194,7 +197,7 @@ test.each([
 test("a pause of everything ends by itself", () =>
   same(async (server) => {
     const client = await server.connect();
-    const since = performance.now(); // before it begins: its OK may be read late
+    const since = performance.now(); // measured before the pause, because its reply may be read late
     await client.ok("CLIENT", "PAUSE", "50");
     await client.ask("PING");
     return performance.now() - since >= 40;
@@ -310,7 +313,7 @@ test("LATENCY HISTOGRAM names the commands that were called, subcommands apart",
       "SET",
       "config|resetstat",
     );
-    // How long they took is the machine's: names and counts of calls are compared.
+    // Durations depend on the machine, so compare only the command names and call counts.
     const text = JSON.stringify(told);
     const calls = [...text.matchAll(/"([a-z|]+)"[,:][[{]+"calls"[,:](\d+)/g)].map(
       ([, name, count]) => `${name} ${count}`,

@@ -1,5 +1,5 @@
-// The append-only file against redis-server: either loads what the other has written, the same requests leave the same
-// files, and what is damaged is loaded or refused alike.
+// Compares the append-only file (AOF) with redis-server's. Each server loads the other's files, the same
+// requests produce the same files, and both servers load or reject the same damaged files.
 import { describe, expect, test } from "bun:test";
 import {
   copyFileSync,
@@ -34,7 +34,7 @@ const ours: Start = (flags, dir) => startSubject(scope, { ...ALONE, ...ON, ...fl
 
 const FAR = 4_000_000_000_000;
 
-/** Values of every type, small and large, in several databases, with expiries and transactions. */
+/** Writes small and large values of every type to several databases, including TTLs and transactions. */
 async function fill(client: Client, round: string): Promise<void> {
   const numbers = Array.from({ length: 700 }, (_, i) => `${round}${i}`);
   for (const database of [0, 3]) {
@@ -76,7 +76,10 @@ async function rewritten(client: Client): Promise<void> {
   expect((await aofInfo(client)).get("aof_last_bgrewrite_status")).toBe("ok");
 }
 
-/** Waits until the system has all of the file, if there is one: redis-server holds writes back while a sync is under way. */
+/**
+ * Waits until the AOF buffer, if there is one, has been written. redis-server delays writes while an fsync is
+ * in progress.
+ */
 async function untilWritten(client: Client): Promise<void> {
   await eventually(async () => ((await aofInfo(client)).get("aof_buffer_length") ?? "0") === "0", 5000);
 }
@@ -128,7 +131,10 @@ describe("files that one has written, the other loads", () => {
   });
 });
 
-/** What lies in the directory, names and contents; an RDB's contents are each server's own. */
+/**
+ * Returns the names and contents of the files in the AOF directory. Omits the contents of RDB files, which
+ * differ between servers.
+ */
 function filesOf({ dir }: Server): readonly (readonly [string, string])[] {
   const path = join(dir, "appendonlydir");
   if (!existsSync(path)) return [];
@@ -145,7 +151,7 @@ async function pairOf(flags: Flags = {}): Promise<readonly [Server, Server]> {
   return [await redis(flags, tempDir(scope)), await ours(flags, tempDir(scope))];
 }
 
-/** The same request to both; the replies must be equal to the byte. */
+/** Sends a request to both servers, checks that the replies are identical, and returns the reply. */
 async function same(pair: readonly Client[], ...request: (string | number)[]): Promise<string> {
   const [theirs, mine] = await Promise.all(pair.map((client) => client.reply(...request)));
   expect({ request, reply: mine!.raw.toString() }).toEqual({ request, reply: theirs!.raw.toString() });
@@ -216,7 +222,10 @@ test("the same requests leave the same files, and INFO says the same of them", a
 });
 
 describe("a disk that takes nothing", () => {
-  /** The first increment is a device that is always full. */
+  /**
+   * Starts both servers with the first incremental AOF file linked to /dev/full, so that every write to it
+   * fails.
+   */
   async function fullPair(flags: Flags): Promise<readonly [Server, Server]> {
     const start = (begin: Start): Promise<Server> => {
       const dir = tempDir(scope);
@@ -356,7 +365,7 @@ describe("what a start makes of files that are not as they were written", () => 
     expect(filesOf({ dir } as Server)).toEqual(before);
   });
 
-  /** A directory with a base and an increment, as redis-server leaves it. */
+  /** Has redis-server write an AOF with a base file and an incremental file. Returns the data directory. */
   async function writeOnce(): Promise<string> {
     const dir = tempDir(scope);
     const server = await redis({}, dir);

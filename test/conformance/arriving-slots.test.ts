@@ -1,5 +1,9 @@
-// Slots arrive at a node that redis-server follows, a slotmesh of its own, and an append-only file: before the node has the
-// slots and after, and when they leave, each holds what it holds, whoever dies.
+// Tests how an atomic slot migration is propagated to replicas (redis-server and slotmesh) and to the AOF.
+// They must have the same data as their master during an import, after the ownership transfer, when slots are
+// exported, and after a crash.
+//
+// Imported keys stay in a staging database, invisible to clients, until the import is committed. A
+// redis-server replica has no staging database, so its DBSIZE includes these keys.
 import { cpSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../assembly/abi.ts";
@@ -18,7 +22,7 @@ import { tempDir } from "../support/temp.ts";
 
 const ALONE = { "cluster-enabled": "no" };
 const KEYS = 3000;
-/** The upper half of the slots arrives. */
+/** The tests import the slots from `HALF` upwards. */
 const HALF = SLOT_COUNT / 2;
 const ARRIVING = Array.from({ length: HALF }, (_, i) => HALF + i);
 
@@ -37,7 +41,7 @@ beforeEach(() => {
 });
 afterEach(() => scope.close());
 
-/** A node of a cluster in this process, which has the lower half of the slots. */
+/** The target of the import: an in-process cluster node that owns the lower half of the slots. */
 class Target {
   node!: Node;
   client!: Client;
@@ -47,7 +51,7 @@ class Target {
     readonly dir: string,
   ) {}
 
-  /** One that has no slots. */
+  /** Starts a node that owns no slots. */
   static async startEmpty(): Promise<Target> {
     const target = new Target(await freePort(), tempDir(scope));
     await target.start();
@@ -66,7 +70,7 @@ class Target {
     return target;
   }
 
-  /** Keys of the slots it has. */
+  /** Writes keys in the node's own slots. Writes to other slots are rejected and ignored. */
   async fill(): Promise<void> {
     for (let i = 0; i < 50; i++) await this.client.reply("SET", `own:${i}`, i);
   }
@@ -88,7 +92,7 @@ class Target {
     scope.defer(() => this.client.close());
   }
 
-  /** As kill -9, and a new start. */
+  /** Simulates `kill -9` and starts the node again. */
   async restart(): Promise<void> {
     this.node.simulateCrash();
     await this.start();
@@ -99,7 +103,10 @@ async function sized(client: Client): Promise<number> {
   return Number(await client.ask("DBSIZE"));
 }
 
-/** A digest does not tell what is on its way from what is served; the size does. */
+/**
+ * Waits until each client's DBSIZE is as expected. Unlike DEBUG DIGEST, DBSIZE distinguishes staged keys from
+ * served keys.
+ */
 async function expectSizes(clients: readonly Client[], sizes: readonly number[]): Promise<void> {
   await eventually(async () => {
     expect(await Promise.all(clients.map(sized))).toEqual([...sizes]);
@@ -112,7 +119,7 @@ async function expectSame(target: Target, followers: readonly Client[]): Promise
   await eventually(
     async () => {
       const digests = await Promise.all(clients.map((client) => client.ask("DEBUG", "DIGEST")));
-      expect(new Set(digests).size).toBe(1); // a key may expire between two of them
+      expect(new Set(digests).size).toBe(1); // retried, because a key may expire between two digests
       return true;
     },
     20_000,
@@ -120,14 +127,14 @@ async function expectSame(target: Target, followers: readonly Client[]): Promise
   );
 }
 
-/** Two followers that come before anything arrives, or in the middle. */
+/** Attaches two replicas to the target: a redis-server and a slotmesh node. */
 async function followersOf(target: Target): Promise<readonly [redis: Client, ours: Client]> {
   const servers: Server[] = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, target)));
   return [redis!, ours!];
 }
 
-/** What changes at the source while its keys are on their way, and then here. */
+/** Writes that run on the source during the migration and are then applied on the target. */
 const CHANGES = [
   ["SET", "key:1", "new"],
   ["MULTI"],

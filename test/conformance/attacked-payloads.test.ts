@@ -1,5 +1,6 @@
-// Payloads that are wrong in some place, of redis-server's making and of ours: whatever RESTORE here accepts, redis-server
-// accepts when it is dumped again, looked through to its last byte, and sees the same value in it.
+// Fuzzes RESTORE with corrupted payloads, both generated ones and mutations of redis-server's dumps. If
+// slotmesh accepts a payload, redis-server with `sanitize-dump-payload yes` must accept slotmesh's DUMP of
+// that key and compute the same digest.
 import { expect, test } from "bun:test";
 import { mutated } from "../support/fuzz/mutations.ts";
 import { RestoreFuzzer } from "../support/fuzz/restore-fuzzer.ts";
@@ -11,7 +12,7 @@ import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const CASES = 800;
-/** Version and checksum, at the end of a payload. */
+/** Bytes of the RDB version and the checksum at the end of a payload. */
 const FOOTER = 10;
 
 async function dumped(client: Client, key: string): Promise<Buffer> {
@@ -20,7 +21,7 @@ async function dumped(client: Client, key: string): Promise<Buffer> {
   return value.bytes;
 }
 
-/** Collections of every encoding redis-server has for them. */
+/** Returns redis-server's DUMP payloads of strings and collections, in sizes that cover every encoding. */
 async function judgesValues(judge: Client, random: Random): Promise<Buffer[]> {
   const all: Buffer[] = [];
   for (const count of [1, 3, 30, 150, 600]) {

@@ -1,5 +1,5 @@
-// RESTORE of big values of every type, which we read in steps: the replies, what is there afterwards and what replicas
-// are told are those of redis-server.
+// Tests RESTORE of large values, which slotmesh loads incrementally. The replies, the resulting data and the
+// replication stream must be the same as redis-server's.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { seeded, type Random } from "../support/random.ts";
@@ -8,10 +8,10 @@ import { startRedis, startSubject } from "../support/servers.ts";
 import { listenToStream, type StreamListener } from "../support/stream-listener.ts";
 
 const scope = fileScope();
-/** Far in the future, so that both tell the same time. */
+/** An absolute expiry time far in the future, so that both servers report the same time. */
 const AT = 4_000_000_000_000;
 const KEY = "big";
-/** What is read in steps is longer. */
+/** slotmesh restores payloads incrementally if they are larger than this many bytes. */
 const BIG = 262_144;
 
 let judge: StreamListener;
@@ -53,12 +53,12 @@ const VALUES: Readonly<Record<string, (random: Random) => readonly (readonly Arg
     ),
 };
 
-/** Texts that differ. */
+/** Returns `count` distinct strings. */
 function texts(random: Random, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${i} ${random.bytes(12).toString("hex")}`);
 }
 
-/** A command with many words, as several requests. */
+/** Splits a command with many arguments into requests of at most 2000 arguments. */
 function portions(command: string, words: readonly (string | number)[]): Argument[][] {
   return Array.from({ length: Math.ceil(words.length / 2000) }, (_, i) =>
     [command, KEY].concat(words.slice(i * 2000, (i + 1) * 2000).map(String)),
@@ -83,12 +83,12 @@ for (const [name, make] of Object.entries(VALUES))
       await expectEqual("RESTORE", "copy", AT, payload, "ABSTTL", "REPLACE", "IDLETIME", 77);
       await expectEqual("PEXPIRETIME", "copy");
       await digest();
-      // What is over already: the key goes.
+      // An expiry time in the past deletes the key.
       await expectEqual("RESTORE", "copy", 1000, payload, "ABSTTL", "REPLACE");
       await expectEqual("EXISTS", "copy");
       await expectEqual("RESTORE", "copy", -5, payload);
       await expectEqual("RESTORE", "copy", 0, payload, "FREQ", 300);
-      // Damage: the checksum's, and one that only shows in the value.
+      // A payload with one flipped bit is rejected.
       const bad = Buffer.from(payload);
       bad[random.below(bad.length)]! ^= 1 << random.below(8);
       await expectEqual("RESTORE", "copy", 0, bad);
@@ -98,7 +98,8 @@ for (const [name, make] of Object.entries(VALUES))
       await expectEqual("EXEC");
       const [expected, found] = [await judge.next(), await subject.next()];
       if (found !== expected) throw new Error("replicas are told something else");
-      // And one with a time to live, of which only its size is the same everywhere.
+      // With a relative TTL, the expiry times differ between the servers, so compare the TTL approximately
+      // and mask the time.
       const relative = await expectEqual("RESTORE", "copy", 3_600_000, payload, "REPLACE");
       expect(relative).toBe("+OK\r\n");
       const moments = await Promise.all([judge, subject].map(({ client }) => client.ask("PTTL", "copy")));
@@ -106,7 +107,7 @@ for (const [name, make] of Object.entries(VALUES))
       const records = await Promise.all([judge.next(), subject.next()]);
       const plain = records.map((told) => told.replaceAll(/\$13\r\n\d{13}\r\n/g, "AT "));
       expect(plain[1] === plain[0]).toBe(true);
-      // Ours gives back what it took, and the judge takes it.
+      // Both servers accept slotmesh's DUMP of the restored value.
       const dumped = await subject.client.reply("DUMP", "copy");
       const own = dumped.raw.subarray(dumped.raw.indexOf("\r\n") + 2, -2);
       await expectEqual("RESTORE", "copy", 0, own, "REPLACE");

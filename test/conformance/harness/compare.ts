@@ -1,11 +1,16 @@
-// Comparisons for replies that are right without being equal: unordered ones, and those that hold a time or chance.
+// Reply comparators. Besides exact equality, they cover replies that may differ between two correct servers:
+// unordered replies, and replies that depend on time or randomness. `theirs` is Redis's reply and `ours` is
+// slotmesh's.
 import { plain, type Plain, printable, type Reply, type Value } from "../../support/resp.ts";
 import type { Compare } from "./step.ts";
 
 export const sameBytes: Compare = (theirs, ours) =>
   theirs.raw.equals(ours.raw) ? undefined : "the bytes differ";
 
-/** Integers that may lie `tolerance` apart; values below zero have meanings of their own and must be equal. */
+/**
+ * Accepts integers that differ by at most `tolerance`. Negative values have special meanings (as in TTL) and
+ * must be equal.
+ */
 export function near(tolerance: number): Compare {
   return (theirs, ours) => {
     const [a, b] = [theirs.value, ours.value];
@@ -16,7 +21,7 @@ export function near(tolerance: number): Compare {
   };
 }
 
-/** What DEBUG OBJECT says, but for where the value lies and when it was used. */
+/** Compares DEBUG OBJECT replies, ignoring the value's address, LRU clock and idle time. */
 export const sameObject: Compare = (theirs, ours) => {
   const [a, b] = [theirs, ours].map(({ raw }) =>
     raw.toString().replace(/(at:0x|lru:|idle:)[0-9a-f]+/g, "$1"),
@@ -24,7 +29,7 @@ export const sameObject: Compare = (theirs, ours) => {
   return a === b ? undefined : "the values are kept differently";
 };
 
-/** The same members in any order. */
+/** Accepts the same members in any order. */
 export const unordered: Compare = (theirs, ours) => {
   const [a, b] = [membersOf(theirs.value), membersOf(ours.value)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
@@ -33,7 +38,7 @@ export const unordered: Compare = (theirs, ours) => {
   return a.every((member, i) => member === b[i]) ? undefined : "other members";
 };
 
-/** The same pairs in any order: a map, or a flat array of names and values. */
+/** Accepts the same pairs in any order, in a map or in a flat array of names and values. */
 export const unorderedPairs: Compare = (theirs, ours) => {
   const [a, b] = [pairsOf(theirs.value), pairsOf(ours.value)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
@@ -42,21 +47,24 @@ export const unorderedPairs: Compare = (theirs, ours) => {
   return a.every((pair, i) => pair === b[i]) ? undefined : "other pairs";
 };
 
-/** As many members, whichever they are. */
+/** Accepts any members, as long as both replies have the same number of them. */
 export const sameCount: Compare = (theirs, ours) => {
   const [a, b] = [membersOf(theirs.value), membersOf(ours.value)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
   return a.length === b.length ? undefined : `${a.length} members against ${b.length}`;
 };
 
-/** The same kinds all the way down; only what the leaves say may differ. Errors must be equal. */
+/**
+ * Accepts replies with the same structure and RESP types at every level. Leaf values may differ, but errors
+ * must be equal.
+ */
 export const sameShape: Compare = (theirs, ours) => {
   if (theirs.value.kind === "error") return sameBytes(theirs, ours);
   const [a, b] = [shapeOf(theirs.value), shapeOf(ours.value)];
   return a === b ? undefined : `shape ${a} against ${b}`;
 };
 
-/** Equal once the values of the named fields are blotted out, in a map or in a flat list of pairs. */
+/** Returns a comparator that ignores the values of the named fields, in a map or in a flat array of pairs. */
 export function exceptFields(...names: readonly string[]): Compare {
   return (theirs, ours) => {
     const [a, b] = [blot(theirs, names), blot(ours, names)];

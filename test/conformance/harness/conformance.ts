@@ -1,4 +1,6 @@
-// Declares conformance tests: the same seeded streams to redis-server and to ours, in both modes and both protocols.
+// Declares conformance tests, which send the same stream of seeded random requests to redis-server and to
+// slotmesh and compare the replies. Each stream runs in standalone and in cluster mode, with RESP2 and with
+// RESP3.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { within } from "../../support/eventually.ts";
@@ -11,10 +13,10 @@ import { chosenStream, keptSteps, saveStream, shortened } from "./saved-stream.t
 import { compareStream, report } from "./stream.ts";
 
 export interface ConformanceOptions {
-  /** Steps per stream; SLOTMESH_STEPS overrides. */
+  /** Number of steps per stream. Default: 4000. SLOTMESH_STEPS overrides it. */
   readonly steps?: number;
   readonly modes?: readonly Mode[];
-  /** Whether the whole keyspace is compared when the stream has ended; yes unless false. */
+  /** True to also compare the whole keyspace at the end of the stream. Default: true. */
   readonly state?: boolean;
 }
 
@@ -27,15 +29,18 @@ export interface Judged {
   readonly ours: Server;
 }
 
-/** From here on an address is negative as a signed word. */
+/** Engine addresses from this value on are negative when read as signed 32-bit integers. */
 const HIGH = 2 ** 31;
 
-/** The same kind of server twice: the judge and the subject, each owning all slots when in cluster mode. */
+/**
+ * Starts redis-server and the server under test with the same flags, in a `beforeAll` hook. In cluster mode,
+ * each owns all slots.
+ */
 export function judged(mode: Mode): { readonly servers: Judged } {
   const scope = fileScope();
   let servers: Judged | undefined;
   beforeAll(async () => {
-    // A delay of ours is none unless it is told, since a copy that has begun may still be shared.
+    // Use the same diskless sync delay on both servers: slotmesh's default is 0, and Redis's is not.
     const flags = { "cluster-enabled": mode === "cluster" ? "yes" : "no", "repl-diskless-sync-delay": 0 };
     const [theirs, ours] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
     if (mode === "cluster") await Promise.all([ownAllSlots(theirs), ownAllSlots(ours)]);
@@ -50,7 +55,7 @@ export function judged(mode: Mode): { readonly servers: Judged } {
   };
 }
 
-/** Lets a server of ours keep its data beyond so many bytes. */
+/** Reserves `bytes` of slotmesh's engine memory, so that the test data is stored at higher addresses. */
 async function reserve(server: Server, bytes: number): Promise<void> {
   const client = await server.connect();
   await client.ok("DEBUG", "RESERVE", bytes);
@@ -86,7 +91,9 @@ export function conformance(name: string, generate: Generator, options: Conforma
   }
 }
 
-/** Declares tests of requests that random streams come upon once in many runs, by name. */
+/**
+ * Declares a test for each named list of requests. Use it for cases that the random streams rarely generate.
+ */
 export function examples(requests: Readonly<Record<string, readonly (readonly Argument[])[]>>): void {
   const pair = judged("alone");
   for (const [name, list] of Object.entries(requests)) {
@@ -97,10 +104,13 @@ export function examples(requests: Readonly<Record<string, readonly (readonly Ar
   }
 }
 
-/** Time given to finding out which steps a failure needs. */
+/** Time limit for shrinking a failed stream to the steps that cause the failure. */
 const SHORTEN_MS = 15_000;
 
-/** @returns what to add to the report of a failed stream */
+/**
+ * Shrinks a failed stream and saves it to a file. Returns the replay instructions to append to the failure
+ * report.
+ */
 async function saveShortened(
   { theirs, ours }: Judged,
   title: string,
@@ -111,13 +121,13 @@ async function saveShortened(
   const endMs = performance.now() + SHORTEN_MS;
   const fails = async (kept: readonly number[]): Promise<boolean> =>
     (await run(kept.map((index) => steps[index]!))) !== undefined;
-  // A server that has ended fails whatever it is asked.
+  // Stop if a server has exited: every attempt would then fail.
   const mayGoOn = (): boolean => theirs.child.isRunning && ours.child.isRunning && performance.now() < endMs;
   const kept = await shortened(steps.length, fails, mayGoOn);
   return `\nor the ${kept.length} steps of it that matter with SLOTMESH_STREAM=${saveStream(title, seed, steps, kept)}`;
 }
 
-/** @returns what to report, if the servers part */
+/** Runs the steps on both servers. Returns a failure report, or undefined if the servers behave the same. */
 export async function runBoth(
   servers: Judged,
   protocol: 2 | 3,
@@ -135,7 +145,7 @@ export async function runBoth(
   try {
     await Promise.all([theirs.ok("FLUSHALL"), ours.ok("FLUSHALL")]);
     const differences = await compareStream(pair, steps, mode);
-    // After a difference the keyspaces part for a known reason; comparing them would only repeat it.
+    // Skip the keyspace comparison after a reply has differed: it would only report the same problem again.
     if (differences.length === 0 && withState) differences.push(...(await compareState(pair)));
     return differences.length === 0 ? undefined : await told(report(differences));
   } catch (error) {
@@ -149,14 +159,20 @@ export async function runBoth(
 const CRASH_MS = 500;
 const LAST_BYTES = 2000;
 
-/** What a server printed when it ended, if it did: a crash explains itself there. */
+/**
+ * Returns the exit code and the last output of a server that has exited, to explain a crash. Returns "" if it
+ * is running.
+ */
 async function lastWords({ name, child }: Server): Promise<string> {
   if (!(await endsSoon(child))) return "";
   const { code, output } = await child.exited;
   return `\n${name} ended with ${code}:\n${output.slice(-LAST_BYTES)}`;
 }
 
-/** A process that has just dropped its connections may take a moment to be gone. */
+/**
+ * Returns true if the process exits within `CRASH_MS`. A crashing process closes its connections shortly
+ * before it exits.
+ */
 function endsSoon(child: Server["child"]): Promise<boolean> {
   return within(() => !child.isRunning, CRASH_MS, "it ends").then(
     () => true,

@@ -1,9 +1,10 @@
-// A dialogue of several connections, held with both servers: every byte that arrives on any of them must be the same.
+// Runs a scenario with several connections against redis-server and against slotmesh, and checks that each
+// connection receives the same bytes from both.
 import { expect } from "bun:test";
 import type { Judged } from "./conformance.ts";
 import { Party } from "./party.ts";
 
-/** @param protocols the connections by name, and the RESP version each speaks */
+/** @param protocols the RESP version of each connection, by connection name */
 export async function sameDialogue(
   { theirs, ours }: Judged,
   protocols: Readonly<Record<string, 2 | 3>>,
@@ -22,7 +23,10 @@ export async function sameDialogue(
   expect(heard[1]).toEqual(heard[0]);
 }
 
-/** @param protocols as in `sameDialogue`, given the version that most of the connections speak this time */
+/**
+ * Runs `expectSameDialogue` twice, for RESP2 and for RESP3.
+ * @param protocols returns the RESP version of each connection, given the version under test
+ */
 export async function sameInBoth(
   judged: Judged,
   protocols: (protocol: 2 | 3) => Readonly<Record<string, 2 | 3>>,

@@ -1,5 +1,5 @@
-// Where ours is meant to answer differently from redis-server 7.0.15, each with its reason. Everything not listed
-// here is a fault.
+// Lists the replies in which slotmesh intentionally differs from redis-server 7.0.15, each with its reason.
+// Any other difference in a random stream is a bug.
 import { plain, type Reply } from "../../support/resp.ts";
 import type { Mode, Request } from "./step.ts";
 
@@ -50,7 +50,7 @@ const INTENDED: readonly Intended[] = [
   },
 ];
 
-/** The reason why this difference is meant, if it is. */
+/** Returns the reason if the difference between the two replies is intended, and undefined otherwise. */
 export function intended(request: Request, theirs: Reply, ours: Reply, mode: Mode): string | undefined {
   return INTENDED.find((difference) => difference.matches(request, theirs, ours, mode))?.reason;
 }

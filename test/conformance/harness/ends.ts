@@ -1,5 +1,6 @@
-// Both ends of a slot's move, as a small cluster of one kind of server: masters `a` and `b` with half of the slots
-// each, and their replicas `ra` and `rb` where wanted. The slots that move in tests belong to `a` at first.
+// A small cluster for slot migration tests. Masters `a` (the source) and `b` (the target) own half of the
+// slots each, and optionally have the replicas `ra` and `rb`. The slots that tests migrate initially belong
+// to `a`.
 import { CommandLink } from "../../../src/launch/command-link.ts";
 import { join } from "../../../src/launch/join.ts";
 import type { Scope } from "../../support/cleanup.ts";
@@ -10,7 +11,7 @@ import type { NamedNode } from "./node-text.ts";
 
 export type NodeName = "a" | "b" | "ra" | "rb";
 
-/** Of keys with the hash tag {b}; the slot that most tests move. */
+/** The slot of the hash tag {b}. Most tests migrate this slot. */
 export const SLOT = 3300;
 
 export type Start = (scope: Scope, flags: Flags) => Promise<Server>;
@@ -19,7 +20,7 @@ const JOIN_MS = 40_000;
 const AGREE_MS = 15_000;
 
 export class Ends {
-  /** Of `a` and of `b`, as they were after the reset. */
+  /** The config epochs of `a` and `b` after the last `reset`. */
   #epochs: readonly number[] = [];
 
   private constructor(
@@ -28,7 +29,7 @@ export class Ends {
     private readonly links: ReadonlyMap<NodeName, Client>,
   ) {}
 
-  /** @param starts how to start each node; of two kinds, where the cluster is a mixed one */
+  /** @param starts the function that starts each node; a cluster may mix redis-server and slotmesh */
   static async start(
     scope: Scope,
     starts: Readonly<Partial<Record<NodeName, Start>>>,
@@ -55,7 +56,7 @@ export class Ends {
     }
   }
 
-  /** Two servers that know nothing of each other, outside of cluster mode. */
+  /** Starts two independent standalone servers instead of a cluster. */
   static async alone(scope: Scope, starts: readonly [a: Start, b: Start], flags: Flags = {}): Promise<Ends> {
     const [a, b] = await Promise.all(
       starts.map((start) => start(scope, { "cluster-enabled": "no", ...flags })),
@@ -84,24 +85,25 @@ export class Ends {
     return this.ids.get(name)!;
   }
 
-  /** A connection of the harness's own to a node. */
+  /** Returns the harness's own connection to a node. */
   link(name: NodeName): Client {
     return this.links.get(name)!;
   }
 
-  /** Both are empty. */
+  /** Runs FLUSHALL on both masters. */
   async empty(): Promise<void> {
     for (const name of ["a", "b"] as const) await this.link(name).ok("FLUSHALL");
   }
 
-  /** Nothing is held, no slot is open, and the slots that move are the source's. */
+  /** Restores the initial state: no keys, and `slots` are stable and owned by `a`. */
   async reset(slots: readonly number[] = [SLOT]): Promise<void> {
     const masters = [this.link("a"), this.link("b")] as const;
     for (const slot of slots) {
       await Promise.all(masters.map((master) => master.ok("CLUSTER", "SETSLOT", slot, "STABLE")));
     }
     await Promise.all(masters.map((master) => master.ok("FLUSHALL")));
-    // Who takes slots back while it has not heard of the other's new epoch gives itself none that is greater.
+    // Wait until `a` knows the latest epoch of `b`. Otherwise `a` would not choose a greater epoch when it
+    // takes the slots back.
     await this.#untilSame("epochs", (link) => viewOf(link, { slots: false }));
     const [a, b] = masters;
     for (const slot of slots) await this.#takeBack(slot);
@@ -115,24 +117,32 @@ export class Ends {
     );
   }
 
-  /** Opens a slot at both ends, in the order in which redis-cli does. */
+  /**
+   * Sets a slot to IMPORTING on the target and then to MIGRATING on the source, in the same order as
+   * redis-cli.
+   */
   async open(slot = SLOT): Promise<void> {
     await this.link("b").ok("CLUSTER", "SETSLOT", slot, "IMPORTING", this.id("a"));
     await this.link("a").ok("CLUSTER", "SETSLOT", slot, "MIGRATING", this.id("b"));
   }
 
-  /** Gives the slot to the target, in the order in which redis-cli does. */
+  /**
+   * Assigns the slot to the target, first on the target and then on the source, in the same order as
+   * redis-cli.
+   */
   async close(slot = SLOT): Promise<void> {
     await this.link("b").ok("CLUSTER", "SETSLOT", slot, "NODE", this.id("b"));
     await this.link("a").ok("CLUSTER", "SETSLOT", slot, "NODE", this.id("b"));
   }
 
-  /** Waits until all nodes tell the same of roles, epochs and slots, open ones left aside. */
+  /**
+   * Waits until all nodes agree on roles, epochs and slot owners. Ignores the migrating and importing states.
+   */
   async untilAgreed(): Promise<void> {
     await this.#untilSame("roles, epochs and slots", (link) => viewOf(link, { slots: true }));
   }
 
-  /** Waits until the replicas have all that their masters have written. */
+  /** Waits until each replica has reached its master's replication offset. */
   async untilCaughtUp(): Promise<void> {
     for (const [replica, master] of [
       ["ra", "a"],
@@ -149,7 +159,10 @@ export class Ends {
     }
   }
 
-  /** Epochs as they stand to those the scene began with. How many were used up before is each cluster's own. */
+  /**
+   * Rewrites the epochs in `text` relative to the epochs after the last `reset`, because the absolute values
+   * differ between clusters.
+   */
   relativeEpochs(text: string): string {
     const [a, b] = this.#epochs;
     const name = (epoch: number): string => {
@@ -164,7 +177,7 @@ export class Ends {
       );
   }
 
-  /** The nodes by name, as what they tell is compared. */
+  /** The name, node ID and port of each node, for normalizing replies before they are compared. */
   get named(): readonly (readonly [NodeName, NamedNode])[] {
     return Array.from(this.servers, ([name, { port }]) => [name, { id: this.ids.get(name), port }] as const);
   }
@@ -181,8 +194,8 @@ export class Ends {
   }
 
   /**
-   * An import that is closed leaves `a` with the greatest epoch and is announced at once, so that its claim holds at
-   * nodes that believe something else.
+   * Returns a slot to `a` by starting and finishing an import. Finishing an import gives `a` the greatest
+   * config epoch and is broadcast immediately, so the claim wins on nodes that have recorded another owner.
    */
   async #takeBack(slot: number): Promise<void> {
     await this.link("a").pipeline([
@@ -195,7 +208,7 @@ export class Ends {
   }
 }
 
-/** Node by node: what CLUSTER NODES tells, without what only one node knows. */
+/** Returns CLUSTER NODES, sorted, without the fields that depend on the node that replies. */
 async function viewOf(link: Client, { slots: withSlots }: { readonly slots: boolean }): Promise<string> {
   const lines = (await link.text("CLUSTER", "NODES")).trimEnd().split("\n");
   return lines
@@ -208,7 +221,7 @@ async function viewOf(link: Client, { slots: withSlots }: { readonly slots: bool
     .join("\n");
 }
 
-/** A cluster of redis-servers, and one of the servers under judgement. */
+/** Starts two clusters with the same layout: one of redis-server nodes, and one of the server under test. */
 export async function startBothEnds(
   scope: Scope,
   options: { readonly replicas?: boolean; readonly flags?: Flags } = {},

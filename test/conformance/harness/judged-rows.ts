@@ -1,5 +1,5 @@
-// The rows that the judge, redis-server 7.0.15, has too. Later ones it does not know: command.test.ts holds them to what
-// Redis says of them since.
+// Splits the command table into the commands that the reference server, redis-server 7.0.15, also has, and
+// the newer commands. command.test.ts checks the newer commands against fixed descriptions.
 import { commandTable } from "../../../src/commands/families.ts";
 import type { Row } from "../../../src/commands/table.ts";
 

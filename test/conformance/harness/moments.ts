@@ -1,12 +1,12 @@
-// Replies that say when something happened, or how long ago: by the clock of either server.
+// Comparators for replies that contain timestamps or idle times, which depend on each server's clock.
 import { plain, type Plain, type Reply, type Value } from "../../support/resp.ts";
 import { sameBytes } from "./compare.ts";
 import type { Compare } from "./step.ts";
 
-/** Unix milliseconds within some decades of now. */
+/** Returns true if `value` looks like a Unix time in milliseconds (between the years 2014 and 2065). */
 const isMoment = (value: number): boolean => value > 1.4e12 && value < 3e12;
 
-/** A reply without moments; what follows one of the fields named is one, too. */
+/** Returns the reply with a placeholder for each timestamp and for the value of each named field. */
 export function withoutMoments(value: Value, ...fields: readonly string[]): Plain {
   const blot = (at: Plain, before: Plain | undefined): Plain => {
     if (typeof before === "string" && fields.includes(before)) return "a moment";
@@ -24,11 +24,11 @@ const compared =
     return a === b ? undefined : `beside moments it is\n    theirs ${a}\n    ours   ${b}`;
   };
 
-/** The same but for moments, and what follows one of the fields named. */
+/** Returns a comparator that ignores timestamps and the values of the named fields. */
 export const exceptMoments = (...fields: readonly string[]): Compare =>
   compared(({ value }) => withoutMoments(value, ...fields));
 
-/** As XPENDING lists what is pending: the third of four says for how long. */
+/** Compares extended XPENDING replies, ignoring the idle time (the third of each entry's four fields). */
 export const exceptIdle: Compare = compared(({ value }) => {
   const all = plain(value);
   if (!Array.isArray(all)) return all;

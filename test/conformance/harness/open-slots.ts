@@ -1,5 +1,6 @@
-// Declares tests of what clients see while a slot is open: the same script with a cluster of redis-servers and with one
-// of ours, in both protocols. What is said and heard must be the same, line by line.
+// Declares tests of what clients see while a slot is open (migrating or importing). Each scenario runs
+// against a redis-server cluster and a slotmesh cluster, with RESP2 and RESP3. The two transcripts of
+// requests and replies must be equal.
 import { beforeAll, expect, test } from "bun:test";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Flags } from "../../support/servers.ts";
@@ -12,11 +13,13 @@ export interface OpenSlotOptions {
   readonly replicas?: boolean;
   readonly protocols?: readonly (2 | 3)[];
   readonly flags?: Flags;
-  /** Slots that scenes move. */
+  /** The slots that the scenarios migrate. Default: slot 3300. */
   readonly slots?: readonly number[];
 }
 
-/** Lines of a script: slot 3300 is opened at both ends, and closed again, the target's now. */
+/**
+ * Script fragments. `OPEN` starts migrating slot 3300 from `a` to `b`, and `CLOSE` assigns the slot to `b`.
+ */
 export const OPEN = `
   b- cluster setslot 3300 importing $A
   a- cluster setslot 3300 migrating $B`;
@@ -24,7 +27,10 @@ export const CLOSE = `
   b- cluster setslot 3300 node $B
   a- cluster setslot 3300 node $B`;
 
-/** Where ours is meant to differ from redis-server 7.0.15: what is found is left out on both sides. */
+/**
+ * An intended difference from redis-server 7.0.15. Text that matches the pattern is removed from both
+ * transcripts.
+ */
 export interface IntendedHere {
   readonly reason: string;
   readonly leftOut: RegExp;
@@ -32,7 +38,7 @@ export interface IntendedHere {
 
 const SCENE_MS = 60_000;
 
-/** A pair of clusters for a file, and how to play scenes with it. */
+/** Starts both clusters once per test file. Returns a function that declares a test for a scenario. */
 export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
   let ends: Awaited<ReturnType<typeof startBothEnds>> | undefined;
   beforeAll(async () => {

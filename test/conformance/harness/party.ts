@@ -1,4 +1,5 @@
-// Several connections to one server, and every byte that arrives on each of them: for what is told without being asked.
+// A group of connections to one server that records every byte each connection receives. Used to test output
+// that arrives asynchronously: replies to blocking commands, Pub/Sub messages and invalidations.
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
@@ -7,7 +8,7 @@ import { sendWaiting } from "./waiting.ts";
 
 export type Words = readonly string[];
 
-/** Connections to one server, by name; `$name` in a request stands for the id of that connection. */
+/** Named connections to one server. In a request, `$name` is replaced by the client ID of that connection. */
 export class Party {
   readonly #ids = new Map<string, string>();
   readonly #from = new Map<string, number>();
@@ -20,7 +21,10 @@ export class Party {
     private readonly clients: Map<string, Client>,
   ) {}
 
-  /** @param protocols by name: the RESP version each speaks */
+  /**
+   * Opens the connections and runs FLUSHALL.
+   * @param protocols the RESP version of each connection, by connection name
+   */
   static async of(server: Server, protocols: Readonly<Record<string, 2 | 3>>): Promise<Party> {
     const party = new Party(server, new Map());
     for (const [name, protocol] of Object.entries(protocols)) await party.join(name, protocol);
@@ -36,7 +40,10 @@ export class Party {
     this.clients.set(name, client);
   }
 
-  /** Sends requests in one write and waits until all have been answered, or the server has closed the connection. */
+  /**
+   * Sends requests in one write, followed by a marker PING. Waits for the marker's reply or for the
+   * connection to close.
+   */
   async say(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
     const end = `the end ${++this.#said}`;
@@ -47,14 +54,17 @@ export class Party {
     await eventually(isOver, 5000, "the last reply");
   }
 
-  /** Sends requests in one write and waits for a reply to each: within MULTI, where an ECHO would be queued. */
+  /**
+   * Sends requests in one write and waits for one reply to each. Use it inside MULTI, where the marker PING
+   * of `send` would be queued.
+   */
   async ask(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
     client.discardReplies();
     await client.pipeline(this.#named(requests));
   }
 
-  /** Sends requests, the first of which waits, and returns when the server has it waiting. */
+  /** Sends requests, the first of which blocks, and returns once the server reports the client as blocked. */
   async wait(name: string, ...requests: readonly Words[]): Promise<void> {
     const witness = await this.server.connect();
     const listed = (): Promise<string> => witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!);
@@ -62,7 +72,10 @@ export class Party {
     witness.close();
   }
 
-  /** Sends the first bytes of a request, and the others once the server has those and `meanwhile` is over. */
+  /**
+   * Sends the first `length` bytes of a request, waits until the server has read them, runs `meanwhile`, and
+   * then sends the rest.
+   */
   async halfway(name: string, request: Words, length: number, meanwhile: () => Promise<void>): Promise<void> {
     const bytes = encodeRequest(request);
     const client = this.#client(name);
@@ -76,17 +89,17 @@ export class Party {
     client.write(bytes.subarray(length));
   }
 
-  /** Waits until nobody waits any more, or just these many. */
+  /** Waits until exactly `left` clients are blocked. */
   settled(left = 0): Promise<void> {
     return this.#until(`blocked_clients:${left}`);
   }
 
-  /** Waits until what was deleted has been given back. */
+  /** Waits until lazy freeing has released all deleted values. */
   freed(): Promise<void> {
     return this.#until("lazyfree_pending_objects:0");
   }
 
-  /** Subscribes, and waits until that is confirmed. */
+  /** Sends a subscribe or unsubscribe request and waits for the confirmation. */
   async subscribe(name: string, request: Words): Promise<void> {
     const client = this.#client(name);
     const before = client.received.length;
@@ -94,12 +107,12 @@ export class Party {
     await eventually(() => client.received.includes("subscribe", before), 5000, "the subscription");
   }
 
-  /** Waits until the server has closed a connection. */
+  /** Waits until the server has closed the named connection. */
   async closed(name: string): Promise<void> {
     await this.#client(name).untilClosed();
   }
 
-  /** Notes lines of INFO among what was heard, but for what `blot` finds in them. */
+  /** Adds the INFO lines that start with `prefix` to the transcript, without the text that `mask` matches. */
   async count(prefix: string, blot?: RegExp): Promise<void> {
     const witness = await this.server.connect();
     const lines = (await witness.text("INFO", "everything")).split("\r\n");
@@ -108,7 +121,10 @@ export class Party {
     witness.close();
   }
 
-  /** Notes what a pattern's groups find in a reply, in place of the reply. */
+  /**
+   * Sends a request on a separate connection, and adds the pattern's capture groups in the reply to the
+   * transcript.
+   */
   async note(request: Words, pattern: RegExp): Promise<void> {
     const witness = await this.server.connect();
     const text = await witness.text(...this.#named([request])[0]!);
@@ -116,7 +132,7 @@ export class Party {
     witness.close();
   }
 
-  /** Lets time pass until whatever was given so long to live is past it, without a look at any key. */
+  /** Waits until a TTL of `lifeMs` has elapsed on the server's clock, without accessing any key. */
   async outlasts(lifeMs: number): Promise<void> {
     const witness = await this.server.connect();
     const nowMs = async (): Promise<number> => {
@@ -128,14 +144,16 @@ export class Party {
     witness.close();
   }
 
-  /** Waits until the database holds so many keys. */
+  /** Waits until DBSIZE returns `count`. */
   async holds(count: number): Promise<void> {
     const witness = await this.server.connect();
     await eventually(async () => (await witness.ask("DBSIZE")) === count, 5000, `${count} keys are left`);
     witness.close();
   }
 
-  /** Of all that is heard, what the pattern finds is replaced: it holds a time, or a port. */
+  /**
+   * Replaces the matches of `pattern` in the transcript. Use it for variable text such as times and ports.
+   */
   blot(pattern: RegExp, by: string): void {
     this.#blots.push([pattern, by]);
   }
@@ -153,7 +171,10 @@ export class Party {
     for (const client of this.clients.values()) client.close();
   }
 
-  /** All that came to each connection, ids by name; closes them. */
+  /**
+   * Closes the connections and returns everything that each has received, with client IDs replaced by
+   * connection names.
+   */
   async heard(): Promise<Readonly<Record<string, readonly string[]>>> {
     const told: Record<string, readonly string[]> = { counts: this.#counts };
     for (const [name, client] of this.clients) {
@@ -166,7 +187,7 @@ export class Party {
         );
         text = text.replaceAll(`redir=${id} `, `redir=<${other}> `);
       }
-      // Of CLIENT INFO, what tracking shows in it.
+      // Reduce CLIENT INFO to the fields that tracking affects.
       const line = /[$=]\d+\\r\\n(?:txt:)?id=\d+ .*?( flags=\S+) .*?( redir=\S+) resp=\d\\n/g;
       text = text.replace(line, "$1$2");
       for (const [pattern, by] of this.#blots) text = text.replace(pattern, by);
@@ -176,7 +197,7 @@ export class Party {
     return told;
   }
 
-  /** Waits until INFO has this line. */
+  /** Waits until INFO contains `line`. */
   async #until(line: string): Promise<void> {
     const witness = await this.server.connect();
     const isSo = async (): Promise<boolean> =>
@@ -185,7 +206,7 @@ export class Party {
     witness.close();
   }
 
-  /** The requests with ids in place of names. */
+  /** Returns the requests with each `$name` replaced by that connection's client ID. */
   #named(requests: readonly Words[]): Words[] {
     return requests.map((request) =>
       request.map((word) => (word.startsWith("$") ? (this.#ids.get(word.slice(1)) ?? word) : word)),

@@ -1,6 +1,9 @@
-// A random stream that found a difference, cut down to the steps that matter and kept as a file: `SLOTMESH_STREAM=<name>`
-// runs it again, however often. What a file holds is the seed and which steps are kept, so it is good as long as the
-// generator draws what it drew; the requests beside them are for whoever reads it.
+// Shrinks a failed random stream to the steps that cause the failure, and saves it to a file.
+// `SLOTMESH_STREAM=<name>` replays it.
+//
+// The file stores the seed and the indexes of the remaining steps, so it is valid only as long as the
+// generator produces the same steps. It also lists the requests as text, for readers and to detect a changed
+// generator.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { printRequest } from "../../support/resp.ts";
@@ -10,16 +13,19 @@ import { isProbe, type Step } from "./step.ts";
 const FOLDER = join(ROOT, ".failed");
 
 export interface SavedStream {
-  /** Of the test, as `sorting, alone, RESP2`. */
+  /** The test title, such as `sorting, alone, RESP2`. */
   readonly test: string;
   readonly seed: number;
-  /** How many steps were drawn, and which of them are kept. */
+  /**
+   * The number of steps that were generated. `kept` lists the indexes of the steps that remain after
+   * shrinking.
+   */
   readonly drawn: number;
   readonly kept: readonly number[];
   readonly requests: readonly string[];
 }
 
-/** @returns the name it can be run again by */
+/** Writes the stream to a file. Returns the name to pass in SLOTMESH_STREAM. */
 export function saveStream(
   test: string,
   seed: number,
@@ -34,7 +40,7 @@ export function saveStream(
   return name;
 }
 
-/** The stream SLOTMESH_STREAM names; undefined = none is named. */
+/** Loads the stream that SLOTMESH_STREAM names. Returns undefined if the variable is not set. */
 export function chosenStream(): SavedStream | undefined {
   const name = process.env["SLOTMESH_STREAM"];
   if (name === undefined) return undefined;
@@ -43,7 +49,10 @@ export function chosenStream(): SavedStream | undefined {
   return JSON.parse(readFileSync(path, "utf8")) as SavedStream;
 }
 
-/** The steps a saved stream keeps of those drawn. Throws when the generator draws others by now. */
+/**
+ * Selects a saved stream's steps from the regenerated `steps`. Throws if the generator now produces different
+ * steps.
+ */
 export function keptSteps({ kept, requests }: SavedStream, steps: readonly Step[]): readonly Step[] {
   return kept.map((index, i) => {
     const step = steps[index];
@@ -56,9 +65,10 @@ export function keptSteps({ kept, requests }: SavedStream, steps: readonly Step[
 const textOf = (step: Step): string => (isProbe(step) ? step.name : printRequest(step.args));
 
 /**
- * Leaves out whatever a failure does not need, in ever smaller pieces.
- * @param fails whether these steps, by index, still fail
- * @param mayGoOn asked before each try
+ * Removes the steps that a failure does not need, in chunks of decreasing size. Returns the indexes of the
+ * remaining steps.
+ * @param fails returns true if the steps with these indexes still fail
+ * @param canContinue called before each attempt; false stops the search
  */
 export async function shortened(
   count: number,
@@ -67,7 +77,7 @@ export async function shortened(
 ): Promise<readonly number[]> {
   let kept: readonly number[] = Array.from({ length: count }, (_, i) => i);
   for (let size = Math.ceil(count / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    // From the end, where most is behind the fault.
+    // Start at the end, because the steps after the failing one can all be removed.
     for (let from = kept.length - size; from > -size && mayGoOn(); from -= size) {
       const fewer = [...kept.slice(0, Math.max(from, 0)), ...kept.slice(from + size)];
       if (await fails(fewer)) kept = fewer;

@@ -1,17 +1,21 @@
-// Sizes at which something is kept in another form, and text and integers of such sizes.
+// Size thresholds at which an encoding or an allocation changes, and generators of strings and integers
+// around those thresholds.
 import type { Random } from "../../support/random.ts";
 
-/** Each threshold with what is just below and just above it. */
+/** Returns each threshold together with the values one below and one above it. */
 export function around(...thresholds: readonly number[]): number[] {
   return thresholds.flatMap((threshold) => [threshold - 1, threshold, threshold + 1]);
 }
 
-/** Lengths at which redis-server or the engine writes a length, keeps a text or takes a block in another way. */
+/**
+ * String lengths at which redis-server or the engine changes a length prefix, a string encoding or an
+ * allocation size class.
+ */
 export const TEXT_LENGTHS: readonly number[] = [
   0, ...around(1, 8, 12, 16, 20, 32, 44, 64, 128, 192, 256, 384, 512, 1024, 2048, 4096, 8192, 16384, 32768, 65536),
 ]; // prettier-ignore
 
-/** Small lengths often, each threshold now and then. */
+/** Returns a random length: usually a small one, sometimes a threshold. */
 export function lengthOf(random: Random, most = 1100): number {
   return random.weighted([
     [4, () => random.between(1, 24)],
@@ -20,7 +24,10 @@ export function lengthOf(random: Random, most = 1100): number {
   ]);
 }
 
-/** Text of so many bytes that is no number; seldom the same twice, so that places can be told apart. */
+/**
+ * Returns a non-numeric string of `size` bytes. A random prefix makes most results distinct, so that
+ * misplaced elements are noticed.
+ */
 export function textOf(random: Random, size: number): string {
   const mark = `t${random.below(46656).toString(36)}.`;
   if (size <= mark.length) return "tuvwx".slice(0, size);
@@ -28,7 +35,7 @@ export function textOf(random: Random, size: number): string {
   return random.chance(0.5) ? mark + "x".repeat(rest) : mark + letters(random, rest);
 }
 
-/** Nothing that LZF could shorten. */
+/** Returns random text that LZF cannot compress. */
 function letters(random: Random, size: number): string {
   return random.bytes(Math.ceil((size * 3) / 4)).toString("base64").slice(0, size).replaceAll(/[+/=]/g, "-"); // prettier-ignore
 }
@@ -37,7 +44,7 @@ const POWERS = [0, 3, 6, 7, 8, 12, 13, 15, 16, 23, 24, 31, 32, 48, 62, 63, 64].m
   (bit) => 2n ** BigInt(bit),
 );
 
-/** Integers at the ends of all widths they are kept in, some beyond the last. */
+/** Integers at the limits of every integer encoding, including some beyond 64 bits. */
 export const INTEGERS: readonly string[] = [
   ...POWERS.flatMap((power) => [power - 1n, power, power + 1n, 1n - power, -power, -power - 1n]),
   9999n,
@@ -47,23 +54,26 @@ export const INTEGERS: readonly string[] = [
 export const integer = (random: Random): string =>
   random.chance(0.4) ? random.pick(INTEGERS) : String(random.between(-200, 200));
 
-/** Bytes that a text of so many bytes takes in a listpack. */
+/** Returns the size of the listpack entry for a string of `size` bytes. */
 export function listpackBytes(size: number): number {
   const entry = size + (size < 64 ? 1 : size < 4096 ? 2 : 5);
   return entry + (entry < 128 ? 1 : entry < 16384 ? 2 : entry < 2097152 ? 3 : 4);
 }
 
-/** The longest text that takes no more than so many bytes in a listpack. */
+/** Returns the length of the longest string whose listpack entry fits in `bytes`. */
 export function textWithin(bytes: number): number {
   let size = Math.max(0, bytes - 2);
   while (size > 0 && listpackBytes(size) > bytes) size--;
   return size;
 }
 
-/** What a listpack has around its elements. */
+/** Bytes of a listpack's header and terminator. */
 export const LISTPACK_EMPTY = 7;
 
-/** Keys of the lengths that an entry's two forms have between them, mostly short ones. */
+/**
+ * Pads `name` to a random length. Most keys stay short; some are around the lengths at which the layout of a
+ * key's entry changes.
+ */
 export function keyName(random: Random, name: string): string {
   const size = random.weighted([
     [8, () => 1],

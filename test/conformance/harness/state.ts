@@ -1,10 +1,14 @@
-// Compares all that two servers hold: which keys, of what type and encoding, with what bytes and how long to live.
+// Compares the whole keyspace of two servers: the keys, and the type, encoding, content and expiry time of
+// each key.
 import type { Client } from "../../support/client.ts";
 import { plain, printable, type Value } from "../../support/resp.ts";
 import { withoutMoments } from "./moments.ts";
 import type { Difference, Pair } from "./stream.ts";
 
-/** Both servers set relative expiries by their own clocks, some time apart. */
+/**
+ * The two servers execute a command with a relative TTL at slightly different times, so expiry times may
+ * differ by this much.
+ */
 const EXPIRY_TOLERANCE_MS = 30_000;
 
 interface Held {
@@ -28,7 +32,7 @@ export async function compareState(pair: Pair): Promise<Difference[]> {
   return differences;
 }
 
-/** All keys, but for those that have expired and are not deleted yet. */
+/** Returns all keys, except expired keys that have not been deleted yet. */
 export async function keysOf(client: Client): Promise<Buffer[]> {
   const { value } = await client.reply("KEYS", "*");
   if (value.kind !== "array") throw new Error(`KEYS *: ${JSON.stringify(plain(value))}`);
@@ -56,7 +60,10 @@ async function stateOf(client: Client): Promise<Map<string, Held>> {
   return state;
 }
 
-/** Strings as DUMP writes them; collections by their elements, those without an order sorted. */
+/**
+ * Returns a comparable form of a value: the DUMP payload of a string, or the elements of a collection (sorted
+ * if the type is unordered).
+ */
 async function contentOf(client: Client, type: string, key: Buffer): Promise<string> {
   switch (type) {
     case "list":
@@ -80,7 +87,7 @@ async function contentOf(client: Client, type: string, key: Buffer): Promise<str
   }
 }
 
-/** The leaves of a reply, one after the other. */
+/** Flattens a reply to the list of its leaf values. */
 function elements({ value }: { readonly value: Value }): string[] {
   switch (value.kind) {
     case "array":

@@ -1,20 +1,21 @@
-// What a stream is made of: requests whose replies are compared, and probes, small dialogues compared by what they find.
+// The steps of a random test stream. A step is either a request, whose replies are compared, or a probe: a
+// function that sends several requests and summarizes the replies as text, which is then compared.
 import type { Client } from "../../support/client.ts";
 import type { Argument, Reply } from "../../support/resp.ts";
 import type { Random } from "../../support/random.ts";
 
-/** Why two replies do not count as the same; undefined = they do. */
+/** Returns a description of how two replies differ, or undefined if they are equivalent. */
 export type Compare = (theirs: Reply, ours: Reply) => string | undefined;
 
 export interface Request {
   readonly args: readonly Argument[];
-  /** Byte for byte when absent. */
+  /** Default: compare byte by byte. */
   readonly compare?: Compare;
 }
 
 export interface Probe {
   readonly name: string;
-  /** Talks to one server; both must end with the same text. */
+  /** Runs the probe against one server. The result must be the same for both servers. */
   readonly find: (client: Client) => Promise<string>;
 }
 
@@ -22,7 +23,10 @@ export type Step = Request | Probe;
 
 export type Mode = "alone" | "cluster";
 
-/** Draws steps. Everything follows from the generator and the mode, nothing from the servers' replies. */
+/**
+ * Generates the next step. The result depends only on the random number generator and the mode, never on a
+ * server's replies.
+ */
 export type Generator = (random: Random, mode: Mode) => Step;
 
 export function isProbe(step: Step): step is Probe {

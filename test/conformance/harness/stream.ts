@@ -1,4 +1,5 @@
-// Sends one stream of steps to the judge and to the subject and collects where they part.
+// Sends one stream of steps to redis-server (`theirs`) and to the server under test (`ours`), and collects
+// the differences.
 import { Client } from "../../support/client.ts";
 import { type Argument, encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
 import { sameBytes } from "./compare.ts";
@@ -7,7 +8,7 @@ import { isProbe, type Mode, type Probe, type Request, type Step } from "./step.
 
 export interface Difference {
   readonly index: number;
-  /** The command's name, or the probe's. */
+  /** The name of the command or probe. */
   readonly name: string;
   readonly text: string;
 }
@@ -17,9 +18,9 @@ export interface Pair {
   readonly ours: Client;
 }
 
-/** Requests sent together; replies then also prove that pipelines keep their order. */
+/** Number of requests per pipeline. Pipelining also checks that replies keep their order. */
 const BATCH = 40;
-/** Differences after which going on teaches nothing. */
+/** The stream stops after this many differences. */
 const ENOUGH = 25;
 
 export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mode): Promise<Difference[]> {
@@ -43,7 +44,7 @@ export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mo
       if (difference !== undefined) {
         const text = `${describe(request, theirs[i], ours[i], difference)}${history(recent, request)}`;
         differences.push({ index: at + i, name: String(request.args[0]).toUpperCase(), text });
-        // Once a connection is gone, nothing that follows is answered.
+        // The connection has closed, so the remaining requests have no replies to compare.
         if (theirs[i] === undefined || ours[i] === undefined) break;
       }
       recent.push(request);
@@ -64,7 +65,7 @@ function takeBatch(steps: readonly Step[], from: number): Request[] {
   return batch;
 }
 
-/** Replies until the connection fails, which leaves the list short. */
+/** Sends a pipeline and returns its replies. Returns fewer replies than requests if the connection closes. */
 async function sendBatch(who: string, client: Client, batch: readonly Request[]): Promise<Reply[]> {
   const replies: Reply[] = [];
   try {
@@ -103,7 +104,10 @@ function describe(request: Request, theirs: Reply | undefined, ours: Reply | und
   return `${printRequest(request.args)}: ${why}\n    theirs ${show(theirs)}\n    ours   ${show(ours)}`;
 }
 
-/** The last requests that named the same first key, which is mostly where a difference was sown. */
+/**
+ * Lists the last five requests that mention this request's first argument (usually its key). One of them is
+ * often the real cause.
+ */
 function history(recent: readonly Request[], request: Request): string {
   const first = request.args[1];
   if (first === undefined) return "";
@@ -115,7 +119,10 @@ function isSame(a: Argument, b: Argument): boolean {
   return Buffer.from(String(a)).equals(Buffer.from(String(b)));
 }
 
-/** The report of a failed stream: counts by name, then the first differences in full. */
+/**
+ * Formats the report of a failed stream: the number of differences per command, then the first differences in
+ * full.
+ */
 export function report(differences: readonly Difference[]): string {
   const counts = new Map<string, number>();
   for (const { name } of differences) counts.set(name, (counts.get(name) ?? 0) + 1);

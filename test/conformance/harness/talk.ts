@@ -1,15 +1,17 @@
-// A script held with the nodes of a small cluster: who says what to which node, and all that comes back, as text that
-// can be compared with what another cluster told. A script is lines:
+// Runs a script of requests against the nodes of a small cluster, and records a normalized transcript that
+// can be compared with the transcript of another cluster. Each script line starts with a connection name and
+// an operator:
 //
-//   a: set {b}1 x | get {b}1     on the connection `a`, to the node `a`, each request after the reply to the one before
-//   a2: ping                     on another connection to the same node
-//   a+ asking | get {b}1         in one write
-//   a! blpop {b}l 0              not answered now: the script goes on once the node has the client waiting
-//   a? 2                         so many more replies or messages that come by themselves (one where no number stands)
-//   a- reset                     said and answered, but not noted
+//   a: set {b}1 x | get {b}1     sends the requests one at a time, on connection `a` to node `a`
+//   a2: ping                     uses a second connection to the same node
+//   a+ asking | get {b}1         sends the requests in one write
+//   a! blpop {b}l 0              sends a blocking request, and continues once the client is blocked
+//   a? 2                         reads this many further replies or messages (default: 1)
+//   a- reset                     sends the request, but does not record the reply
 //
-// Words are parted by blanks; '' is the empty word; $A, $B, $RA, $RB are the ids of the nodes, $AP and so on their
-// ports, $self the id of the connection, and other names are values that `set` gave.
+// Arguments are separated by spaces, and '' is the empty string. $A, $B, $RA and $RB are the node IDs, $AP,
+// $BP and so on are the nodes' ports, and $self is the connection's client ID. Any other $name is a value
+// defined with `set`.
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest, type Reply } from "../../support/resp.ts";
@@ -35,7 +37,7 @@ export class Talk {
     private readonly protocol: 2 | 3,
   ) {}
 
-  /** `$name` in a script stands for this from now on. */
+  /** Defines the value of `$name` for the script lines that follow. */
   set(name: string, value: Argument): void {
     this.#values.set(name, value);
   }
@@ -51,12 +53,12 @@ export class Talk {
     this.heard.push(text);
   }
 
-  /** The connection of that name, made if it is new. */
+  /** Returns the named connection, and opens it on first use. */
   async client(name: string): Promise<Client> {
     return (await this.#speaker(name)).client;
   }
 
-  /** Waits until a node has so many clients waiting. */
+  /** Waits until a node has `count` blocked clients. */
   async waiting(node: NodeName, count: number): Promise<void> {
     const line = `\nblocked_clients:${count}\r`;
     const isSo = async (): Promise<boolean> =>
@@ -64,7 +66,10 @@ export class Talk {
     await eventually(isSo, 10_000, `${count} clients wait at ${node}`);
   }
 
-  /** What came by itself to any connection and no line of the script took; closes them. */
+  /**
+   * Records any replies and messages that the script has not read, closes the connections, and returns the
+   * transcript.
+   */
   async end(): Promise<readonly string[]> {
     for (const [name, { client }] of this.#speakers) {
       if (!client.isClosed) await this.#flush(name, client);
@@ -157,12 +162,12 @@ export class Talk {
   }
 }
 
-/** Entries come in no order. */
+/** Returns true for CLUSTER SLOTS and CLUSTER SHARDS, whose entries have no defined order. */
 function isListing(request: readonly Argument[]): boolean {
   return /^cluster (slots|shards)$/i.test(request.join(" "));
 }
 
-/** What SUBSCRIBE and its kin answer with comes as a push. */
+/** Returns true if a push message is the reply to a subscribe or unsubscribe command. */
 function isConfirmation({ raw }: Reply): boolean {
   return /^>3\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/.test(raw.toString("latin1"));
 }

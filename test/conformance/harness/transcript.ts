@@ -1,8 +1,9 @@
-// Sends raw bytes, RESP or not, and writes down all that comes back and whether the connection was closed.
+// Sends raw bytes, which need not be valid RESP, and records the server's response and whether it closed the
+// connection.
 import { Client } from "../../support/client.ts";
 import { printable } from "../../support/resp.ts";
 
-/** Whatever answers on a port. */
+/** Any server that listens on a port. */
 export interface Listening {
   readonly port: number;
 }
@@ -12,22 +13,23 @@ export interface Transcript {
   readonly closed: boolean;
 }
 
-/** How long a server that neither closes nor answers is waited for. */
+/** Timeout for a server that neither replies nor closes the connection. */
 const SILENCE_MS = 10_000;
 
 export interface TranscribeOptions {
   /**
-   * True when the input ends amid a request, so that an echo would become part of it: the client then ends its
-   * half, and whatever arrives until the server closes counts.
+   * True if the input ends in the middle of a request, so that the final ECHO would become part of that
+   * request. The client then half-closes the connection instead, and records everything until the server
+   * closes it.
    */
   readonly openEnded?: boolean;
-  /** Requests sent between the input and the echo, where the echo would otherwise be refused. */
+  /** Requests to send between the input and the final ECHO, if the server would otherwise reject the ECHO. */
   readonly beforeEcho?: string;
 }
 
 /**
- * The server's whole answer to `bytes`, which are followed by an ECHO of a word nobody else uses.
- * When the echo comes back the connection has outlived the input; when the end comes first, it has not.
+ * Returns the server's whole response to `bytes`. The input is followed by an ECHO of a unique marker: if the
+ * marker comes back, the connection has survived the input.
  */
 export async function transcribe(
   server: Listening,
@@ -42,7 +44,8 @@ export async function transcribe(
       return { bytes: await client.untilClosed(SILENCE_MS), closed: true };
     }
     const word = `end-${Math.random().toString(36).slice(2)}`;
-    // In one write: what came after the server had closed would take its last words back.
+    // Use a single write. Data that arrives after the server has closed the socket causes a reset, which can
+    // discard the last reply.
     const end = `${options.beforeEcho ?? ""}*2\r\n$4\r\nECHO\r\n$${word.length}\r\n${word}\r\n`;
     client.write(Buffer.concat([bytes, Buffer.from(end)]));
     const echo = Buffer.from(`$${word.length}\r\n${word}\r\n`);

@@ -1,4 +1,5 @@
-// Arguments worth trying: few keys, so that commands meet each other's leavings, and values at the edges.
+// Generators of random command arguments. They use few keys, so that commands operate on each other's
+// results, and many boundary values.
 import type { Argument } from "../../support/resp.ts";
 import type { Random } from "../../support/random.ts";
 import { around, INTEGERS, lengthOf, textOf } from "./sizes.ts";
@@ -6,10 +7,13 @@ import type { Mode } from "./step.ts";
 
 const BINARY_KEY = Buffer.from([0, 255, 13, 10, 0x7b, 0x7d]);
 const LONG_KEY = `long:${"k".repeat(5000)}`;
-/** Hash tags and their absence: an empty tag is none, an unclosed one is none, the first closing brace counts. */
+/**
+ * Hash tags and their edge cases: an empty or unclosed tag is not a tag, and a tag ends at the first closing
+ * brace.
+ */
 const TAGS = ["{a}", "{b}", "{user:1000}", "{}", "{", "}{", "{{c}}", "{c}{d}"] as const;
 
-/** One of some dozens of keys, most of them met often. */
+/** Returns a random key, usually one of a few dozen that recur often. */
 export function key(random: Random): Argument {
   return random.weighted<Argument>([
     [60, () => `key:${random.below(12)}`],
@@ -24,14 +28,17 @@ export function key(random: Random): Argument {
   ]);
 }
 
-/** Keys that share a slot where that is needed, except now and then. */
+/**
+ * Returns keys for a multi-key command. They share a slot in 95% of calls in cluster mode, and in half of the
+ * calls otherwise.
+ */
 export function keys(random: Random, count: number, mode: Mode): Argument[] {
   const tag = random.pick(["{a}", "{b}"]);
   const scattered = mode === "alone" ? random.chance(0.5) : random.chance(0.05);
   return Array.from({ length: count }, () => (scattered ? key(random) : `${tag}${random.below(4)}`));
 }
 
-/** Integers at the limits of 8, 32 and 64 bits, and text that only looks like one. */
+/** Integers at the limits of 8, 16, 32 and 64 bits, and strings that only look like integers. */
 const INTEGER_EDGES = [
   "0", "-0", "+0", "+1", "-1", "00", "01", " 1", "1 ", "", "-", "+", "1.0", "1e3", "0x10", "abc", "1_000",
   "127", "128", "255", "256", "32767", "65535", "65536",
@@ -65,7 +72,10 @@ export function float(random: Random): string {
   ]);
 }
 
-/** A value to store: short text, numbers in every spelling, binary, empty, some kilobytes. */
+/**
+ * Returns a random value: a short string, a number in various notations, binary data, an empty string, or
+ * many kilobytes of data.
+ */
 export function value(random: Random): Argument {
   return random.weighted<Argument>([
     [5, () => `value:${random.below(1000)}`],
@@ -81,13 +91,19 @@ export function value(random: Random): Argument {
   ]);
 }
 
-/** Arguments that fit nowhere. None is a small positive number: as an expiry it would fall due within the stream. */
+/**
+ * Arguments that are wrong in most positions. None is a small positive number, which as a TTL would expire a
+ * key during the stream.
+ */
 const MISFITS: readonly Argument[] = [
   "", "0", "-1", "-0", "1e3", "9223372036854775807", "-9223372036854775808", "9223372036854775808", "nosuchoption",
   "NX", "xx", "GET", "KEEPTTL", "*", Buffer.of(0), Buffer.of(255, 13, 10),
 ]; // prettier-ignore
 
-/** The request as drawn, or misspelt: mixed case, an argument too many, too few, twice or out of place. */
+/**
+ * Returns the request, occasionally altered: the command name in mixed case, or arguments removed, added,
+ * replaced or repeated.
+ */
 export function mangle(random: Random, args: readonly Argument[]): Argument[] {
   const mangled = [...args];
   if (random.chance(0.2)) mangled[0] = mixCase(random, String(mangled[0]));
@@ -110,7 +126,7 @@ export function mixCase(random: Random, text: string): string {
   ).join("");
 }
 
-/** A moment far enough away that nothing expires while a stream runs, in seconds from now. */
+/** Returns a TTL in seconds that is long enough not to expire while a stream runs. */
 export function farSeconds(random: Random): number {
   return random.between(10_000, 1_000_000);
 }

@@ -1,15 +1,15 @@
-// Clients that wait at a server.
+// Sends a blocking request and waits until the server has blocked the client.
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest } from "../../support/resp.ts";
 
-/** What a client is told whose time is over. */
+/** The null reply that a blocked client receives when its timeout expires. */
 const NOTHING_CAME = /^(?:\*-1|\$-1|_)\r\n/;
 
 /**
- * Sends requests in one write, the first of which waits, and returns when the server has the client waiting. Where it waits
- * for a short time, a busy machine may let that be over before anybody looks: then it has waited.
- * @param listed what CLIENT LIST tells of the client
+ * Sends requests in one write, the first of which blocks, and returns once the client is blocked. A timeout
+ * reply also counts: on a busy machine, a short timeout may expire before the client is seen to be blocked.
+ * @param listed returns the client's line in CLIENT LIST
  */
 export async function sendWaiting(
   client: Client,
