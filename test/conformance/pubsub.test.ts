@@ -22,15 +22,15 @@ describe("subscription confirmations and messages", () => {
       ["cluster", clustered],
     ] as const)
       test(`match Redis's for RESP${protocol} subscribers, ${name}`, () =>
-        sameDialogue(subject.servers, { a: protocol, b: 2, c: 3, teller: protocol }, async (party) => {
+        sameDialogue(subject.servers, { a: protocol, b: 2, c: 3, publisher: protocol }, async (party) => {
           await party.say("a", ...all("SUBSCRIBE x y x\nPSUBSCRIBE x* q?\nSSUBSCRIBE {s}1 {s}2\nPING"));
           await party.say("b", ...all("SUBSCRIBE x\nPING\nPING hello"));
           await party.say("c", ...all("PSUBSCRIBE [xyz] xx?\nPING hello\nSUBSCRIBE x\nGET k"));
           for (const channel of ["x", "y", "z", "xx", "", "{s}1", "\xff\r\n"])
-            await party.say("teller", ["PUBLISH", channel, "1"], ["PUBLISH", channel, ""]);
-          await party.say("teller", ...all("SPUBLISH {s}1 m\nSPUBLISH {s}3 m\nSPUBLISH x m\nPUBLISH x"));
+            await party.say("publisher", ["PUBLISH", channel, "1"], ["PUBLISH", channel, ""]);
+          await party.say("publisher", ...all("SPUBLISH {s}1 m\nSPUBLISH {s}3 m\nSPUBLISH x m\nPUBLISH x"));
           await party.say(
-            "teller",
+            "publisher",
             ...all("PUBSUB NUMSUB x y nope x\nPUBSUB NUMSUB\nPUBSUB NUMPAT\nPUBSUB NUMPAT 1\nPUBSUB"),
             ...all("PUBSUB SHARDNUMSUB {s}1 x\nPUBSUB SHARDNUMSUB\nPUBSUB CHANNELS x\nPUBSUB CHANNELS [z]"),
             ...all("PUBSUB SHARDCHANNELS *1\nPUBSUB CHANNELS a b\nPUBSUB NOPE\nPUBSUB SHARDCHANNELS a b"),
@@ -40,28 +40,28 @@ describe("subscription confirmations and messages", () => {
             ...all("UNSUBSCRIBE y nope y\nPUNSUBSCRIBE nope q?\nSUNSUBSCRIBE {s}1 {s}nope"),
           );
           await party.say(
-            "teller",
+            "publisher",
             ["PUBLISH", "x", "2"],
             ["SPUBLISH", "{s}2", "2"],
             ["SPUBLISH", "{s}1", "2"],
           );
           await party.say("a", ...all("UNSUBSCRIBE\nPUNSUBSCRIBE\nGET k\nSUNSUBSCRIBE\nGET k\nUNSUBSCRIBE"));
           await party.say("a", ...all("PUNSUBSCRIBE\nSUNSUBSCRIBE\nPING\nSUBSCRIBE\nSSUBSCRIBE\nPSUBSCRIBE"));
-          await party.say("teller", ["PUBLISH", "x", "3"]);
+          await party.say("publisher", ["PUBLISH", "x", "3"]);
           await party.say("b"); // make sure that b has received everything before it disconnects
           await party.leave("b");
-          await party.say("teller", ["PUBLISH", "x", "4"], ...all("PUBSUB CHANNELS\nPUBSUB NUMPAT"));
+          await party.say("publisher", ["PUBLISH", "x", "4"], ...all("PUBSUB CHANNELS\nPUBSUB NUMPAT"));
           await party.count("pubsub");
         }));
 
   test("match Redis's for large messages and long pipelines", () =>
-    sameDialogue(alone.servers, { a: 2, b: 3, c: 3, teller: 3 }, async (party) => {
+    sameDialogue(alone.servers, { a: 2, b: 3, c: 3, publisher: 3 }, async (party) => {
       await party.say("a", ["SUBSCRIBE", "x"]);
       await party.say("b", ["PSUBSCRIBE", "*"]);
       await party.say("c", ["SUBSCRIBE", "y"]);
       const message = (n: number): Words => ["PUBLISH", n % 3 === 0 ? "y" : "x", "m".repeat(n)];
-      await party.say("teller", ...Array.from({ length: 100 }, (_, n) => message(n)));
-      await party.say("teller", message(100_000), message(100_001));
+      await party.say("publisher", ...Array.from({ length: 100 }, (_, n) => message(n)));
+      await party.say("publisher", message(100_000), message(100_001));
     }));
 });
 
@@ -149,12 +149,12 @@ test("CLIENT LIST, CLIENT KILL and INFO identify subscribers", async () => {
 });
 
 test("patterns match bytes, not characters", () =>
-  sameDialogue(alone.servers, { a: 2, teller: 2 }, async (party) => {
+  sameDialogue(alone.servers, { a: 2, publisher: 2 }, async (party) => {
     const patterns = ["h?llo", "h[^e]llo", "h[a-c]llo", "\\*", "*\xff", "[\x80-\xff]*", ""];
     for (const pattern of patterns) {
       await party.say("a", ["PSUBSCRIBE", pattern]);
       for (const channel of ["hello", "hallo", "hllo", "*", "a\xff", "\x90x", "", "\\*"])
-        await party.say("teller", ["PUBLISH", channel, "m"]);
+        await party.say("publisher", ["PUBLISH", channel, "m"]);
       await party.say("a", ["PUNSUBSCRIBE", pattern]);
     }
   }));

@@ -92,26 +92,26 @@ describe("invalidations caused by writes", () => {
   }
 
   test("a REDIRECT target receives invalidations before the reply to its own write, and immediately for other writes", () =>
-    same({ reader: 3, old: 2, teller: 3, other: 2 }, async (party) => {
+    same({ reader: 3, old: 2, target: 3, other: 2 }, async (party) => {
       for (const who of ["reader", "old"])
-        await party.say(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$teller"]);
+        await party.say(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
       for (const write of WRITES) {
         // Known difference: for an expiry in the past, redis-server sends the push before the reply and
         // slotmesh sends it after.
         if (write.join(" ") === "EXPIRE k -1") continue;
         await party.say("reader", READ);
-        await party.say("teller", write);
+        await party.say("target", write);
         await party.say("old", READ);
         await party.say("other", write);
       }
     }));
 
   test("replies and invalidations of a pipeline arrive in order", () =>
-    same({ both: 3, teller: 3, reader: 3 }, async (party) => {
+    same({ both: 3, target: 3, reader: 3 }, async (party) => {
       await party.say("both", ["CLIENT", "TRACKING", "ON"]);
       await party.say(
         "reader",
-        ["CLIENT", "TRACKING", "ON", "REDIRECT", "$teller"],
+        ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"],
         ...[1, 2, 3].map((n) => ["GET", `k${n}`]),
       );
       await party.say(
@@ -125,7 +125,7 @@ describe("invalidations caused by writes", () => {
       );
       await party.say("reader", ...[1, 2, 3].map((n) => ["GET", `k${n}`]));
       await party.say(
-        "teller",
+        "target",
         ["PING"],
         ["SET", "k1", "2"],
         ["ECHO", "x"],
