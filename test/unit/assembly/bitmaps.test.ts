@@ -13,7 +13,7 @@ const bytesOf = (bits: readonly number[]): Buffer =>
     Array.from({ length: bits.length / 8 }, (_, i) => parseInt(bits.slice(i * 8, i * 8 + 8).join(""), 2)),
   );
 
-test("BITCOUNT and BITPOS of every range", async () => {
+test("BITCOUNT and BITPOS match the model for random bit ranges", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     for (let round = 0; round < 40; round++) {
@@ -39,7 +39,7 @@ test("BITCOUNT and BITPOS of every range", async () => {
   });
 });
 
-test("BITOP of strings of many lengths, into one of them too", async () => {
+test("BITOP combines strings of different lengths, also when the destination is a source", async () => {
   await seeded((random) => {
     const engine = new InProcess();
     const operations = {
@@ -68,7 +68,7 @@ test("BITOP of strings of many lengths, into one of them too", async () => {
   });
 });
 
-test("BITOP of a short string at the end of memory and a long one", () => {
+test("BITOP combines a long string with a short one that lies at the end of memory", () => {
   const engine = new InProcess({ limitBytes: 2 ** 23 });
   const long = Buffer.alloc(500_000, 1);
   for (const key of ["long", "place of the result"]) engine.run("SET", key, long);
@@ -83,7 +83,7 @@ test("BITOP of a short string at the end of memory and a long one", () => {
   }
 });
 
-test("BITFIELD adds to numbers of all widths, whatever they cannot hold", async () => {
+test("BITFIELD INCRBY handles every width and overflow mode", async () => {
   await seeded((random) => {
     const engine = new InProcess();
     const bits = Array.from({ length: 400 }, () => random.below(2));
@@ -117,7 +117,7 @@ test("BITFIELD adds to numbers of all widths, whatever they cannot hold", async 
   });
 });
 
-test("a string that has only grown is told to replicas", () => {
+test("a BITFIELD that only extends the string is propagated", () => {
   const engine = new InProcess();
   const words = ["BITFIELD", "k", "OVERFLOW", "FAIL", "SET", "u1", "100", "5"];
   expect(engine.run(...words).records).toEqual([words]);

@@ -26,13 +26,13 @@ function slot(key: string): number {
   return memory.slotOf({ ptr: room, length: key.length });
 }
 
-test("the checksum's published check value", () => {
+test("CRC16 returns the published check value", () => {
   expect(crc16(bytesOf("123456789"))).toBe(0x31c3);
   expect(crc16(bytesOf(""))).toBe(0);
   expect(crc16(bytesOf("A"))).toBe(0x58e5);
 });
 
-test("every length and alignment agrees with the definition", async () => {
+test("CRC16 matches the reference for every length and alignment", async () => {
   await seeded((random) => {
     for (let length = 0; length < 200; length++) {
       const bytes = random.bytes(length);
@@ -46,7 +46,7 @@ test.each([
   ["bar", 5061],
   ["key", 12539],
   ["123456789", 12739],
-])("slot of %s is %d", (key, expected) => {
+])("the slot of %s is %d", (key, expected) => {
   expect(slot(key)).toBe(expected);
 });
 
@@ -57,18 +57,18 @@ test.each([
   ["foo{{bar}}zap", "{bar"],
   ["a long prefix before {tag} and after it", "tag"],
   ["{t}", "t"],
-])("%s hashes by its tag", (key, tag) => {
+])("%s is hashed by its hash tag", (key, tag) => {
   expect(slot(key)).toBe(reference(bytesOf(tag)) & 16383);
 });
 
 test.each(["foo{}{bar}", "{", "}", "{}", "foo{bar", "foo}bar{", "a}b{c", "{}{x}more than eight bytes"])(
-  "%s has no tag and hashes whole",
+  "%s has no hash tag, so the whole key is hashed",
   (key) => {
     expect(slot(key)).toBe(reference(bytesOf(key)) & 16383);
   },
 );
 
-test("tags are found wherever they stand", async () => {
+test("a hash tag is found at any position in the key", async () => {
   await seeded((random) => {
     const letters = "ab{}";
     for (let i = 0; i < 3000; i++) {

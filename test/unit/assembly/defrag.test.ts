@@ -35,7 +35,7 @@ function contents(space: Keyspace, keys: Iterable<string>): Map<string, string |
   );
 }
 
-test("blocks of every kind of value move, and nothing else changes", async () => {
+test("defragmentation moves the allocations of every type and leaves the data unchanged", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     // Use low encoding thresholds so that all encodings occur.
@@ -80,7 +80,7 @@ test("blocks of every kind of value move, and nothing else changes", async () =>
   });
 }, 60_000);
 
-test("keys come, change and go while a pass is under way", async () => {
+test("keys can be created, modified and deleted during a defragmentation pass", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     for (const at of [176, 180, 188, 192]) space.memory.setU32(at, 20);

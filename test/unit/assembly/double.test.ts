@@ -78,7 +78,7 @@ function double(random: Random): number {
   ]);
 }
 
-test("a double prints as %.17g prints it, and reads back as itself", () =>
+test("a double is formatted like %.17g and parses back to the same value", () =>
   seeded((random) => {
     for (let i = 0; i < 300_000; i++) {
       const value = double(random);
@@ -86,11 +86,12 @@ test("a double prints as %.17g prints it, and reads back as itself", () =>
       const read = parse(text);
       if (i < 100_000 && text !== reference(value)) expect(text).toBe(reference(value));
       if (!Number.isFinite(value)) continue;
-      if (!Object.is(read, value)) throw new Error(`${value} printed ${text} read ${read}`);
+      if (!Object.is(read, value))
+        throw new Error(`${value} was formatted as ${text}, which parsed as ${read}`);
     }
   }));
 
-test("decimals of any length read as the nearest double", () =>
+test("a decimal of any length parses as the nearest double", () =>
   seeded((random) => {
     const digits = (count: number): string =>
       Array.from({ length: count }, () => (random.chance(0.3) ? 0 : random.below(10))).join("");
@@ -108,12 +109,13 @@ test("decimals of any length read as the nearest double", () =>
       const value = Number(text);
       const isOutOfRange = !Number.isFinite(value) || (value === 0 && /[1-9]/.test(whole + part));
       const read = parse(text);
-      if (!Object.is(read, isOutOfRange ? undefined : value)) throw new Error(`${text} read ${read}`);
-      if (isOutOfRange && !Object.is(parse(text, "parseBound"), value)) throw new Error(`bound ${text}`);
+      if (!Object.is(read, isOutOfRange ? undefined : value)) throw new Error(`${text} parsed as ${read}`);
+      if (isOutOfRange && !Object.is(parse(text, "parseBound"), value))
+        throw new Error(`parseBound returned a wrong value for ${text}`);
     }
   }));
 
-test("numbers half-way between two doubles go to the even one, and by one digit far behind to the other", () =>
+test("a decimal halfway between two doubles rounds to even, and rounds up if any later digit is nonzero", () =>
   seeded((random) => {
     for (let i = 0; i < 3000; i++) {
       const value = Math.abs(double(random));
@@ -123,10 +125,10 @@ test("numbers half-way between two doubles go to the even one, and by one digit 
       if (value === 0 || !Number.isFinite(next)) continue;
       const half = exactHalf(value, next);
       const even = bits % 2n === 0n ? value : next;
-      if (parse(half) !== even) throw new Error(`${half} read ${parse(half)}, not ${even}`);
+      if (parse(half) !== even) throw new Error(`${half} parsed as ${parse(half)}, expected ${even}`);
       const zeros = "0".repeat(random.pick([0, 10, 800]));
       const above = half.replace("e", `${zeros}1e`);
-      if (parse(above) !== next) throw new Error(`${above} read ${parse(above)}, not ${next}`);
+      if (parse(above) !== next) throw new Error(`${above} parsed as ${parse(above)}, expected ${next}`);
     }
   }));
 
@@ -143,7 +145,7 @@ function exactHalf(low: number, high: number): string {
   return `${sum * 5n ** 1076n}.e-1076`;
 }
 
-test("what is a number and what is none", () => {
+test("the parser accepts valid number syntax and rejects invalid or out-of-range input", () => {
   const numbers: Record<string, number> = {
     inf: Infinity, "-INF": -Infinity, "+Infinity": Infinity, iNfInItY: Infinity, "0x10": 16, "-0X.8p1": -1, "0x1.8": 1.5,
     "0x1.fffffffffffff8p0": 2, "0x1.fffffffffffff7ffffffffp0": 1.9999999999999998, "0x1p-1074": 5e-324, "0x0p99999": 0,
@@ -159,7 +161,7 @@ test("what is a number and what is none", () => {
   ]) expect([text, parse(text)]).toEqual([text, undefined]); // prettier-ignore
 });
 
-test("the end of a range is read as strtod reads it", () => {
+test("a range bound is parsed like strtod", () => {
   const bounds: Record<string, number | undefined> = {
     "": 0, " 5": 5, "\t\n5": 5, "5\0x": 5, "\0": 0, "1e400": Infinity, "-1e400": -Infinity, "1e-400": 0,
     " ": undefined, "5 ": undefined, x: undefined, nan: undefined,

@@ -12,7 +12,7 @@ function longList(elements: readonly string[]): InProcess {
   return engine;
 }
 
-test("an element stays what it is while the next node is read, whatever was read before", () => {
+test("an element stays valid while the next node is decompressed, whatever the cache contains", () => {
   const elements = Array.from({ length: 14 }, (_, i) => String.fromCharCode(97 + i).repeat(500));
   const engine = longList(elements);
   for (let first = 1; first < 13; first++) {
@@ -23,7 +23,7 @@ test("an element stays what it is while the next node is read, whatever was read
   }
 });
 
-test("expansions go with their nodes, however often the next list has longer ones", () => {
+test("cache entries are freed with their nodes, even as the nodes of successive lists grow", () => {
   const engine = new InProcess();
   engine.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
   const rest = (): number => {
@@ -44,7 +44,7 @@ test("expansions go with their nodes, however often the next list has longer one
   const ends: Readonly<Record<string, () => void>> = {
     deleted: () => engine.run("DEL", "k"),
     trimmed: () => engine.run("LTRIM", "k", 0, 2),
-    "made plain": () => {
+    "overwritten with short elements": () => {
       for (let index = 3; index < 11; index++) engine.run("LSET", "k", index, "v");
     },
   };

@@ -18,7 +18,7 @@ function takeExpired(space: Keyspace): string[] {
   return taken;
 }
 
-test("a key lives through its last millisecond and is deleted when next met", () => {
+test("a key is valid through its last millisecond and is deleted on the next access", () => {
   const space = new Keyspace(1);
   space.put("k", "v", NOW);
   expect(space.value("k")).toBe("v");
@@ -31,7 +31,7 @@ test("a key lives through its last millisecond and is deleted when next met", ()
   expect(takeExpired(space)).toEqual([]);
 });
 
-test("many deaths are told, with database and key", () => {
+test("every expired key is reported with its database and name", () => {
   const space = new Keyspace(2);
   const expected: string[] = [];
   for (let i = 0; i < 5000; i++) {
@@ -44,7 +44,7 @@ test("many deaths are told, with database and key", () => {
   expect(takeExpired(space)).toEqual(expected);
 });
 
-test("a replica hides what has expired, shows it to its master, and deletes it for its own writers", () => {
+test("a replica hides an expired key from reads, shows it to its master, and deletes it on a local write", () => {
   const space = new Keyspace(3);
   space.put("k", "1", NOW - 1);
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
@@ -59,7 +59,7 @@ test("a replica hides what has expired, shows it to its master, and deletes it f
   expect(space.keys.expireAtMs(bytesOf("k"))).toBe(0);
 });
 
-test("DEL takes a hidden key for good and counts it", () => {
+test("DEL removes and counts an expired key that a replica hides", () => {
   const space = new Keyspace(3);
   for (const key of ["a", "b"]) space.put(key, "1", NOW - 1);
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
@@ -70,7 +70,7 @@ test("DEL takes a hidden key for good and counts it", () => {
   expect(takeExpired(space)).toEqual(["0:b"]);
 });
 
-test("hits and misses are counted", () => {
+test("keyspace hits and misses are counted", () => {
   const space = new Keyspace(4);
   space.put("k", "v");
   space.run("get", "k");
@@ -81,7 +81,7 @@ test("hits and misses are counted", () => {
   expect(space.memory.getF64(STATE_MISSES)).toBe(2);
 });
 
-test("an expiry comes and goes with the value unhurt", async () => {
+test("setting and removing an expiry leaves the value intact", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const model = new Map<string, number>();
@@ -104,7 +104,7 @@ test("an expiry comes and goes with the value unhurt", async () => {
   });
 });
 
-test("the sweep finds all that has expired, in small steps, and nothing else", async () => {
+test("active expiry deletes all expired keys and no others, in small steps", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const due = new Set<string>();
@@ -140,7 +140,7 @@ test("the sweep finds all that has expired, in small steps, and nothing else", a
   });
 });
 
-test("a sweep over nothing ends", () => {
+test("active expiry terminates when there is nothing to delete", () => {
   const space = new Keyspace(5);
   expect(space.keys.expireCycle(1e9)).toEqual({ expired: 0, examined: 0 });
   space.put("k", "v", NOW + 5);
@@ -149,7 +149,7 @@ test("a sweep over nothing ends", () => {
   expect(space.keys.expireCycle(1e9).expired).toBe(1);
 });
 
-test("a random key is a living one", () => {
+test("RANDOMKEY never returns an expired key", () => {
   const space = new Keyspace(6);
   for (let i = 0; i < 100; i++) space.put(`k${i}`, "v", i === 50 ? 0 : NOW - 1);
   for (let i = 0; i < 20; i++) expect(space.text(space.keys.random())).toBe("k50");
@@ -158,7 +158,7 @@ test("a random key is a living one", () => {
   expect(space.keys.size()).toBe(0);
 });
 
-test("the sweep, gone on with while a twentieth of what it sees is dead, leaves less than a tenth of all dead", async () => {
+test("active expiry that repeats while 5% of the examined keys are expired keeps expired keys below 10% of all keys", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const startMs = space.memory.nowMs;

@@ -25,11 +25,11 @@ function hashspace(
 /** Runs a command and returns its array reply as strings. */
 function texts(space: Keyspace, ...[name, ...args]: Parameters<Keyspace["run"]>): string[] {
   const raw = space.run(name, ...args);
-  if (typeof raw === "number") throw new Error(`refused: ${raw}`);
+  if (typeof raw === "number") throw new Error(`the command failed with code ${raw}`);
   const reader = new ReplyReader();
   reader.feed(Buffer.from(raw, "latin1"));
   const { value } = reader.next()!;
-  if (value.kind !== "array") throw new Error("not an array");
+  if (value.kind !== "array") throw new Error("the reply is not an array");
   return value.items.map((item) =>
     item.kind === "bulk" ? item.bytes.toString("latin1") : String(plain(item)),
   );
@@ -94,11 +94,11 @@ function check(space: Keyspace, model: Model): void {
 }
 
 test.each([
-  ["of any size", [8, 64], undefined],
-  ["all small", [1000, 100_000], undefined],
-  ["in memory that gets full", [8, 64], FULL],
-  ["all small, in memory that gets full", [1000, 100_000], FULL],
-] as const)("hashes %s do as Maps do", async (_, limits, bytes) => {
+  ["in both encodings", [8, 64], undefined],
+  ["as listpacks", [1000, 100_000], undefined],
+  ["in both encodings, under a memory limit", [8, 64], FULL],
+  ["as listpacks, under a memory limit", [1000, 100_000], FULL],
+] as const)("hashes match a Map model %s", async (_, limits, bytes) => {
   await seeded((random) => {
     const space = hashspace(random.seed, limits, bytes);
     const model: Model = new Map();
@@ -115,7 +115,7 @@ test.each([
   });
 });
 
-test("what hashes took is given back with their last fields", () => {
+test("deleting the last field of a hash frees all of its memory", () => {
   const space = hashspace(1, [128, 64]);
   const keep = (): number => {
     space.run("hset", "h", "last", "1");
@@ -134,9 +134,9 @@ test("what hashes took is given back with their last fields", () => {
 
 test.each([
   ["a listpack", 100, 128],
-  ["a hashtable, a few of many", 600, 0],
-  ["a hashtable, most of it", 100, 0],
-])("HRANDFIELD draws fairly from %s", (_, size, entries) => {
+  ["a hashtable, taking a small fraction", 600, 0],
+  ["a hashtable, taking most fields", 100, 0],
+])("HRANDFIELD samples uniformly from %s", (_, size, entries) => {
   const space = hashspace(2, [entries, 64]);
   for (let i = 0; i < size; i++) space.run("hset", "h", `f${i}`, `v${i}`);
   const drawn = new Map<string, number>();
@@ -147,7 +147,8 @@ test.each([
     const names = distinct.filter((__, at) => at % 2 === 0);
     expect(new Set(names).size).toBe(taken);
     for (const [at, name] of names.entries()) {
-      if (distinct[at * 2 + 1] !== name.replace("f", "v")) throw new Error(`${name} with another's value`);
+      if (distinct[at * 2 + 1] !== name.replace("f", "v"))
+        throw new Error(`${name} was returned with another field's value`);
       drawn.set(name, (drawn.get(name) ?? 0) + 1);
     }
   }
@@ -158,7 +159,7 @@ test.each([
   for (const count of drawn.values()) expect(Math.abs(count - mean)).toBeLessThan(far);
 });
 
-test("HRANDFIELD asked for more than any reply can hold refuses at once", () => {
+test("HRANDFIELD fails immediately if the count is too large for any reply", () => {
   const space = hashspace(3, [128, 64]);
   space.run("hset", "h", "f", "v");
   expect(space.run("hrandfield", "h", "-9223372036854775807")).toBe(abi.REFUSED_OUT_OF_MEMORY);

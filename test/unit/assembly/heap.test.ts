@@ -44,7 +44,7 @@ class Blocks {
   check(index: number): void {
     const { ptr, length, mark } = this.all[index]!;
     if (!isAll(this.heap.bytes.subarray(ptr, ptr + length), mark))
-      throw new Error(`block ${ptr} of ${length} was overwritten`);
+      throw new Error(`the block at ${ptr} (${length} bytes) was overwritten`);
   }
 
   resize(index: number, length: number): void {
@@ -77,7 +77,7 @@ function giveIdle(heap: Memory, limit: number): void {
   }
 }
 
-test("blocks never overlap, whatever is taken, resized and given back", async () => {
+test("blocks never overlap under random allocation, resizing and freeing", async () => {
   await seeded((random) => {
     const heap = makeHeap(64 * MIB);
     const before = heap.usedBytes;
@@ -100,7 +100,7 @@ test("blocks never overlap, whatever is taken, resized and given back", async ()
   });
 });
 
-test("pages are idle from when they are given back until the system has them", () => {
+test("freed pages count as idle until they are returned to the OS", () => {
   const heap = makeHeap(64 * MIB);
   const start = heap.activeBytes;
   expect(heap.idleBytes).toBe(0);
@@ -122,7 +122,7 @@ test("pages are idle from when they are given back until the system has them", (
   expect(heap.takeIdle(MIB)).toBeUndefined();
 });
 
-test("slabs of few blocks are quarantined, and nothing is taken from them until that ends", () => {
+test("sparse slabs are quarantined and not used for allocation until the quarantine ends", () => {
   const heap = makeHeap(64 * MIB);
   const blocks = Array.from({ length: 50_000 }, () => heap.alloc(100));
   const kept = blocks.filter((ptr, i) => i % 10 === 0 || (heap.free(ptr), false));
@@ -148,7 +148,7 @@ test("slabs of few blocks are quarantined, and nothing is taken from them until 
   expect(heap.activeBytes).toBe(active);
 });
 
-test("memory that was in small blocks comes back as one run", () => {
+test("freed small blocks coalesce into a large run of pages", () => {
   const heap = makeHeap(24 * MIB);
   const blocks = new Blocks(heap);
   for (let size = 8; blocks.add(size, size & 255); size = (size % 2000) + 24);
@@ -161,7 +161,7 @@ test("memory that was in small blocks comes back as one run", () => {
   expect(heap.bytes.length).toBe(full);
 });
 
-test("at the limit it is 0, and works again after something is given back", () => {
+test("alloc returns 0 at the memory limit and succeeds again after blocks are freed", () => {
   const heap = makeHeap(8 * MIB);
   const taken: number[] = [];
   for (let ptr = heap.wasm.alloc(1000); ptr !== 0; ptr = heap.wasm.alloc(1000)) taken.push(ptr);
@@ -172,7 +172,7 @@ test("at the limit it is 0, and works again after something is given back", () =
   for (let i = 0; i < 490; i++) expect(heap.wasm.alloc(1000)).not.toBe(0);
 });
 
-test("the whole of 4 GiB can be asked for, and more is refused", () => {
+test("allocations can use the upper half of the 4 GiB address space, and fail beyond it", () => {
   const heap = makeHeap(2 ** 32);
   expect(heap.wasm.alloc(0xffffffff) >>> 0).toBe(0);
   const a = heap.wasm.alloc(2 ** 31) >>> 0;
@@ -185,7 +185,7 @@ test("the whole of 4 GiB can be asked for, and more is refused", () => {
   expect(heap.wasm.alloc(2 ** 31) >>> 0).toBe(a);
 });
 
-test("what is reserved is there: memory grows once, within its limit, and not for nonsense", () => {
+test("reserve grows memory once, and ignores sizes that are invalid or exceed the limit", () => {
   const heap = makeHeap(64 * MIB);
   heap.wasm.reserve(32 * MIB);
   const { length } = heap.bytes;
@@ -195,7 +195,7 @@ test("what is reserved is there: memory grows once, within its limit, and not fo
   expect(heap.bytes.length).toBe(length);
 });
 
-test("a large block grows where it stands when what follows is free", () => {
+test("a large block grows in place if the following pages are free", () => {
   const heap = makeHeap(64 * MIB);
   const a = heap.alloc(MIB);
   heap.bytes.fill(9, a, a + MIB);
@@ -207,11 +207,11 @@ test("a large block grows where it stands when what follows is free", () => {
   expect(heap.resize(b, 0, 100_000)).toBe(b);
 });
 
-test("a small block is hardly larger than what was asked for", () => {
+test("a small block is only slightly larger than the requested size", () => {
   const heap = makeHeap(64 * MIB);
   for (let length = 1; length <= 1024; length++) {
     const waste = heap.sizeOf(heap.wasm.alloc(length) >>> 0) - Math.max(length, 8);
     const most = length <= 64 ? 3 : length > 128 && length <= 512 ? length / 16 : length / 8;
-    if (waste > most) throw new Error(`a block for ${length} bytes has ${waste} more`);
+    if (waste > most) throw new Error(`a block for ${length} bytes wastes ${waste} bytes`);
   }
 });

@@ -13,11 +13,11 @@ function engineWith(): InProcess {
 
 const ask = (engine: InProcess, ...args: string[]): unknown => plain(engine.run(...args).reply.value);
 
-test("the self-test passes", () => {
+test("PFSELFTEST passes", () => {
   expect(ask(engineWith(), "PFSELFTEST")).toBe("OK");
 });
 
-test("estimates are good, and the same for both forms", () => {
+test("estimates are within 3%, and sparse and dense values merge consistently", () => {
   const engine = engineWith();
   const added: string[] = [];
   for (const count of [1, 10, 100, 1000, 10_000, 100_000]) {
@@ -41,7 +41,7 @@ test("estimates are good, and the same for both forms", () => {
   expect(ask(engine, "STRLEN", "k")).toBe(12_304);
 });
 
-test("what is refused has changed nothing", () => {
+test("PFADD on a corrupt value fails without changing it", () => {
   const engine = engineWith();
   engine.run("PFADD", "k", "a");
   // The sparse runs cover only the first registers. An element that maps beyond them exposes the corruption.
@@ -54,7 +54,7 @@ test("what is refused has changed nothing", () => {
   expect(value.kind === "bulk" && value.bytes.equals(damaged)).toBe(true);
 });
 
-test("an estimate is kept and told to replicas once", () => {
+test("PFCOUNT is propagated only when it updates the cached cardinality", () => {
   const engine = engineWith();
   engine.run("PFADD", "k", "a", "b");
   expect(engine.run("PFCOUNT", "k").records).toEqual([["PFCOUNT", "k"]]);

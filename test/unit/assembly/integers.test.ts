@@ -21,7 +21,7 @@ function* numbers(): Generator<bigint> {
   }
 }
 
-test("integers are printed as they are, as a number and as a string", () => {
+test("64-bit integers are formatted correctly in integer and bulk string replies", () => {
   const space = new Keyspace(1);
   for (const positive of numbers()) {
     for (const n of [positive, -positive, MAX - positive, MIN + positive]) {

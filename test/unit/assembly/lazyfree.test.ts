@@ -10,7 +10,7 @@ function drain(space: Keyspace, budget: number): number {
   return steps;
 }
 
-test("a flushed database is empty at once and comes back in small steps", () => {
+test("a flushed database is empty immediately, and its memory is freed in small steps", () => {
   const space = new Keyspace(1);
   space.keys.flushAll();
   drain(space, 1000);
@@ -35,7 +35,7 @@ test("a flushed database is empty at once and comes back in small steps", () => 
   expect(space.keys.lazyFreedObjects).toBe(0);
 });
 
-test("slots and databases wait together, while new keys take their place", async () => {
+test("new keys can be written while flushed slots and databases are being freed", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const model = new Map<string, string>();
@@ -71,7 +71,7 @@ test("slots and databases wait together, while new keys take their place", async
   });
 });
 
-test("memory that waits is room for what comes", () => {
+test("memory that is queued for lazy freeing is available to new writes", () => {
   const space = new Keyspace(2, 16 * MIB);
   const fill = (name: string): number => {
     for (let i = 0; ; i++) {

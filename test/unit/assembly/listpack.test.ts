@@ -93,7 +93,7 @@ function check(model: readonly Buffer[]): void {
   expect(part.isListpack(LISTPACK, part.bytes(LISTPACK))).toBe(true);
 }
 
-test("a listpack does as an array does", async () => {
+test("a listpack matches an array model", async () => {
   await seeded((random) => {
     part.emptyListpack(LISTPACK);
     const model: Buffer[] = [];
@@ -117,14 +117,14 @@ test("a listpack does as an array does", async () => {
   });
 });
 
-test("lengths at the edges of every form", () => {
+test("elements with lengths at every encoding boundary are stored correctly", () => {
   part.emptyListpack(LISTPACK);
   const model = LENGTHS.map((length) => Buffer.alloc(length, "x"));
   model.forEach((one, i) => splice(i, 0, [one], i));
   check(model);
 });
 
-test("more elements than the header counts are walked", () => {
+test("a listpack with too many elements for its header is counted by iterating", () => {
   part.emptyListpack(LISTPACK);
   view.write("7", SCRATCH);
   for (let i = 0; i < 70_000; i++) {
@@ -137,7 +137,7 @@ test("more elements than the header counts are walked", () => {
   expect(view.readUInt16LE(LISTPACK + 4)).toBe(60_000);
 });
 
-test("damaged bytes are refused, and nothing beyond them is read", async () => {
+test("validation of a corrupt listpack never reads out of bounds, and accepts only listpacks that can be iterated", async () => {
   await seeded((random) => {
     for (let i = 0; i < 3000; i++) {
       part.emptyListpack(LISTPACK);
@@ -164,7 +164,7 @@ test("damaged bytes are refused, and nothing beyond them is read", async () => {
   });
 });
 
-test("bytes are what DUMP of redis-server holds", () => {
+test("the encoding matches redis-server's DUMP byte for byte", () => {
   // The DUMP payload after `RPUSH list 1 -1 127 128 4096 -32769 2147483648 abc <64 x> ""`, without type,
   // lengths and footer.
   const model = ["1", "-1", "127", "128", "4096", "-32769", "2147483648", "abc", "x".repeat(64), ""];

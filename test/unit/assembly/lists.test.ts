@@ -149,7 +149,7 @@ function usedBytes({ memory }: Keyspace): number {
 }
 
 test.each([[-2], [-1], [-5], [1], [3], [100], [0]])(
-  "a list does as an array does: nodes of %d",
+  "a list matches an array model with list-max-listpack-size %d",
   async (size) => {
     await seeded((random) => {
       const space = new Keyspace(random.seed);
@@ -162,7 +162,7 @@ test.each([[-2], [-1], [-5], [1], [3], [100], [0]])(
           const [name, args, expected] = draw(random, list, phase % 2 === 0);
           const got = space.run(name, ...args.map((arg) => bytesOf(String(arg))));
           if (got !== expected)
-            throw new Error(`${name} ${args.join(" ").slice(0, 200)}: ${got} not ${expected}`);
+            throw new Error(`${name} ${args.join(" ").slice(0, 200)}: got ${got}, expected ${expected}`);
           if (i % 100 === 0) expect(space.run("lrange", "k", "0", "-1")).toBe(array(list));
         }
         expect(space.run("lrange", "k", "0", "-1")).toBe(array(list));
@@ -176,7 +176,7 @@ test.each([[-2], [-1], [-5], [1], [3], [100], [0]])(
   },
 );
 
-test("what finds no memory is refused, and the list is as it was", async () => {
+test("a command that runs out of memory fails and leaves the list unchanged", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed, 8 * 2 ** 20);
     space.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, random.pick([-2, -5, 3, 100]) >>> 0);
@@ -188,7 +188,7 @@ test("what finds no memory is refused, and the list is as it was", async () => {
       const got = answer(space, name, args);
       if (got === abi.REFUSED_OUT_OF_MEMORY) refused++;
       else if (got === expected) list = left;
-      else throw new Error(`${name} ${args.join(" ").slice(0, 200)}: ${got} not ${expected}`);
+      else throw new Error(`${name} ${args.join(" ").slice(0, 200)}: got ${got}, expected ${expected}`);
       if (i % 1000 === 999) fillUp(space, i);
     }
     expect(refused).toBeGreaterThan(50);
@@ -220,7 +220,7 @@ function fillUp(space: Keyspace, at: number): void {
   for (let i = 0; i < 12; i++) space.keys.delete(bytesOf(`filler${count - 1 - i * 2}`));
 }
 
-test("a list at the longest listpack an entry holds loses elements and keeps to its own block", () => {
+test("LREM on a list near the maximum inline listpack size does not write outside its block", () => {
   for (let length = 990; length <= 1030; length++) {
     const keyspace = new Keyspace(length);
     keyspace.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, -2 >>> 0);

@@ -20,14 +20,14 @@ function lookAhead(text: string): { at: number; usedBytes: number } {
 
 const get = (key: string): string => `*2\r\n$3\r\nGET\r\n$${key.length}\r\n${key}\r\n`;
 
-test("sixteen requests are looked at, or as many as there are", () => {
+test("the look-ahead scans at most 16 requests and allocates nothing", () => {
   const request = get("key:000001");
   expect(lookAhead(request.repeat(40)).at).toBe(request.length * 16);
   expect(lookAhead(request.repeat(5)).at).toBe(request.length * 5);
   expect(lookAhead(request.repeat(40)).usedBytes).toBe(0);
 });
 
-test("one request is not worth it, and what is no plain request ends the look ahead", () => {
+test("the look-ahead skips a single request, and stops at an inline or keyless request", () => {
   const request = get("k");
   expect(lookAhead(request).at).toBe(0);
   expect(lookAhead(`GET a\r\n${request}`).at).toBe(0);
@@ -35,14 +35,14 @@ test("one request is not worth it, and what is no plain request ends the look ah
   expect(lookAhead(`${request}${request}*1\r\n$4\r\nPING\r\n`).at).toBe(request.length * 2);
 });
 
-test("a script's first key stands behind its text and their number", () => {
+test("the look-ahead finds the first key of a script call after the name and numkeys", () => {
   const call = "$5\r\nfcall\r\n$4\r\nname\r\n";
   const keyed = `*4\r\n${call}$1\r\n1\r\n$3\r\nkey\r\n`;
   expect(lookAhead(keyed.repeat(3)).at).toBe(keyed.length * 3);
   expect(lookAhead(`*3\r\n${call}$1\r\n0\r\n`.repeat(3)).at).toBe(0);
 });
 
-test("cut and broken input never makes it read on", () => {
+test("the look-ahead never reads past truncated or malformed input", () => {
   const whole = get("key").repeat(3);
   for (let cut = 0; cut < whole.length; cut++) {
     expect(lookAhead(whole.slice(0, cut)).at).toBeLessThanOrEqual(cut);

@@ -6,7 +6,7 @@ import { seeded, type Random } from "../../support/random.ts";
 
 const LIMIT = 8 * 2 ** 20;
 
-test("full memory is refused before any change, and never traps", async () => {
+test("at the memory limit, a command fails before it changes anything and never traps", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed, LIMIT);
     const model = new Map<string, string>();
@@ -14,7 +14,8 @@ test("full memory is refused before any change, and never traps", async () => {
     for (let i = 0; i < 60_000; i++) refused += step(space, random, model) ? 0 : 1;
     expect(refused).toBeGreaterThan(100);
     expect(space.keys.size()).toBe(model.size);
-    for (const [key, value] of model) if (space.value(key) !== value) throw new Error(`${key} is damaged`);
+    for (const [key, value] of model)
+      if (space.value(key) !== value) throw new Error(`${key} has a wrong value`);
     expect(space.memory.bytes.length).toBeLessThanOrEqual(LIMIT);
   });
 });
@@ -79,7 +80,7 @@ function done(run: () => string | number, note: () => unknown): boolean {
   return typeof result === "string";
 }
 
-test("handlers are told, and can delete their way out", () => {
+test("command handlers get an out-of-memory error, and deleting keys still works and frees memory", () => {
   const space = new Keyspace(1, LIMIT);
   let count = 0;
   expect(() => {
@@ -92,7 +93,7 @@ test("handlers are told, and can delete their way out", () => {
   expect(space.value("k")).toBe("v".repeat(200));
 });
 
-test("memory that was full once and is free again takes large requests of every kind", () => {
+test("large writes of every type succeed after full memory has been freed", () => {
   const space = new Keyspace(2, LIMIT);
   const large = "v".repeat(200_000);
   let count = 0;

@@ -7,7 +7,7 @@ import { plain } from "../../support/resp.ts";
 const ask = (engine: InProcess, ...args: (string | number)[]): unknown =>
   plain(engine.run(...args).reply.value);
 
-test("a search finds all members within the radius, the nearest first", async () => {
+test("GEOSEARCH returns all members within the radius, nearest first", async () => {
   await seeded((random) => {
     const engine = new InProcess();
     const names = Array.from({ length: 400 }, (_, i) => `m${i}`);
@@ -45,7 +45,7 @@ test("a search finds all members within the radius, the nearest first", async ()
   });
 });
 
-test("places beyond the map are told as C prints them", () => {
+test("the error for invalid coordinates formats them like printf's %f", () => {
   const engine = new InProcess();
   const told = {
     "0x1p9": "512.000000",
@@ -61,7 +61,7 @@ test("places beyond the map are told as C prints them", () => {
   }
 });
 
-test("replicas are told scores in place of places", () => {
+test("GEOADD is propagated as ZADD with geohash scores", () => {
   const { records } = new InProcess().run("GEOADD", "k", "CH", "13.361389", "38.115556", "Palermo");
   expect(records).toEqual([["zadd", "k", "CH", "3479099956230698", "Palermo"]]);
 });

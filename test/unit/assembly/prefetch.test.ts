@@ -19,7 +19,7 @@ function lookAhead({ memory }: Keyspace, ...requests: readonly (readonly string[
 
 const members = (count: number): string[] => Array.from({ length: count }, (_, i) => `member ${i}`);
 
-test("prefetching keys, there or not, changes nothing", () => {
+test("prefetching existing and missing keys changes nothing", () => {
   const space = new Keyspace(1);
   for (let i = 0; i < 40_000; i++) space.put(`{tag}${i}`, "v");
   const requests = Array.from({ length: 10 }, (_, i) => ["GET", i % 3 === 0 ? `key:${i}` : `{tag}${i}`]);
@@ -31,7 +31,7 @@ test("prefetching keys, there or not, changes nothing", () => {
   expect(space.names()).toHaveLength(40_000);
 });
 
-test("prefetching members of big collections, and what only looks like one, changes nothing", () => {
+test("prefetching members changes nothing, whatever the key's type and encoding", () => {
   const space = new Keyspace(2);
   const all = members(20_000);
   space.run("sadd", "set", ...all);
@@ -73,7 +73,7 @@ test("prefetching does not read a large stream as a hashtable", () => {
   }
 });
 
-test("members of a request whose last bytes have not come are not read", () => {
+test("prefetching does not read the members of an incomplete request", () => {
   const space = new Keyspace(3);
   space.run("sadd", "set", ...members(20_000));
   const { memory } = space;
@@ -91,7 +91,7 @@ test("members of a request whose last bytes have not come are not read", () => {
   memory.bytes.set(covered, ptr);
 });
 
-test("nobody looks ahead where all is in the caches", () => {
+test("the look-ahead is skipped while the data is small enough for the CPU caches", () => {
   const space = new Keyspace(4);
   space.run("sadd", "set", "a");
   const broken = ["GET"]; // a look-ahead would stop at this keyless request
@@ -101,7 +101,7 @@ test("nobody looks ahead where all is in the caches", () => {
   expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBeLessThan(1);
 });
 
-test("requests of many members say the same of a big collection as of a small one", () => {
+test("commands with many members return correct replies for large collections", () => {
   const space = new Keyspace(5);
   const all = members(20_000);
   const asked = members(100).flatMap((member, i) => [member, `no ${i}`]);

@@ -71,7 +71,7 @@ function isCall(node: unknown): node is SyntaxNode {
   return (node as SyntaxNode).kind === KIND["Call"];
 }
 
-test("no result of a function of the engine is dropped", () => {
+test("no return value of an engine function is ignored", () => {
   const dropped: string[] = [];
   for (const { statements } of files)
     for (const statement of statements)
@@ -84,7 +84,7 @@ test("no result of a function of the engine is dropped", () => {
   expect(dropped).toEqual([]);
 });
 
-test("a function that hands on a place says that it returns one", () => {
+test("a function that returns another function's NewAddress declares NewAddress as its return type", () => {
   const unsaid: string[] = [];
   for (const { name, returns, body } of [...functions.values()].flat())
     visit(body, (node) => {
@@ -98,7 +98,7 @@ test("a function that hands on a place says that it returns one", () => {
   expect(unsaid).toEqual([]);
 });
 
-test("where something was is not looked at again once it may have moved", () => {
+test("a pointer is not used after a call that may have moved its value", () => {
   const stale: string[] = [];
   for (const { body } of [...functions.values()].flat()) stale.push(...staleUses(body));
   expect(stale).toEqual([]);

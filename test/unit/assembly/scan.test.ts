@@ -18,37 +18,40 @@ function scanAll(space: Keyspace, count: number, between: () => void): Map<strin
 }
 
 test.each([
-  ["of many slots", "", 3000],
-  ["of one slot", "{tag}", 3000],
-  ["of one slot with segments", "{tag}", 12_000],
-])("a scan %s never misses a key that stays, while others come and go", async (_, tag, crowd) => {
-  await seeded((random) => {
-    for (let round = 0; round < 6; round++) {
-      const space = new Keyspace(random.seed + round);
-      const stays: string[] = [];
-      for (let i = 0; i < 200; i++) {
-        stays.push(`${tag}stay${i}`);
-        space.put(`${tag}stay${i}`, "x");
-      }
-      // Alternate between growing and shrinking, so that the table passes through all its sizes during the
-      // scan.
-      let grows = round % 2 === 0;
-      if (!grows) for (let i = 0; i < crowd; i++) space.put(`${tag}${i}`, "x");
-      let edge = grows ? 0 : crowd;
-      const step = random.between(20, 400);
-      const seen = scanAll(space, random.between(1, 20), () => {
-        for (let i = 0; i < step; i++) {
-          if (grows) space.put(`${tag}${edge++}`, "x");
-          else space.keys.delete(bytesOf(`${tag}${--edge}`));
-          if (edge <= 0 || edge >= crowd) grows = edge <= 0;
+  ["many slots", "", 3000],
+  ["one slot", "{tag}", 3000],
+  ["one slot with a segmented table", "{tag}", 12_000],
+])(
+  "a scan of %s returns every key that exists throughout, while other keys are added and deleted",
+  async (_, tag, crowd) => {
+    await seeded((random) => {
+      for (let round = 0; round < 6; round++) {
+        const space = new Keyspace(random.seed + round);
+        const stays: string[] = [];
+        for (let i = 0; i < 200; i++) {
+          stays.push(`${tag}stay${i}`);
+          space.put(`${tag}stay${i}`, "x");
         }
-      });
-      for (const key of stays) if (!seen.has(key)) throw new Error(`round ${round}: ${key} was missed`);
-    }
-  });
-});
+        // Alternate between growing and shrinking, so that the table passes through all its sizes during the
+        // scan.
+        let grows = round % 2 === 0;
+        if (!grows) for (let i = 0; i < crowd; i++) space.put(`${tag}${i}`, "x");
+        let edge = grows ? 0 : crowd;
+        const step = random.between(20, 400);
+        const seen = scanAll(space, random.between(1, 20), () => {
+          for (let i = 0; i < step; i++) {
+            if (grows) space.put(`${tag}${edge++}`, "x");
+            else space.keys.delete(bytesOf(`${tag}${--edge}`));
+            if (edge <= 0 || edge >= crowd) grows = edge <= 0;
+          }
+        });
+        for (const key of stays) if (!seen.has(key)) throw new Error(`round ${round}: ${key} was missed`);
+      }
+    });
+  },
+);
 
-test("a scan of a table at rest shows each key once", () => {
+test("a scan of an unchanging table returns each key once", () => {
   const space = new Keyspace(3);
   for (let i = 0; i < 5000; i++) space.put(i % 2 === 0 ? `{t}${i}` : `${i}`, "x");
   for (const count of [1, 10, 7777]) {
@@ -58,7 +61,7 @@ test("a scan of a table at rest shows each key once", () => {
   }
 });
 
-test("a step visits about as many keys as it was told", () => {
+test("a scan step visits about COUNT keys", () => {
   const space = new Keyspace(4);
   for (let i = 0; i < 5000; i++) space.put(`{t}${i}`, "x");
   let visited = 0;
@@ -67,7 +70,7 @@ test("a step visits about as many keys as it was told", () => {
   expect(visited).toBeLessThan(160);
 });
 
-test("an empty database is done at once, and any cursor is harmless", async () => {
+test("a scan of an empty database ends immediately, and a scan from any cursor terminates", async () => {
   const space = new Keyspace(5);
   expect(space.keys.scan(0n, 10, () => undefined)).toBe(0n);
   for (let i = 0; i < 500; i++) space.put(`k${i}`, "x");
@@ -81,7 +84,7 @@ test("an empty database is done at once, and any cursor is harmless", async () =
   });
 });
 
-test("expired keys are not shown", () => {
+test("a scan skips expired keys", () => {
   const space = new Keyspace(6);
   space.put("gone", "x", 999_000);
   space.put("there", "x", 1_001_000);

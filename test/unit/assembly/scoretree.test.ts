@@ -140,7 +140,7 @@ function checkNode(tree: number): Placed[] {
   const leaves: number[] = [];
   const visit = (node: number, height: number): Placed[] => {
     const count = u32(node);
-    if (count === 0) throw new Error("an empty node");
+    if (count === 0) throw new Error("the tree has an empty node");
     if (height === 0) {
       leaves.push(node);
       return Array.from({ length: count }, (_, i) => ({
@@ -179,7 +179,7 @@ function scoring(random: Random): () => number {
   ]);
 }
 
-test("the tree holds what a sorted array holds", () =>
+test("the tree matches a sorted array", () =>
   seeded((random) => {
     const before = used();
     for (let round = 0; round < 30; round++) {
@@ -203,7 +203,7 @@ test("the tree holds what a sorted array holds", () =>
     expect(used()).toBe(before);
   })); // prettier-ignore
 
-test("members of one score are found by their bytes alone", () =>
+test("members with equal scores can be searched lexicographically", () =>
   seeded((random) => {
     const model = new Model(random);
     for (let i = 0; i < 3000; i++) model.add(7);
@@ -220,7 +220,7 @@ test("members of one score are found by their bytes alone", () =>
     model.clear();
   }));
 
-test("a cell takes 16 bytes at most when they come in any order, and little more than itself when they come in one", () =>
+test("a cell takes under 16 bytes with random insertion and under 13.5 bytes with sequential insertion", () =>
   seeded((random) => {
     const room = (scores: () => number): number => {
       const tree = parts.call("alloc", 8) >>> 0;
@@ -242,7 +242,7 @@ test("a cell takes 16 bytes at most when they come in any order, and little more
     expect(room(() => next--)).toBeLessThan(13.5);
   }));
 
-test("without memory an insertion is refused and nothing changes", () =>
+test("an insertion that runs out of memory fails and leaves the tree unchanged", () =>
   seeded((random) => {
     const model = new Model(random);
     for (let i = 0; i < 5000; i++) model.add(random.unit());

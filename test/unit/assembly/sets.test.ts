@@ -8,7 +8,7 @@ import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 
 /** Returns the bulk strings of a reply, skipping array and set headers. */
 function bulks(reply: string | number): string[] {
-  if (typeof reply === "number") throw new Error(`refused: ${reply}`);
+  if (typeof reply === "number") throw new Error(`the command failed with code ${reply}`);
   const found: string[] = [];
   for (let at = 0; at < reply.length;) {
     const end = reply.indexOf("\r\n", at);
@@ -46,10 +46,10 @@ function pop(space: Keyspace, key: string, model: Set<string>, count: number): v
 }
 
 test.each([
-  ["of a few", 30],
-  ["in a block of buckets", 1500],
-  ["in segments of buckets", 30_000],
-])("a set does as a Set does: members %s", async (_, range) => {
+  ["few members", 30],
+  ["a single block of buckets", 1500],
+  ["segmented buckets", 30_000],
+])("a set with %s matches a Set model", async (_, range) => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     space.memory.setU32(abi.STATE_SET_MAX_INTSET, 16);
@@ -78,7 +78,7 @@ test.each([
   });
 });
 
-test("several sets make what Sets make", async () => {
+test("commands on several sets match a Set model", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     space.memory.setU32(abi.STATE_SET_MAX_INTSET, 8);
@@ -134,7 +134,7 @@ test("several sets make what Sets make", async () => {
     }
   });
 });
-test("full memory is refused before any change", async () => {
+test("at the memory limit, a set command fails before it changes anything", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed, 5 * 2 ** 20);
     space.memory.setU32(abi.STATE_SET_MAX_INTSET, 100);
@@ -190,7 +190,7 @@ test("full memory is refused before any change", async () => {
   });
 });
 
-test("a walk never misses a member that stays, while others come and go", async () => {
+test("SSCAN returns every member that exists throughout, while other members are added and removed", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const crowd = random.pick([500, 8000]);
@@ -214,7 +214,7 @@ test("a walk never misses a member that stays, while others come and go", async 
   });
 });
 
-test("every member is drawn about as often as any other", () => {
+test("SRANDMEMBER samples uniformly", () => {
   const space = new Keyspace(9);
   for (let i = 0; i < 100; i++) space.run("sadd", "s", `m${i}`);
   const drawn = new Map<string, number>();
@@ -228,7 +228,7 @@ test("every member is drawn about as often as any other", () => {
   for (const [member, count] of drawn) expect([member, Math.abs(count - 800) < 175]).toEqual([member, true]);
 });
 
-test("what a set of 200 000 took is given back when they go", () => {
+test("removing all 200 000 members of a set frees all of its memory", () => {
   const space = new Keyspace(7);
   space.put("other", "x");
   // The current request also uses memory, so include one in the baseline.

@@ -128,7 +128,9 @@ class Twins {
     try {
       this.run(step.args);
     } catch (error) {
-      throw new Error(`at ${step.args.map((arg) => String(arg).slice(0, 40)).join(" ")}`, { cause: error });
+      throw new Error(`failed at ${step.args.map((arg) => String(arg).slice(0, 40)).join(" ")}`, {
+        cause: error,
+      });
     }
   }
 
@@ -180,7 +182,7 @@ const digestOf = (engine: InProcess): string => Buffer.from(engine.rdb.digest())
  */
 const sorted = (bytes: Buffer): Uint8Array => bytes.toSorted();
 
-test("with hardly a block left, a command does all or nothing, and forgets nothing", async () => {
+test("under memory pressure, a command is atomic and leaks nothing", async () => {
   await seeded((random) => {
     const twins = new Twins(random);
     const used: number[] = [];
@@ -196,7 +198,7 @@ test("with hardly a block left, a command does all or nothing, and forgets nothi
   });
 }, 60_000);
 
-test("requests of many sizes find that there are too few pages for so many sizes of blocks", async () => {
+test("a command is atomic when its elements need more size classes than there are free pages", async () => {
   await seeded((random) => {
     const twins = new Twins(random);
     for (let i = 0; i < 400; i++) {
@@ -217,7 +219,7 @@ test("requests of many sizes find that there are too few pages for so many sizes
   });
 }, 60_000);
 
-test("LREM sees every node, of whatever length, or refuses", async () => {
+test("LREM under memory pressure either searches every node or fails", async () => {
   await seeded((random) => {
     const engine = new InProcess();
     const { memory } = engine;

@@ -89,7 +89,7 @@ class Model {
 }
 
 for (const perListpack of [1, 2, 7, 100])
-  test(`entries come and go, ${perListpack} in a listpack`, async () => {
+  test(`XADD, XDEL, XTRIM and XRANGE match the model with stream-node-max-entries ${perListpack}`, async () => {
     await seeded((random) => {
       const model = new Model(random, perListpack);
       model.add();

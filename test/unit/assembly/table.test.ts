@@ -12,7 +12,7 @@ function check(space: Keyspace, model: ReadonlyMap<string, string>): void {
   expect(space.keys.size()).toBe(model.size);
   for (const [key, value] of model) {
     const got = space.value(key);
-    if (got !== value) throw new Error(`${key}: ${got} instead of ${value}`);
+    if (got !== value) throw new Error(`${key}: got ${got}, expected ${value}`);
   }
   const names = space.names();
   expect(names.length).toBe(model.size);
@@ -20,10 +20,10 @@ function check(space: Keyspace, model: ReadonlyMap<string, string>): void {
 }
 
 test.each([
-  ["all over the slots", "", 200],
-  ["in one slot, a block of buckets", "{tag}", 1500],
-  ["in one slot, segments of buckets", "{tag}", 30_000],
-])("a table does as a Map does: keys %s", async (_, tag, range) => {
+  ["in many slots", "", 200],
+  ["in one slot with a single block of buckets", "{tag}", 1500],
+  ["in one slot with segmented buckets", "{tag}", 30_000],
+])("the keyspace matches a Map model for keys %s", async (_, tag, range) => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const model = new Map<string, string>();
@@ -48,7 +48,7 @@ test.each([
   });
 });
 
-test("all that 200 000 keys of one slot took is given back when they go", () => {
+test("deleting 200 000 keys of one slot frees all of their memory", () => {
   const space = new Keyspace(7);
   const slot = space.memory.slotOf((space.request("get", "{tag}"), space.args.at(1)));
   space.put("{tag}first", "x");
@@ -68,7 +68,7 @@ test("all that 200 000 keys of one slot took is given back when they go", () => 
   expect(space.memory.usedBytes).toBe(before);
 });
 
-test("flushing gives everything back, and databases are apart", () => {
+test("databases are independent, and flushing frees all memory", () => {
   const space = new Keyspace(8);
   space.put("a", "1");
   space.memory.database = 5;
@@ -94,7 +94,7 @@ test("flushing gives everything back, and databases are apart", () => {
   expect(space.memory.usedBytes).toBe(before);
 });
 
-test("every key is drawn about as often as any other", () => {
+test("RANDOMKEY samples uniformly", () => {
   const space = new Keyspace(9);
   // One crowded slot and many sparse ones.
   for (let i = 0; i < 50; i++) space.put(`{tag}${i}`, "x");

@@ -30,7 +30,7 @@ function settle(space: Keyspace): number {
   return space.memory.usedBytes;
 }
 
-test("a big sorted set does as a sorted map does, and leaves no memory behind", () =>
+test("a large sorted set matches a sorted Map model and leaks no memory", () =>
   seeded((random) => {
     const space = keyspace(random, 16);
     space.put("other", "x");
@@ -67,7 +67,7 @@ test("a big sorted set does as a sorted map does, and leaves no memory behind", 
     expect(settle(space)).toBe(before);
   }));
 
-test("what is computed and not stored leaves no memory behind", () =>
+test("ZUNION, ZINTER, ZDIFF and ZINTERCARD leak no memory", () =>
   seeded((random) => {
     const space = keyspace(random, random.pick([0, 128]));
     for (let i = 0; i < 3000; i++) {
@@ -87,7 +87,7 @@ test("what is computed and not stored leaves no memory behind", () =>
     expect(settle(space)).toBe(before);
   }));
 
-test("without memory a command is refused whole", () =>
+test("a sorted set command that runs out of memory fails atomically", () =>
   seeded((random) => {
     const space = keyspace(random, random.pick([0, 20, 100_000]), 6 * 1024 * 1024);
     const limit = (bytes: number): void => space.memory.setF64(abi.STATE_MEMORY_LIMIT, bytes);
@@ -119,7 +119,7 @@ test("without memory a command is refused whole", () =>
     expect(space.run("zcard", "z")).toBe(integer(model.size));
     for (const [member, score] of model) {
       const held = space.run("zscore", "z", member);
-      if (held !== bulk(String(score))) throw new Error(`${member}: ${held}, not ${score}`);
+      if (held !== bulk(String(score))) throw new Error(`${member}: got ${held}, expected ${score}`);
     }
     expect(stored("zdiffstore")).toBe(integer(model.size));
   }));

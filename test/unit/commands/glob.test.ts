@@ -20,7 +20,7 @@ const PATTERN_BYTES = [97, 98, 99, 65, 91, 91, 93, 94, 45, 45, 92, 42, 42, 63, 2
 const draw = (random: Random, from: readonly number[], limit: number): Buffer =>
   Buffer.from(Array.from({ length: random.below(limit) }, () => random.pick(from)));
 
-test("patterns find the keys they find in redis-server", async () => {
+test("patterns match the same keys as in redis-server", async () => {
   await seeded(async (random) => {
     const drawn = Array.from({ length: 300 }, () => draw(random, KEY_BYTES, 6));
     const names = [...new Set(["", ...drawn.map((key) => key.toString("latin1"))])];
@@ -31,7 +31,7 @@ test("patterns find the keys they find in redis-server", async () => {
     const replies = await redis.pipeline(patterns.map((pattern) => ["KEYS", pattern]));
     for (const [i, pattern] of patterns.entries()) {
       const value = replies[i]?.value;
-      if (value?.kind !== "array") throw new Error("KEYS gave no array");
+      if (value?.kind !== "array") throw new Error("KEYS did not return an array");
       const theirs = value.items.map((item) => (item.kind === "bulk" ? item.bytes.toString("latin1") : "?"));
       const glob = new Glob(pattern);
       const ours = stored
@@ -42,7 +42,7 @@ test("patterns find the keys they find in redis-server", async () => {
   });
 }, 60_000);
 
-test("the engine's scans find by a pattern what KEYS finds", async () => {
+test("the engine's SSCAN MATCH agrees with the matcher that KEYS uses", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const names = ["", ...Array.from({ length: 200 }, () => draw(random, KEY_BYTES, 6).toString("latin1"))];
@@ -59,7 +59,7 @@ test("the engine's scans find by a pattern what KEYS finds", async () => {
   });
 });
 
-test("case is ignored on request, in ranges too, but not behind a backslash", () => {
+test("ignoreCase applies to literals and ranges, but not to an escaped character in brackets", () => {
   const matches = (pattern: string, text: string): boolean =>
     new Glob(Buffer.from(pattern), { ignoreCase: true }).matches(Buffer.from(text));
   expect(matches("MAX*", "maxmemory")).toBe(true);
@@ -68,7 +68,7 @@ test("case is ignored on request, in ranges too, but not behind a backslash", ()
   expect(new Glob(Buffer.from("MAX*")).matches(Buffer.from("maxmemory"))).toBe(false);
 });
 
-test("many stars against a text that almost fits end soon", () => {
+test("a pattern with many stars fails quickly on a text that almost matches", () => {
   const pattern = Buffer.from(`${"a*".repeat(40)}b`);
   expect(new Glob(pattern).matches(Buffer.alloc(20_000, "a"))).toBe(false);
 });

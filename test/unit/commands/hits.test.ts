@@ -86,9 +86,9 @@ test.each([
   ["strings, keys and hashes", [stringStep, genericStep, hashStep]],
   ["lists, sets and sorted sets", [listStep, setStep, sortedSetStep]],
   ["streams", [streamStep]],
-  ["bitmaps, HyperLogLogs and places", [bitmapStep, hyperLogLogStep, placeStep]],
+  ["bitmaps, HyperLogLogs and geospatial indexes", [bitmapStep, hyperLogLogStep, placeStep]],
 ])(
-  "%s",
+  "the counters match redis-server for %s",
   async (_, families) => {
     await seeded(async (random: Random) => {
       const ours = withUsualLimits();
@@ -107,7 +107,7 @@ test.each([
   60_000,
 );
 
-test("what is popped by chance, inspected, or read by a new consumer", async () => {
+test("the counters match redis-server for SPOP, consumer groups, GEO stores and introspection", async () => {
   const ours = withUsualLimits();
   await redis.ok("FLUSHALL");
   for (const line of [
@@ -123,7 +123,7 @@ test("what is popped by chance, inspected, or read by a new consumer", async () 
   }
 }); // prettier-ignore
 
-test("SCAN looks up the keys whose type is asked for", async () => {
+test("SCAN with TYPE counts a hit for each key whose type it checks", async () => {
   const ours = withUsualLimits();
   await redis.ok("FLUSHALL");
   for (const args of [["MSET", ...Array.from({ length: 40 }, (_, i) => [`s${i}`, "v"]).flat()], ["RPUSH", "l1", "a"], ["HSET", "h1", "f", "v"]]) {

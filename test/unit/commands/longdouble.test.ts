@@ -54,7 +54,7 @@ const EDGES = [
   "9".repeat(5120), `0.${"0".repeat(4000)}1`,
 ]; // prettier-ignore
 
-test("numbers at every edge, in all pairs", async () => {
+test("sums of all pairs of edge cases match redis-server", async () => {
   await judge(EDGES.flatMap((a) => EDGES.map((b) => [a, b] as const)));
 }, 60_000);
 
@@ -79,7 +79,7 @@ function number(random: Random): string {
   ]); // prettier-ignore
 }
 
-test("random numbers", async () => {
+test("sums of random numbers match redis-server", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < 20; round++) {
       await judge(Array.from({ length: 1000 }, () => [number(random), number(random)] as const));

@@ -53,7 +53,8 @@ class Listener {
     this.#reader.feed(this.#bytes);
     this.#bytes = Buffer.alloc(0);
     for (let read = this.#reader.next(); read !== undefined; read = this.#reader.next()) {
-      if (read.value.kind !== "array") throw new Error("the stream holds something other than requests");
+      if (read.value.kind !== "array")
+        throw new Error("the replication stream contains a value that is not a command");
       const record = read.value.items.map((item) =>
         item.kind === "bulk" ? item.bytes.toString("latin1") : "",
       );
@@ -160,28 +161,28 @@ async function judge(requests: readonly (readonly string[])[]): Promise<void> {
   expect(theirs.slice(at)).toEqual([]);
 }
 
-test("each request on keys that others left behind", async () => {
+test("string and key commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
     for (let round = 0; round < 40; round++)
       await judge([...random.shuffle(REQUESTS), ...random.shuffle(REQUESTS)]);
   });
 });
 
-test("each request on lists that others left behind", async () => {
+test("list commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
     for (let round = 0; round < 20; round++)
       await judge([...random.shuffle(LIST_REQUESTS), ...random.shuffle(LIST_REQUESTS)]);
   });
 });
 
-test("each RESTORE on keys that others left behind", async () => {
+test("RESTORE commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
     for (let round = 0; round < 20; round++)
       await judge([...random.shuffle(RESTORES), ...random.shuffle(RESTORES)]);
   });
 });
 
-test("a replica is not told of requests that changed nothing", () => {
+test("a command that changes nothing is not propagated", () => {
   const ours = new InProcess();
   ours.run("SET", "k", "v");
   for (const request of [
@@ -191,14 +192,14 @@ test("a replica is not told of requests that changed nothing", () => {
   ]) expect({ request, records: ours.run(...request).records }).toEqual({ request, records: [] }); // prettier-ignore
 });
 
-test("a replica that applies its master's requests deletes nothing by itself", () => {
+test("a replica does not delete a key when its master sets an expiry in the past", () => {
   const ours = new InProcess({ keepsExpired: true });
   ours.run("SET", "k", "v");
   ours.run("PEXPIREAT", "k", "1");
   expect(ours.keys.size()).toBe(1);
 });
 
-test("keys that expired are deleted for replicas before what met them", () => {
+test("the DEL of an expired key is propagated before the command that accessed it", () => {
   const ours = new InProcess();
   ours.run("SET", "k", "v", "PX", 5);
   ours.memory.nowMs += 10;

@@ -8,7 +8,7 @@ import type { Row } from "../../../src/commands/table.ts";
 import { ROOT } from "../../support/servers.ts";
 import { sourcesBelow } from "../../support/sources.ts";
 
-test("every family made is in the table", async () => {
+test("every exported family is registered in the command table", async () => {
   for (const file of sourcesBelow("src/commands")) {
     const exported: Record<string, unknown> = await import(`${ROOT}${file}`);
     for (const [name, value] of Object.entries(exported)) {
@@ -23,19 +23,19 @@ function isFamily(value: unknown): value is Family {
 
 const each = test.each(commandTable.rows.map((row) => [row.fullName, row] as const));
 
-each("%s is written in lower case and found by its bytes", (_, { id, command, container }) => {
+each("%s has a lowercase name and is found by a case-insensitive lookup", (_, { id, command, container }) => {
   expect(command.name).toMatch(/^[a-z][a-z0-9_-]*$/);
   const bytes = Buffer.from(command.name.toUpperCase());
   expect(commandTable.lookup(bytes, 0, bytes.length, container?.id)).toBe(id);
 });
 
-each("%s runs, or cannot be called but by a subcommand", (_, { id, command }) => {
+each("%s has an implementation or requires a subcommand", (_, { id, command }) => {
   if (command.run !== undefined) return;
   expect(command.subcommands?.length).toBeGreaterThan(0);
   expect(commandTable.acceptsCount(id, 1)).toBe(false);
 });
 
-each("%s has a summary, a version and sensible flags", (_, { command }) => {
+each("%s has a summary, a version and consistent flags", (_, { command }) => {
   expect(command.summary).toMatch(/^[A-Z].*\.$/);
   expect(command.since).toMatch(/^\d+\.\d+\.\d+$/);
   expect(new Set(command.flags).size).toBe(command.flags.length);
@@ -48,7 +48,7 @@ each("%s has a summary, a version and sensible flags", (_, { command }) => {
  */
 const TAKES_LESS: ReadonlySet<string> = new Set(["cluster|migrateslots", "geohash", "geopos", "pfmerge"]);
 
-each("%s has arguments that fit its arity and its key specs", (_, row) => {
+each("%s has a syntax that matches its arity and key specs", (_, row) => {
   const { command } = row;
   const parts = parseSyntax(command.syntax ?? "", command.keys?.length ?? 0);
   for (const keySpec of keySpecsIn(parts)) expect(command.keys?.[keySpec]).toBeDefined();
@@ -58,7 +58,7 @@ each("%s has arguments that fit its arity and its key specs", (_, row) => {
     expect(least).toBeLessThanOrEqual(-command.arity);
 });
 
-each("%s is fast or slow, never both", (_, row: Row) => {
+each("%s is in exactly one of the ACL categories fast and slow", (_, row: Row) => {
   const categories = categoriesOf(row);
   expect(categories.includes("fast")).toBe(!categories.includes("slow"));
 });

@@ -101,12 +101,12 @@ const cases: readonly (readonly [syntax: string, keySpecs: number, tree: readonl
   ],
 ];
 
-test.each(cases)("%s", (syntax, keySpecs, tree) => {
+test.each(cases)("parses the syntax '%s'", (syntax, keySpecs, tree) => {
   expect(parse(syntax, keySpecs)).toEqual([...tree]);
 });
 
 test.each(["[key", "key]", "a(b | c d)", "a(b", "(a)", "a | b", "[a b]", "^1.0.0"])(
-  "%s is a mistake in a row",
+  "rejects the malformed syntax '%s'",
   (syntax) => {
     expect(() => parse(syntax)).toThrow("cannot be read");
   },

@@ -38,7 +38,7 @@ const find = (name: string, container = UNKNOWN): string | undefined =>
   table.rows[table.lookup(memory(name), 2, name.length, container)]?.fullName;
 const id = (name: string): number => table.named(name)!.id;
 
-test("a row is found by its name in any case", () => {
+test("a command is found by its name, case-insensitively", () => {
   for (const { fullName, container } of table.rows) {
     if (container !== undefined) continue;
     expect(find(fullName)).toBe(fullName);
@@ -52,20 +52,20 @@ test("a row is found by its name in any case", () => {
   expect(find("x".repeat(1000))).toBeUndefined();
 });
 
-test("only letters are folded, though the hash folds more", () => {
+test("lookup ignores case only for letters, although the hash also folds other bytes", () => {
   expect(find("memory_x")).toBe("memory_x");
   expect(find("memory\x7fx")).toBeUndefined();
   expect(find("GE\x14")).toBeUndefined();
 });
 
-test("a row is found by its full name in any case", () => {
+test("a command is found by its full name, case-insensitively", () => {
   expect(table.named("Client|KILL")?.fullName).toBe("client|kill");
   expect(table.named("client|")).toBeUndefined();
   expect(table.named("\u212Aill")).toBeUndefined();
   expect(table.named("client|\u212Aill")).toBeUndefined();
 });
 
-test("a container's subcommands are found inside it alone", () => {
+test("a subcommand is found only within its container command", () => {
   expect(find("KILL", id("client"))).toBe("client|kill");
   expect(find("get", id("client"))).toBe("client|get");
   expect(find("ping", id("client"))).toBeUndefined();
@@ -88,7 +88,7 @@ function resolve(...words: string[]): string | undefined {
   return table.rows[table.resolve(bytes, argv, 2, words.length)]?.fullName;
 }
 
-test("a request runs its command's row or its subcommand's", () => {
+test("a request resolves to its command or subcommand", () => {
   expect(resolve("GET", "kill")).toBe("get");
   expect(resolve("Client", "Kill", "x")).toBe("client|kill");
   expect(resolve("client")).toBe("client");
@@ -96,7 +96,7 @@ test("a request runs its command's row or its subcommand's", () => {
   expect(resolve("nosuch", "kill")).toBeUndefined();
 });
 
-test("numbers of the hot path", () => {
+test("the precomputed flags, arity and key ranges are correct", () => {
   expect(table.flags[id("get")]).toBe(flagBit.readonly | flagBit.fast);
   expect(table.acceptsCount(id("get"), 2)).toBe(true);
   expect(table.acceptsCount(id("get"), 3)).toBe(false);
@@ -117,7 +117,7 @@ test("numbers of the hot path", () => {
   expect(range("ping")).toEqual([0, 0, 0, 1]);
 });
 
-test("two rows of one name are refused", () => {
+test("duplicate command names are rejected", () => {
   expect(() => new CommandTable([family("string", [row("a", 1), row("a", 2)])])).toThrow(
     "two rows are named a",
   );
@@ -143,7 +143,7 @@ const requests: readonly (readonly [request: string, places: readonly number[] |
   ["spublish a b", [1]],
 ];
 
-test.each(requests)("keys of: %s", (request, places) => {
+test.each(requests)("finds the keys of: %s", (request, places) => {
   const words = new TextArgs(request.split(" "));
   const found = new KeyPositions();
   found.add(9, ["RO"]);
@@ -152,7 +152,7 @@ test.each(requests)("keys of: %s", (request, places) => {
   expect(Array.from({ length: found.count }, (_, n) => found.position(n))).toEqual([...(places ?? [])]);
 });
 
-test("many keys", () => {
+test("findKeys handles a request with 1000 keys", () => {
   const words = new TextArgs(["mset", ...Array.from({ length: 2000 }, (_, i) => `k${i}`)]);
   const found = new KeyPositions();
   expect(findKeys(table, id("mset"), words, found)).toBe(true);
@@ -163,7 +163,7 @@ test("many keys", () => {
 
 const told = (...words: string[]): string => notFound(table, new TextArgs(words)).message;
 
-test("refusals quote the request, shortened", () => {
+test("errors for unknown commands and wrong arity quote the request", () => {
   expect(told("foo")).toBe("ERR unknown command 'foo', with args beginning with: ");
   expect(told("Foo", "a", "b")).toBe("ERR unknown command 'Foo', with args beginning with: 'a' 'b' ");
   expect(told("Client", "Foo", "b")).toBe("ERR unknown subcommand 'Foo'. Try CLIENT HELP.");
@@ -172,7 +172,7 @@ test("refusals quote the request, shortened", () => {
   );
 });
 
-test("commands called by other names, or by none", () => {
+test("commands can be renamed or disabled", () => {
   const renamed = table.withNames(new Map([["set", "put"], ["client", "set"], ["ping", "ping"]])); // prettier-ignore
   const found = (how: "resolve" | "resolveAny", ...words: string[]): string | undefined => {
     const bytes = Buffer.from(words.join(""), "latin1");

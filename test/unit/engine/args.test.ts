@@ -26,14 +26,14 @@ test.each([
   ["1.0", undefined],
   ["1e3", undefined],
   ["0x10", undefined],
-])("the integer in %p", (text, value) => {
+])("%p is parsed strictly as a 64-bit integer, or rejected", (text, value) => {
   space.request("name", text);
   expect(args.integer(1)).toBe(value);
   const isExact = value !== undefined && value >= -(2n ** 53n) + 1n && value < 2n ** 53n;
   expect(args.number(1)).toBe(isExact ? Number(value) : undefined);
 });
 
-test("words match whatever their case, and only whole", () => {
+test("`is` matches a whole argument case-insensitively, and `equals` matches it exactly", () => {
   space.request("set", "KeepTtl", "keep", "K\xc5epttl", "@[`{");
   expect(args.is(1, "KEEPTTL")).toBe(true);
   expect(args.is(2, "KEEPTTL")).toBe(false);
@@ -45,7 +45,7 @@ test("words match whatever their case, and only whole", () => {
   expect(args.equals(1, "keepttl")).toBe(false);
 });
 
-test("bytes and text", () => {
+test("arguments can be read as bytes, Latin-1 and UTF-8", () => {
   space.request("a", Buffer.from([0, 255, 13, 10]), Buffer.from("é", "utf8"));
   expect(args.count).toBe(3);
   expect([...args.bytes(1)]).toEqual([0, 255, 13, 10]);

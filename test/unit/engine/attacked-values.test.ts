@@ -3,14 +3,14 @@
 import { expect, test } from "bun:test";
 import { runFuzzer } from "../../support/fuzz/fuzzer.ts";
 
-test("RESTORE bears what is wrong", async () => {
+test("RESTORE handles corrupt payloads safely", async () => {
   expect(await runFuzzer("restore", 5000)).toBeGreaterThan(500);
 }, 300_000);
 
-test("a file bears what is wrong", async () => {
+test("the RDB loader handles corrupt files safely", async () => {
   expect(await runFuzzer("file", 1500)).toBeGreaterThan(100);
 }, 300_000);
 
-test("a file that was damaged after it was written is never loaded", async () => {
+test("an RDB file that was corrupted after its checksum was computed is never loaded", async () => {
   expect(await runFuzzer("damage", 500)).toBe(0);
 }, 300_000);

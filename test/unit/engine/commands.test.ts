@@ -13,7 +13,7 @@ const MAX = "9223372036854775807";
 
 const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
   [
-    "integers come back as they were spelled",
+    "integer-like strings are returned exactly as they were set",
     [-1, 0, 9, 10, 99, 100, 12_345]
       .map(String)
       .concat(MAX, "-9223372036854775808", "01", "+1", "-0", "1 ", "", "-")
@@ -25,7 +25,7 @@ const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
       ]),
   ],
   [
-    "counters stop at the edges",
+    "counters reject overflow and non-integers",
     [
       ["incr", ["n"], ":1\r\n"],
       ["decrby", ["n", "3"], ":-2\r\n"],
@@ -61,7 +61,7 @@ const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
     ],
   ],
   [
-    "many keys",
+    "multi-key commands handle duplicate and missing keys",
     [
       ["mset", ["a", "1", "b", "2", "a", "3"], "+OK\r\n"],
       ["mget", ["a", "b", "c"], `*3\r\n${bulk("3")}${bulk("2")}${NIL}`],
@@ -76,7 +76,7 @@ const scripts: readonly (readonly [title: string, steps: readonly Step[]])[] = [
     ],
   ],
   [
-    "one value for another",
+    "SETNX does not overwrite, and DEL and TYPE see the current value",
     [
       ["setnx", ["k", "1"], ":1\r\n"],
       ["setnx", ["k", "2"], ":0\r\n"],
@@ -96,7 +96,7 @@ test.each(scripts)("%s", (_, steps) => {
     expect([name, args, space.run(name, ...args)]).toEqual([name, args, reply]);
 });
 
-test("times to live are rounded to the nearest second", () => {
+test("TTL and EXPIRETIME round to the nearest second", () => {
   const space = new Keyspace(2);
   space.put("k", "v", 1_000_000 + 1499);
   expect(space.run("pttl", "k")).toBe(":1499\r\n");
@@ -111,7 +111,7 @@ test("times to live are rounded to the nearest second", () => {
   expect(space.run("ttl", "k")).toBe(":-1\r\n");
 });
 
-test("what keeps the expiry and what ends it", () => {
+test("APPEND, SETRANGE, INCR and KEEPTTL keep the expiry, and SET and MSET clear it", () => {
   const space = new Keyspace(3);
   const expiry = (): number | undefined => space.keys.expireAtMs(bytesOf("k"));
   for (const [name, ...args] of [
@@ -133,7 +133,7 @@ test("what keeps the expiry and what ends it", () => {
   expect(expiry()).toBe(3_000_000);
 });
 
-test("OBJECT ENCODING follows what was done to a string", () => {
+test("OBJECT ENCODING reflects the commands applied to a string", () => {
   const space = new Keyspace(4);
   const encoding = (): string | undefined => space.keys.encoding(bytesOf("k"));
   const after = (name: EngineName, ...args: string[]): string | undefined => {
@@ -153,7 +153,7 @@ test("OBJECT ENCODING follows what was done to a string", () => {
   expect(encoding()).toBe("embstr");
 });
 
-test("values and keys too long for the short form", () => {
+test("keys and values that are too long for the compact entry layout work", () => {
   const space = new Keyspace(5);
   for (const [keyLength, valueLength] of [
     [255, 65_535],
@@ -176,7 +176,7 @@ test("values and keys too long for the short form", () => {
   expect(space.keys.size()).toBe(0);
 });
 
-test("a string grown by appending moves seldom and is right to the byte", () => {
+test("a string built by many APPENDs has the correct contents", () => {
   const space = new Keyspace(6);
   let expected = "";
   for (let i = 0; i < 3000; i++) {
@@ -187,14 +187,14 @@ test("a string grown by appending moves seldom and is right to the byte", () => 
   expect(space.value("k") === expected).toBe(true);
 });
 
-test("null is written in the protocol spoken", () => {
+test("null replies use the RESP3 encoding under RESP3", () => {
   const space = new Keyspace(7);
   space.memory.setU32(abi.STATE_PROTOCOL, 3);
   expect(space.run("get", "none")).toBe("_\r\n");
   expect(space.run("mget", "none", "none")).toBe("*2\r\n_\r\n_\r\n");
 });
 
-test("rename and copy carry everything", () => {
+test("RENAME and COPY preserve the value, encoding and expiry", () => {
   const space = new Keyspace(8);
   const [a, b] = [bytesOf("a"), bytesOf("b")];
   space.put("a", "12", 4_000_000);

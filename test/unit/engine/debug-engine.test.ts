@@ -45,11 +45,11 @@ function placeOf(space: Keyspace, text: string | Uint8Array): number {
   const { bytes } = space.memory;
   const sought = typeof text === "string" ? bytesOf(text) : text;
   const at = Buffer.from(bytes.buffer).lastIndexOf(sought);
-  if (at < 0) throw new Error("the bytes are nowhere");
+  if (at < 0) throw new Error("the bytes were not found in engine memory");
   return at;
 }
 
-test("what is right is passed", () => {
+test("valid values pass the checks", () => {
   const space = filled();
   for (const key of space.names()) space.run("exists", key);
   for (let i = 0; i < 5000; i++) space.run("exists", "list");
@@ -64,7 +64,7 @@ function slice({ memory }: Keyspace, bytes: Uint8Array): Slice {
 test.each([
   ["hash", hashForms([["f".repeat(65), "x"], ["g", "v".repeat(300)]])], // prettier-ignore
   ["sorted set", zsetForms([["m".repeat(65), 0.5], ["n", 2]])], // prettier-ignore
-] as const)("a small %s that was made under other settings is passed", (_, forms) => {
+] as const)("a listpack-encoded %s that was dumped under higher thresholds passes the checks", (_, forms) => {
   for (const form of forms) {
     const space = filled();
     const rdb = new Rdb(space.memory);
@@ -77,7 +77,7 @@ test.each([
   }
 });
 
-test("a hash that a handler writes to under higher settings is passed", () => {
+test("a hash that a handler wrote under a higher hash-max-listpack-value passes the checks", () => {
   const space = filled();
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 200);
   space.keys.setField(bytesOf("hash"), slice(space, bytesOf("field")), bytesOf("x".repeat(150)));
@@ -85,7 +85,7 @@ test("a hash that a handler writes to under higher settings is passed", () => {
   space.run("exists", "hash");
 });
 
-test("a request or a payload that is written into is noticed", () => {
+test("a write into a request or a payload is detected", () => {
   const space = filled();
   const { wasm } = space.memory;
   const checks = wasm as typeof wasm & Checks;
@@ -96,7 +96,7 @@ test("a request or a payload that is written into is noticed", () => {
   const { ptr, length } = slice(space, bytesOf("payload"));
   checks.noteBytes(ptr, length);
   space.memory.bytes[ptr + 3]!++;
-  expect(() => checks.checkBytes(ptr, length)).toThrow("were to be read");
+  expect(() => checks.checkBytes(ptr, length)).toThrow("modified a read-only input buffer");
 });
 
 const damages: readonly (readonly [
@@ -106,56 +106,56 @@ const damages: readonly (readonly [
   says: string,
 ])[] = [
   [
-    "an intset out of order",
+    "an unsorted intset",
     "integers",
     (space) => (space.memory.bytes[placeOf(space, Buffer.from([0xe8, 3, 0xd0, 7, 0xb8, 0xb])) + 1] = 0x7f),
     "an intset is not in order",
   ],
   [
-    "a listpack whose element has another length",
+    "a listpack element with a wrong length",
     "list",
     (space) => space.memory.bytes[placeOf(space, "\x86listed\x07")]!++,
     "a listpack is damaged",
   ],
   [
-    "a member that was changed behind the table's back",
+    "a set member that was modified in place",
     "set",
     (space) => (space.memory.bytes[placeOf(space, "\x06member") + 1] = 0x6e),
-    "tag is not of its hash",
+    "tag does not match its hash",
   ],
   [
-    "scores out of order",
+    "a sorted set with scores out of order",
     "zset",
     (space) => (space.memory.bytes[placeOf(space, "\x86marked\x07\x01\x01") + 8] = 9),
     "not in order of scores",
   ],
 ];
 
-test.each(damages)("%s is noticed", (_, key, damage, says) => {
+test.each(damages)("%s is detected", (_, key, damage, says) => {
   const space = filled();
   damage(space);
   expect(() => space.run("exists", key)).toThrow(says);
 });
 
-test("a block that is given back twice is noticed", () => {
+test("a double free is detected", () => {
   const { memory } = new Keyspace(1);
   memory.alloc(100); // keeps the slab allocated
   const block = memory.alloc(100);
   memory.free(block);
-  expect(() => memory.free(block)).toThrow("given back before");
+  expect(() => memory.free(block)).toThrow("the block was already freed");
 });
 
-test("a write into a block that was given back is noticed", () => {
+test("a write after free is detected", () => {
   const { memory } = new Keyspace(1);
   memory.alloc(100);
   const block = memory.alloc(100);
   memory.free(block);
   memory.bytes[block + 40] = 1;
-  expect(() => memory.alloc(100)).toThrow("written into a block that was given back");
+  expect(() => memory.alloc(100)).toThrow("a block was written to after it was freed");
 });
 
-test("an address inside of a block is not given back", () => {
+test("freeing an address inside a block is detected", () => {
   const { memory } = new Keyspace(1);
   const block = memory.alloc(100);
-  expect(() => memory.free(block + 4)).toThrow("no block");
+  expect(() => memory.free(block + 4)).toThrow("not the start of a block");
 });

@@ -4,7 +4,7 @@ import { Keyspace } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {
-  test(`${count} names: those that are keys are among them, the others are not; named twice they go twice, as far as they were answered`, async () => {
+  test(`a list of ${count} names contains only existing keys, sends duplicates twice, and deletes only acknowledged keys`, async () => {
     await seeded((random) => {
       const space = new Keyspace(random.seed);
       const distinct = Array.from(

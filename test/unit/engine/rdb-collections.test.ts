@@ -131,8 +131,8 @@ function randomForms(random: Random): number[][] {
   }
 }
 
-describe("collections", () => {
-  test("come out of every form with the same elements and encoding, in one piece or many", async () => {
+describe("serialized collections", () => {
+  test("load with the same elements and encoding from every RDB encoding, whole or in chunks", async () => {
     await seeded((random) => {
       const bench = new Bench();
       for (let i = 0; i < 400; i++) {
@@ -152,7 +152,7 @@ describe("collections", () => {
     });
   });
 
-  test("can be damaged in any way without harm, and leave nothing behind", async () => {
+  test("are handled safely and leak no memory when corrupt", async () => {
     await seeded((random) => {
       const bench = new Bench();
       bench.restore(setForms(["a"])[0]!);
@@ -170,7 +170,7 @@ describe("collections", () => {
           bench.restore(random.chance(0.2) ? value.subarray(0, random.below(value.length)) : value);
         } catch (error) {
           if (!(error instanceof ReplyError)) throw error;
-          expect(error.message).toMatch(/Bad data format|no modules/);
+          expect(error.message).toMatch(/Bad data format|does not support modules/);
           continue;
         }
         const digest = bench.digest();
@@ -185,13 +185,13 @@ describe("collections", () => {
     });
   }, 60_000);
 
-  test("without elements are bad data", () => {
+  test("are rejected if they are empty", () => {
     const bench = new Bench();
     const empty = [[1, 0], [2, 0], [3, 0], [4, 0], [5, 0], [14, 0], [18, 0], [16, ...string(listpack([]))], [17, ...string(listpack([]))]]; // prettier-ignore
     for (const value of empty) expect(() => bench.restore(value)).toThrow(DAMAGED);
   });
 
-  test("with a member twice, a field without its value, or no number for a score are bad data", () => {
+  test("are rejected if they have a duplicate member, a field without a value, or an invalid or unsorted score", () => {
     const bench = new Bench();
     const bad = [
       ...setForms(["a", "b", "a"]),
@@ -208,7 +208,7 @@ describe("collections", () => {
   });
 });
 
-test("without memory a restoration or a copy changes nothing and leaves nothing behind", async () => {
+test("a RESTORE or COPY that runs out of memory changes nothing and leaks nothing", async () => {
   await seeded((random) => {
     const plenty = new Bench();
     const values = Array.from({ length: 6 }, (_, i) => {
@@ -233,7 +233,7 @@ test("without memory a restoration or a copy changes nothing and leaves nothing 
           held = bench.digest();
           expect(held).toBe(digest);
           for (let copy = 0; copy < 50; copy++) bench.keys.copy(bench.key, 0, Buffer.from(`copy ${copy}`));
-          throw new Error("memory is not as scarce as it should be");
+          throw new Error("expected the copies to run out of memory");
         } catch (error) {
           if (error !== OUT_OF_MEMORY) throw error;
         }

@@ -53,12 +53,12 @@ class Bench {
   }
 }
 
-describe("CRC-64 in the engine", () => {
-  test("gives the published check value", () => {
+describe("the engine's CRC-64", () => {
+  test("returns the published check value", () => {
     expect(new Bench().rdb.crc64(0n, bytes("123456789"))).toBe(0xe9c6d914c4b8d9can);
   });
 
-  test("equals the plain one over any bytes, in pieces, on either side of the boundary", () => {
+  test("matches the reference implementation, incrementally, for bytes inside and outside engine memory", () => {
     const { rdb, memory } = new Bench();
     const room = memory.alloc(4096);
     const check = (data: Uint8Array, cut: number, shift: number): void => {
@@ -73,7 +73,7 @@ describe("CRC-64 in the engine", () => {
 });
 
 describe("DUMP payloads", () => {
-  test("of the forms Redis has, byte for byte", () => {
+  test("match Redis's string encodings byte for byte", () => {
     const bench = new Bench();
     const body = (value: string): string => hex(bench.dump(bytes(value)).subarray(0, -10));
     expect(body("")).toBe("0000");
@@ -92,7 +92,7 @@ describe("DUMP payloads", () => {
     expect(body("a".repeat(64))).toBe(`004040${"61".repeat(64)}`);
   });
 
-  test("give back what they were made of", () => {
+  test("restore to the original value", () => {
     const bench = new Bench();
     const words = fc
       .array(fc.constantFrom("ab", "hello ", "\0\0\0\0", "xyz", "q"), { maxLength: 400 })
@@ -111,7 +111,7 @@ describe("DUMP payloads", () => {
     );
   });
 
-  test("of long compressible values expand with the plain LZF too", () => {
+  test("of long compressible values can be decompressed by the reference LZF implementation", () => {
     const bench = new Bench();
     const value = Buffer.alloc(300_000, "the quick brown fox jumps over the lazy dog. ");
     for (let i = 0; i < value.length; i += 1000) value[i] = (i * 7) & 255;
@@ -123,7 +123,7 @@ describe("DUMP payloads", () => {
     expect(hex(bench.restore(dumped))).toBe(hex(value));
   });
 
-  test("of repetitions of every distance and length, up to the end of the value and before it", () => {
+  test("with LZF back-references of every distance and length restore correctly, at or before the end of the value", () => {
     const bench = new Bench();
     const compressed = (packed: readonly number[], size: number): Uint8Array =>
       payload([0, 0xc3, 0x80, 0, 0, 0, packed.length, 0x80, 0, 0, size >> 8, size & 255, ...packed]);
@@ -137,13 +137,15 @@ describe("DUMP payloads", () => {
           const size = head.length + count + tail;
           const expected = hex(plainDecompress(Uint8Array.from(packed), size)!);
           if (hex(bench.restore(compressed(packed, size))) !== expected)
-            throw new Error(`${count} bytes from ${back} back, ${tail} behind them, came out otherwise`);
+            throw new Error(
+              `wrong result for a match of length ${count} at distance ${back}, followed by ${tail} literals`,
+            );
         }
       }
     }
   });
 
-  test("are refused when cut, changed, or of a newer version", () => {
+  test("are rejected if truncated, modified, or of a newer RDB version", () => {
     const bench = new Bench();
     const good = bench.dump(bytes("some value"));
     const rejected = "ERR DUMP payload version or checksum are wrong";
@@ -159,7 +161,7 @@ describe("DUMP payloads", () => {
     expect(hex(bench.restore(payload([0, 1, 97], 1)))).toBe("61");
   });
 
-  test("with a right footer around nonsense are bad data", () => {
+  test("are rejected if the footer is valid but the body is malformed", () => {
     const bench = new Bench();
     const nonsense = [[], [0], [8, 1], [99, 1, 97], [0, 5, 97], [0, 0x80, 1], [0, 0x82], [0, 0xc4, 0], [0, 0xc2, 1, 2], [0, 0xc3, 4, 9]]; // prettier-ignore
     for (const value of nonsense) expect(() => bench.restore(payload(value))).toThrow("ERR Bad data format");
@@ -167,11 +169,11 @@ describe("DUMP payloads", () => {
       "ERR Bad data format",
     );
     for (const type of [6, 7]) {
-      expect(() => bench.restore(payload([type, 1, 1, 97]))).toThrow("no modules' values");
+      expect(() => bench.restore(payload([type, 1, 1, 97]))).toThrow("does not support modules");
     }
   });
 
-  test("that come in pieces claim no element longer than a string may be", () => {
+  test("that are loaded incrementally are rejected if an element exceeds the maximum string length", () => {
     const bench = new Bench();
     const [limit, beyond] = [rdbLength(LARGEST_STRING), rdbLength(LARGEST_STRING + 1)];
     const far = [0x81, 0, 0, 0, 1, 0, 0, 0, 0];
@@ -203,7 +205,7 @@ describe("DUMP payloads", () => {
     }
   });
 
-  test("with damaged LZF never do harm", () => {
+  test("with corrupt LZF data are handled safely", () => {
     const bench = new Bench();
     bench.restore(payload([0, 1, 97])); // includes the first key's allocations in the baseline
     const used = bench.memory.usedBytes;
@@ -242,7 +244,7 @@ describe("long strings", () => {
     random.bytes(length),
   ];
 
-  test("come back as they were, whatever a step does of them", async () => {
+  test("survive DUMP and RESTORE with any step budget", async () => {
     await seeded((random) => {
       const bench = new Bench();
       for (const length of [65_535, 65_536, 65_537, 65_540, 200_000]) {
@@ -257,7 +259,7 @@ describe("long strings", () => {
     });
   });
 
-  test("damaged anywhere are bad data, or another string of that length", async () => {
+  test("that are corrupt give the same result whether restored at once or in steps", async () => {
     await seeded((random) => {
       const bench = new Bench();
       const crc = (start: bigint, part: Uint8Array): bigint => bench.rdb.crc64(start, part);

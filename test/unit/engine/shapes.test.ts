@@ -5,7 +5,7 @@ import * as abi from "../../../assembly/abi.ts";
 import { heapShape } from "../../../src/engine/shapes.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 
-test("hashtables: their elements, buckets and chains", () => {
+test("hash table statistics report elements, buckets and chain lengths", () => {
   const space = new Keyspace(1);
   for (let i = 0; i < 5000; i++) space.put(`{t}${i}`, "v");
   space.put("other", "v");
@@ -24,7 +24,7 @@ test("hashtables: their elements, buckets and chains", () => {
   });
 });
 
-test("values that are hashtables, and none else", () => {
+test("only hashtable-encoded values have hash table statistics", () => {
   const space = new Keyspace(1);
   const members = Array.from({ length: 1000 }, (_, i) => `member ${i}`);
   space.run("sadd", "set", ...members);
@@ -34,7 +34,7 @@ test("values that are hashtables, and none else", () => {
   for (const key of ["list", "small", "nosuch"]) expect(space.keys.valueShape(bytesOf(key))).toBeUndefined();
 });
 
-test("the heap: blocks by size, large ones, free pages", () => {
+test("heap statistics report blocks per size class and pages of large blocks", () => {
   const space = new Keyspace(1);
   const before = heapShape(space.memory);
   for (let i = 0; i < 10_000; i++) space.put(`key ${i}`, "x".repeat(100));
@@ -49,7 +49,7 @@ test("the heap: blocks by size, large ones, free pages", () => {
   }
 });
 
-test("listpacks: the elements of a small hash, and where each begins", () => {
+test("listpack statistics report each element of a small hash with its offset and size", () => {
   const space = new Keyspace(1);
   space.memory.setU32(abi.STATE_HASH_MAX_ENTRIES, 128);
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
@@ -68,7 +68,7 @@ test("listpacks: the elements of a small hash, and where each begins", () => {
   for (const key of ["string", "nosuch"]) expect(space.keys.packedElements(bytesOf(key))).toEqual([]);
 });
 
-test("lists: their nodes, compressed far from both ends", () => {
+test("quicklist statistics report the nodes, and show that the middle nodes are compressed", () => {
   const space = new Keyspace(1);
   space.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, -2);
   space.run("rpush", "short", "a", "b");

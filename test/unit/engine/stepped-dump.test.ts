@@ -85,8 +85,8 @@ class Bench extends BigValues {
   }
 }
 
-describe("a payload written in steps", () => {
-  test("is what DUMP answers, whatever happens between the steps", async () => {
+describe("an incremental DUMP", () => {
+  test("equals a single-call DUMP, whatever happens between the steps", async () => {
     await seeded((random) => {
       let movedCount = 0;
       // Defragmentation moves little in some rounds, so add rounds until it has moved enough.
@@ -139,7 +139,7 @@ describe("a payload written in steps", () => {
     });
   }, 120_000);
 
-  test("is given up when the key has gone, and leaves nothing behind", async () => {
+  test("is aborted when the key is removed or replaced, and leaks no memory", async () => {
     await seeded((random) => {
       const bench = new Bench(random);
       const { memory } = bench;
@@ -187,7 +187,7 @@ describe("a payload written in steps", () => {
     });
   });
 
-  test("leaves no trace of having looked: no hit, no use of the key", () => {
+  test("does not count a keyspace hit or update the key's access time", () => {
     const bench = new Bench(new Random(1));
     bench.put("key", "value");
     const hits = bench.memory.getF64(abi.STATE_HITS);

@@ -20,7 +20,7 @@ const TEXT =
   "file a.2.base.rdb seq 2 type b\nfile a.1.base.rdb seq 1 type h\nfile a.3.incr.aof seq 3 type i\n" +
   "file a.4.incr.aof seq 4 type i\n";
 
-test("a manifest is read and written as it was", () => {
+test("a manifest is unchanged by parsing and formatting", () => {
   const manifest = parseManifest(TEXT);
   expect(manifest).toEqual({
     base: { name: "a.2.base.rdb", seq: 2 },
@@ -36,21 +36,21 @@ test("a manifest is read and written as it was", () => {
   expect(partsOf(manifest).map(({ seq }) => seq)).toEqual([2, 3, 4]);
 });
 
-test("names of any bytes come back", () => {
+test("file names with arbitrary bytes survive formatting and parsing", () => {
   const name = ' a"b\n\xff';
   const manifest = withIncrement(NO_FILES, { name, seq: 1 });
   expect(parseManifest(formatManifest(manifest))).toEqual(manifest);
 });
 
-test("words in another order, remarks, and words to come", () => {
+test("the parser accepts fields in any order, comments and unknown fields", () => {
   const text = "# a remark\nTYPE i seq 7 file x more yes\n# without an end";
   expect(parseManifest(text).increments).toEqual([{ name: "x", seq: 7 }]);
 });
 
-describe("refused", () => {
+describe("an invalid manifest is rejected", () => {
   test.each([
     ["", "empty"],
-    ["file a seq 1 type b", "line 1: the line has no end"],
+    ["file a seq 1 type b", "line 1: The last line does not end with a newline"],
     ["\n", "line 1: Invalid"],
     ["file a seq 1\n", "line 1: Invalid"],
     ["file a seq 1 type\n", "line 1: Invalid"],
@@ -72,7 +72,7 @@ describe("refused", () => {
   });
 });
 
-test("whatever a manifest holds, it is read or refused", () =>
+test("a corrupt manifest either parses or throws ManifestError", () =>
   seeded((random) => {
     for (let round = 0; round < 3000; round++) {
       const bytes = Buffer.from(TEXT, "latin1");
@@ -92,7 +92,7 @@ test("whatever a manifest holds, it is read or refused", () =>
     }
   }));
 
-test("a rewrite makes what was there history, but for the increment that began with it", () => {
+test("a rewrite moves all files to history, except the incremental file that it started", () => {
   let manifest = withBase(NO_FILES, nextBase(NO_FILES, "a", true), undefined);
   manifest = withIncrement(manifest, nextIncrement(manifest, "a"));
   const following = nextIncrement(manifest, "a");
@@ -107,7 +107,7 @@ test("a rewrite makes what was there history, but for the increment that began w
   );
 });
 
-test("without a log under way a base stands alone, and increments go on counting", () => {
+test("a rewrite with AOF disabled leaves only the base file, and incremental file numbers continue", () => {
   let manifest = withIncrement(NO_FILES, nextIncrement(NO_FILES, "a"));
   manifest = withBase(manifest, nextBase(manifest, "a", true), undefined);
   expect(partsOf(manifest).map(({ name }) => name)).toEqual(["a.1.base.rdb"]);

@@ -27,21 +27,21 @@ const request = (...words: string[]): string => encodeRequest(words).toString("l
 const SET = request("SET", "k", "\r\n*1\r\n#");
 const REMARK = "#TS:1797841369\r\n";
 
-describe("requests", () => {
+describe("the scanner finds the end of the complete commands", () => {
   const whole = REMARK + SET + request("DEL", "", "x".repeat(300)) + REMARK + request("PING");
   const multi = request("multi") + SET + SET;
   const cases: [string, string, number][] = [
     ["nothing", "", 0],
-    ["whole ones, with remarks between", whole, whole.length],
-    ["the last cut off in its head", `${whole}*`, whole.length],
-    ["the last cut off amid a word", whole + SET.slice(0, -9), whole.length],
-    ["the last without its end", whole + SET.slice(0, -1), whole.length],
-    ["a remark cut off", `${whole}#TS:1`, whole.length],
+    ["complete commands with annotations between them", whole, whole.length],
+    ["a last command truncated in its header", `${whole}*`, whole.length],
+    ["a last command truncated inside an argument", whole + SET.slice(0, -9), whole.length],
+    ["a last command without its final LF", whole + SET.slice(0, -1), whole.length],
+    ["a truncated annotation", `${whole}#TS:1`, whole.length],
     ["a transaction", `${whole}${multi}${request("exec")}`, (whole + multi + request("exec")).length],
-    ["a transaction without its end", whole + multi, whole.length],
-    ["a transaction in which a remark is last", whole + multi + REMARK, whole.length],
+    ["a transaction without EXEC", whole + multi, whole.length],
+    ["an unfinished transaction that ends with an annotation", whole + multi + REMARK, whole.length],
     [
-      "MULTI as a word like any other",
+      "MULTI as an ordinary argument",
       whole + request("SET", "MULTI"),
       (whole + request("SET", "MULTI")).length,
     ],
@@ -55,25 +55,25 @@ describe("requests", () => {
     for (const length of [text.length, 1, 2, 7]) expect(scan(text, length || 1)).toEqual(expected);
   });
 
-  test("offsets count from where the requests begin", () => {
+  test("offsets include the start offset passed to the scanner", () => {
     expect(scan(SET + SET.slice(0, 3), 5, 1000).wholeTo).toBe(1000 + SET.length);
   });
 });
 
-describe("refused, with the place", () => {
+describe("malformed input is rejected with its offset", () => {
   const cases: [string, number, string][] = [
-    ["PING\r\n", 0, "a request was expected"],
-    [`${SET}x`, SET.length, "a request was expected"],
-    ["*0\r\n", 3, "a request without words"],
-    ["*-1\r\n", 1, "a number was expected"],
-    ["*\r\n", 1, "a number was expected"],
-    ["*1\n", 2, "a number was expected"],
-    ["*1\r\r", 3, "a number was expected"],
+    ["PING\r\n", 0, "expected '*' at the start of a command"],
+    [`${SET}x`, SET.length, "expected '*' at the start of a command"],
+    ["*0\r\n", 3, "command has an argument count of 0"],
+    ["*-1\r\n", 1, "expected a digit in a count or length"],
+    ["*\r\n", 1, "expected a digit in a count or length"],
+    ["*1\n", 2, "expected a digit in a count or length"],
+    ["*1\r\r", 3, "expected LF after a number"],
     ["*99999999999\r\n", 10, "too large"],
-    ["*1\r\n:1\r\n", 4, "the length of a word was expected"],
-    ["*1\r\n$\r\n", 5, "a number was expected"],
-    ["*1\r\n$1\r\nabc", 9, "the end of a word was expected"],
-    [`#${"x".repeat(2000)}`, 1025, "a remark without an end"],
+    ["*1\r\n:1\r\n", 4, "expected '$' at the start of an argument"],
+    ["*1\r\n$\r\n", 5, "expected a digit in a count or length"],
+    ["*1\r\n$1\r\nabc", 9, "expected CRLF after an argument"],
+    [`#${"x".repeat(2000)}`, 1025, "annotation line is too long"],
   ];
   test.each(cases)("%j", (text, offset, reason) => {
     for (const length of [text.length, 1]) {
@@ -90,14 +90,14 @@ describe("refused, with the place", () => {
   });
 });
 
-test("whatever a file holds, its end is known or it is refused, the same for all pieces", () =>
+test("a corrupt file gives the same end offset or error offset for every chunk size", () =>
   seeded((random) => {
     const outcome = (text: string, length: number): unknown => {
       try {
         return scan(text, length).wholeTo;
       } catch (error) {
         expect(error).toBeInstanceOf(AofError);
-        return `refused at ${(error as AofError).offset}`;
+        return `rejected at ${(error as AofError).offset}`;
       }
     };
     for (let round = 0; round < 2000; round++) {

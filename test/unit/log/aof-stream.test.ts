@@ -12,7 +12,7 @@ function taken(stream: AofStream): string {
   return text.replaceAll(/[*$]\d+\r\n/g, "").replaceAll("\r\n", " ");
 }
 
-test("nothing is kept before it begins and after it stops", () => {
+test("the stream is empty before begin() and after stop()", () => {
   const stream = new AofStream(() => 0);
   expect([stream.wantsRecords, stream.length]).toEqual([false, 0]);
   stream.begin();
@@ -29,7 +29,7 @@ test("nothing is kept before it begins and after it stops", () => {
   expect(taken(stream)).toBe("SELECT 0 SET k v ");
 });
 
-test("what was not written stays, and more than a block of it comes in one go", () => {
+test("unwritten bytes stay buffered, and pieces() returns them all even if they span several blocks", () => {
   const stream = new AofStream(() => 0);
   stream.begin();
   const long = encodeRequest(["SET", "k", "x".repeat(100_000)]);
@@ -41,7 +41,7 @@ test("what was not written stays, and more than a block of it comes in one go", 
   expect(Buffer.concat(stream.pieces()).equals(all.subarray(10))).toBe(true);
 });
 
-test("the first record of a second says when it was, before anything else", () => {
+test("a timestamp annotation precedes the first record of each second", () => {
   let nowMs = 5_999;
   const stream = new AofStream(() => nowMs);
   stream.hasTimestamps = true;

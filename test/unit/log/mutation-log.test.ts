@@ -71,7 +71,7 @@ const digests = ({ rdb, keys }: Node, tag: string): string[] =>
     }),
   );
 
-test("records of one slot make up that slot", () =>
+test("replaying the records of one slot reproduces that slot", () =>
   seeded((random) => {
     const node = bareNode(scope);
     const reader = new SlotReader();
@@ -94,7 +94,7 @@ test("records of one slot make up that slot", () =>
     }
   }));
 
-test("who begins to read amid a unit is told of its beginning and its end", () => {
+test("a reader that starts in the middle of a unit receives beginUnit and endUnit", () => {
   const log = new MutationLog();
   const heard: string[] = [];
   const reader = (name: string) => ({

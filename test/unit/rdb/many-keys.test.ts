@@ -39,7 +39,7 @@ class Files extends RdbFileFuzzer {
   }
 }
 
-test("nobody could tell the difference", () => {
+test("the fast path gives the same result as loading keys one by one", () => {
   const files = new Files(1);
   const nothing = files.load(new Uint8Array(), 1, {});
   let loaded = 0;
@@ -53,7 +53,7 @@ test("nobody could tell the difference", () => {
   expect(loaded).toBeGreaterThan(FILES / 4);
 });
 
-test("a key that may have to be left out is asked about, and no other", () => {
+test("shouldKeep is called only for keys that expire before keepsFromMs", () => {
   const files = new Files(2);
   const key = (name: string, atMs: number): Uint8Array =>
     Buffer.concat([
@@ -72,7 +72,7 @@ test("a key that may have to be left out is asked about, and no other", () => {
   expect(asked).toEqual(["b", "d"]);
 });
 
-test("a long string takes its place as it comes, in pieces of any size", () => {
+test("a long string is loaded incrementally from chunks of any size", () => {
   const files = new Files(3);
   const { keys, rdb } = files.executor;
   const length = 300_000;
@@ -87,7 +87,7 @@ test("a long string takes its place as it comes, in pieces of any size", () => {
   for (const size of [997, 32_768, 262_144, file.length]) expect(files.load(file, size, {})).toBe(expected);
   expect(files.load(file, 32_768, { shouldKeep: () => false })).toBe(` 0 ${"0".repeat(40)}`);
   const used = Array.from({ length: 6 }, () => {
-    expect(files.load(file.subarray(0, 100_000), 32_768, {})).toStartWith("the input ends in the middle 0 ");
+    expect(files.load(file.subarray(0, 100_000), 32_768, {})).toStartWith("unexpected end of file 0 ");
     return files.end();
   });
   expect(used.at(-1)).toBe(used.at(-2)!); // reusable buffers grow during the first loads

@@ -25,7 +25,7 @@ interface Seen {
 }
 
 const noCollection = (): never => {
-  throw new RdbError("no collection was expected");
+  throw new RdbError("unexpected collection");
 };
 
 function recording(): { seen: Seen; sink: RdbSink } {
@@ -80,7 +80,7 @@ const EVERYTHING = [
 ].flat();
 
 describe("the RDB reader", () => {
-  test("reads every opcode and string form, in pieces of every size", () => {
+  test("reads every opcode and string encoding, in chunks of every size", () => {
     const bytes = file(EVERYTHING, 12);
     const whole = read(bytes);
     expect(whole.aux).toEqual({ "redis-ver": "7.0.15", "redis-bits": "64" });
@@ -97,15 +97,15 @@ describe("the RDB reader", () => {
     for (let size = 1; size < bytes.length; size++) expect(read(bytes, size)).toEqual(whole);
   });
 
-  test("takes every cut for an unfinished file", () => {
+  test("rejects a file that is truncated at any point or has trailing data", () => {
     const bytes = file(EVERYTHING, 12);
     for (let length = 0; length < bytes.length; length++) {
-      expect(() => read(bytes.slice(0, length), 7)).toThrow("ends in the middle");
+      expect(() => read(bytes.slice(0, length), 7)).toThrow("unexpected end of file");
     }
-    expect(() => read(Uint8Array.from([...bytes, 0]))).toThrow("bytes after the end");
+    expect(() => read(Uint8Array.from([...bytes, 0]))).toThrow("unexpected data after the end");
   });
 
-  test("passes on what follows the end where somebody wants it, in pieces of every size", () => {
+  test("passes trailing data to the takeRest callback, in chunks of every size", () => {
     const bytes = file(EVERYTHING, 12);
     const whole = read(bytes);
     const longer = Uint8Array.from([...bytes, ...ascii("f".repeat(40))]);
@@ -114,34 +114,38 @@ describe("the RDB reader", () => {
       expect(read(longer, size, (piece) => (rest += new TextDecoder().decode(piece)))).toEqual(whole);
       expect(rest).toBe("f".repeat(40));
     }
-    expect(() => read(longer.subarray(0, bytes.length - 1), 7, () => {})).toThrow("ends in the middle");
+    expect(() => read(longer.subarray(0, bytes.length - 1), 7, () => {})).toThrow("unexpected end of file");
   });
 
-  test("finds any changed byte by the checksum, unless none was written", () => {
+  test("detects a modified byte by the checksum, unless the checksum is zero", () => {
     const bytes = file([254, 0, 0, ...string("key"), ...string("value")]);
     for (let at = bytes.length - 8; at < bytes.length; at++) {
       const damaged = bytes.slice();
       damaged[at] = (damaged[at] as number) ^ 1;
-      expect(() => read(damaged)).toThrow("wrong checksum");
+      expect(() => read(damaged)).toThrow("Wrong RDB checksum");
     }
     const damaged = bytes.slice();
     damaged[bytes.length - 10] = (damaged[bytes.length - 10] as number) ^ 1;
-    expect(() => read(damaged)).toThrow("wrong checksum");
+    expect(() => read(damaged)).toThrow("Wrong RDB checksum");
     damaged.fill(0, bytes.length - 8);
     expect(read(damaged).keys).toEqual([{ database: 0, key: "key", value: "valud" }]);
   });
 
-  test("refuses what this server cannot hold, naming it", () => {
-    expect(() => read(file([7, ...string("m"), 0]))).toThrow("key m: it is a module's value");
-    expect(() => read(file([22, ...string("h"), 0]))).toThrow("key h: it is a hash with fields that expire");
+  test("rejects unsupported content with an error that names it", () => {
+    expect(() => read(file([7, ...string("m"), 0]))).toThrow(
+      "key m: slotmesh does not support a module's value",
+    );
+    expect(() => read(file([22, ...string("h"), 0]))).toThrow(
+      "key h: slotmesh does not support a hash with field expiration",
+    );
     expect(() => read(file([246, 0]))).toThrow("functions");
     expect(() => read(file([247, 1]))).toThrow("modules");
     expect(() => read(file([99]))).toThrow("unknown value type 99");
-    expect(() => read(file([], 13))).toThrow("RDB version 0013");
+    expect(() => read(file([], 13))).toThrow("RDB format version 0013");
     expect(() => read(Uint8Array.from(ascii("RUBBISH00")))).toThrow("signature");
   });
 
-  test("waits for no string longer than one may be, wherever it is claimed", () => {
+  test("rejects a string length above the limit wherever a string can occur", () => {
     const far = [0x81, 0, 8, 0, 0, 0, 0, 0, 0];
     const beyond = [0x80, 0x20, 0, 0, 1];
     for (const length of [far, beyond, [0xc3, 5, ...far], [0xc3, ...far, 5], [0xc3, 5, ...beyond]]) {
@@ -162,7 +166,7 @@ describe("the RDB reader", () => {
     reader.feed(Uint8Array.from([...ascii("REDIS0010"), 0, ...string("key"), 0x80, 0x20, 0, 0, 0]));
   });
 
-  test("takes strings up to the length one may have, and none that would end behind the input", () => {
+  test("accepts strings up to the maximum length, and rejects a string that extends past the end of the input", () => {
     const longest = 300_000;
     const codec = { ...plainCodec, longestString: longest };
     const entry = (length: number): Uint8Array =>
@@ -178,14 +182,14 @@ describe("the RDB reader", () => {
     };
     const head = entry(longest).length;
     expect(begin(longest, head + longest)).toBe(longest);
-    expect(() => begin(longest, head + longest - 1)).toThrow("ends in the middle");
-    expect(() => begin(longest + 1, Infinity)).toThrow("a string said to be 300001 bytes long");
+    expect(() => begin(longest, head + longest - 1)).toThrow("unexpected end of file");
+    expect(() => begin(longest + 1, Infinity)).toThrow("string length 300001 exceeds the limit");
     // A short string is buffered until it is complete, so `text` is not called.
     expect(begin(1000, entry(1000).length + 1000)).toBe(0);
-    expect(() => begin(1000, entry(1000).length + 999)).toThrow("ends in the middle");
+    expect(() => begin(1000, entry(1000).length + 999)).toThrow("unexpected end of file");
   });
 
-  test("refuses a damaged compressed string", () => {
+  test("rejects a corrupt compressed string", () => {
     expect(() => read(file([0, ...string("k"), 0xc3, 3, 21, 0xe0, 11, 0]))).toThrow("damaged");
   });
 });
@@ -203,7 +207,7 @@ function written(): Uint8Array {
   return Uint8Array.from(pieces);
 }
 
-test("the RDB reader answers any damage with an RdbError", () => {
+test("the RDB reader throws only RdbError on corrupt input", () => {
   const memory = new Memory({ seed: [1, 2, 3, 4], limitBytes: 64 * 1024 * 1024 });
   const engine = new Rdb(memory);
   const codec = codecOf(engine);
@@ -231,7 +235,7 @@ test("the RDB reader answers any damage with an RdbError", () => {
 });
 
 describe("the RDB writer", () => {
-  test("writes what the reader reads", () => {
+  test("writes a file that the reader can read back", () => {
     const seen = read(written(), 5);
     expect(seen.aux).toEqual({
       "redis-ver": "7.0.15",
@@ -251,7 +255,7 @@ describe("the RDB writer", () => {
     ]);
   });
 
-  test("writes lengths in as few bytes as Redis", () => {
+  test("encodes lengths in the shortest form, like Redis", () => {
     expect(rdbLength(63)).toEqual([63]);
     expect(rdbLength(64)).toEqual([0x40, 64]);
     expect(rdbLength(16_383)).toEqual([0x7f, 255]);

@@ -107,7 +107,7 @@ function load(pieces: readonly Uint8Array[]): (key: string) => string {
   const met = new Set<string>();
   const shouldKeep = ({ key }: { readonly key: Uint8Array }): boolean => {
     const text = Buffer.from(key).toString();
-    if (met.has(text)) throw new Error(`${text} twice`);
+    if (met.has(text)) throw new Error(`duplicate key ${text}`);
     met.add(text);
     return true;
   };
@@ -124,7 +124,7 @@ function fill(bench: Bench, random: Random): void {
   for (const key of SMALL) if (random.chance(0.7)) bench.run("set", key, `value of ${key}`);
 }
 
-test("what is written is the state at the cut", () =>
+test("the file contains the state at the start of the snapshot", () =>
   seeded((random) => {
     for (let round = 0; round < 3; round++) {
       const bench = new Bench(random);
@@ -145,17 +145,18 @@ test("what is written is the state at the cut", () =>
       for (const [key, digest] of atCut) {
         const found = digestOf(key);
         if (found !== digest && !(gone.has(key) && found === nothing))
-          throw new Error(`${key} is ${found}, not ${digest}`);
+          throw new Error(`${key} has digest ${found}, expected ${digest}`);
       }
       for (let i = 0; i < 5000; i++)
-        if (digestOf(`{t}new${i}`) !== nothing) throw new Error(`{t}new${i} is there`);
+        if (digestOf(`{t}new${i}`) !== nothing)
+          throw new Error(`{t}new${i} was created after the snapshot started but is in the file`);
       // A step writes a 64 KiB chunk, and possibly one more string and the keys that were buffered in the
       // meantime.
       expect(bench.longest).toBeLessThan(600_000);
     }
   }));
 
-test("a snapshot given up amid a long value leaves nothing behind", () =>
+test("aborting a snapshot in the middle of a large value leaks no memory", () =>
   seeded((random) => {
     const bench = new Bench(random);
     bench.run("set", "{t}small", "1");

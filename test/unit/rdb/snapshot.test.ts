@@ -48,11 +48,11 @@ class Bench {
         aux: () => {},
         resize: () => {},
         collection: () => {
-          throw new Error("no collection was expected");
+          throw new Error("unexpected collection");
         },
         string: ({ database, key, expireAtMs }, value) => {
           const name = `${database}/${text(key)}`;
-          if (found.has(name)) throw new Error(`${name} twice`);
+          if (found.has(name)) throw new Error(`duplicate key ${name}`);
           found.set(name, `${text(value)}@${expireAtMs}`);
         },
       },
@@ -70,13 +70,13 @@ class Bench {
 }
 
 describe("a snapshot", () => {
-  test("of nothing is a head and an end", () => {
+  test("of an empty keyspace is a valid file without keys", () => {
     const bench = new Bench();
     bench.begin().complete();
     expect(bench.read().size).toBe(0);
   });
 
-  test("holds every database, short and long values, numbers and expiries", () => {
+  test("contains every database, short and long values, integers and expiries", () => {
     const bench = new Bench();
     bench.set(0, "a", "1");
     bench.set(0, "b", "x".repeat(100_000), 1_900_000_000_123);
@@ -89,7 +89,7 @@ describe("a snapshot", () => {
     ]);
   });
 
-  test("writes of a slot whose turn has not come only the key that is about to change", () => {
+  test("saves only the modified key early when a write hits a slot that it has not reached", () => {
     const bench = new Bench();
     const count = 1000;
     for (let i = 0; i < count; i++) bench.set(0, `{slot}${i}`, "before");
@@ -107,7 +107,7 @@ describe("a snapshot", () => {
     expect([found.size, found.get("0/{slot}7")]).toEqual([count, "before@undefined"]);
   });
 
-  test("writes many keys that are about to change before its end", () => {
+  test("flushes the keys that it saved early once their buffer is full", () => {
     const bench = new Bench();
     const count = 5000;
     for (let i = 0; i < count; i++) bench.set(0, `key:${i}`, `before ${i}`);
@@ -119,7 +119,7 @@ describe("a snapshot", () => {
     expect(bench.read().get("0/key:4999")).toBe("before 4999@undefined");
   });
 
-  test("is the state at the cut whatever is written while it goes on", () => {
+  test("contains the state at its start, despite concurrent writes, flushes and SWAPDB", () => {
     const seed = 4711;
     let state = seed;
     const random = (below: number): number => {
@@ -173,7 +173,7 @@ describe("a snapshot", () => {
       expect(found.size).toBe(atCut.size);
       for (const [key, value] of atCut) {
         if (found.get(key) !== value)
-          throw new Error(`seed ${seed}: ${key} is ${found.get(key)}, not ${value}`);
+          throw new Error(`seed ${seed}: ${key} is ${found.get(key)}, expected ${value}`);
       }
     }
   });

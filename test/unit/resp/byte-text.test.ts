@@ -4,20 +4,20 @@ import { ReplicaMachine } from "../../../src/replication/replica.ts";
 
 const ALL = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 
-test("every byte is one character of the same number, and the other way round", () => {
+test("each byte maps to the character with the same code, and back", () => {
   const text = byteText(ALL);
   expect(Array.from(text, (character) => character.charCodeAt(0))).toEqual([...ALL]);
   expect([...bytesOf(text)]).toEqual([...ALL]);
 });
 
-test("slice() of the bytes of a text is a copy", () => {
+test("slice() on the result of bytesOf returns a copy", () => {
   const bytes = bytesOf("abc");
   const copy = bytes.slice();
   bytes.fill(0);
   expect(byteText(copy)).toBe("abc");
 });
 
-test("a part of bytes that lie in the middle of others", () => {
+test("byteText converts a range of a subarray", () => {
   expect(byteText(ALL.subarray(100), 20, 23)).toBe("xyz");
 });
 

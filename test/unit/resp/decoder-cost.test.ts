@@ -50,7 +50,7 @@ function looksPerByte(request: Uint8Array, chunkBytes: number, outcome: Decoded 
   return looks / request.length;
 }
 
-test("a request costs what it is long, however many chunks it comes in", () => {
+test("decoding cost is proportional to the request's length, however many chunks it arrives in", () => {
   const many = encodeRequest(Array.from({ length: 4000 }, () => "x"));
   const one = looksPerByte(many, many.length);
   expect(looksPerByte(many, 40)).toBeLessThan(one * 3);

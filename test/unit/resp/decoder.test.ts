@@ -205,7 +205,7 @@ const shown = (input: string): string => JSON.stringify(input.length > 50 ? `${i
 for (const [input, requests, error] of cases) {
   const expected: Outcome = error === undefined ? { requests } : { requests, error };
   const bytes = bytesOf(input);
-  test(`${shown(input)} whole, byte by byte and split`, () => {
+  test(`${shown(input)} decodes the same whole, byte by byte and in random chunks`, () => {
     expect(decode([bytes])).toEqual(expected);
     expect(decode(Array.from(bytes, (byte) => Uint8Array.of(byte)))).toEqual(expected);
     fc.assert(
@@ -221,7 +221,7 @@ const anyArgument = fc.string({
   unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)),
 });
 
-test("any pipeline of multibulks comes out as it went in, however it is split", () => {
+test("any pipeline of multibulk requests decodes correctly, however it is split", () => {
   const requests = fc.array(fc.array(anyArgument, { minLength: 1, maxLength: 6 }), { maxLength: 6 });
   fc.assert(
     fc.property(requests, splits, (sent, lengths) => {
@@ -231,7 +231,7 @@ test("any pipeline of multibulks comes out as it went in, however it is split", 
   );
 });
 
-test("any inline request in double quotes comes out as it went in, however it is split", () => {
+test("any inline request with double-quoted arguments decodes correctly, however it is split", () => {
   const quoted = (arg: string): string => {
     const body = Array.from(arg, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
     return `"${body.join("")}"`;
@@ -245,7 +245,7 @@ test("any inline request in double quotes comes out as it went in, however it is
   );
 });
 
-test("random bytes end in requests, a wait for more, or an error, and splitting them changes nothing", () => {
+test("random bytes give the same requests or error, however they are split", () => {
   const byte = fc.oneof(
     fc.constantFrom(..."*$-019\r\n\"'\\x \0"),
     fc.constant("\r\n"),
@@ -260,7 +260,7 @@ test("random bytes end in requests, a wait for more, or an error, and splitting 
   );
 });
 
-test("requests of many arguments outgrow the argv table, also when they come in parts", () => {
+test("the argv table grows for a request with many arguments, also when the request arrives in chunks", () => {
   const args = Array.from({ length: 5000 }, (_, i) => `argument ${i}`);
   const bytes = bytesOf(multibulk(...args));
   expect(decode([bytes])).toEqual({ requests: [args] });
@@ -275,7 +275,7 @@ test("requests of many arguments outgrow the argv table, also when they come in 
   expect(decode([bytesOf(`${args.map((arg) => `"${arg}"`).join(" ")}\r\n`)])).toEqual({ requests: [args] });
 });
 
-test("a line without an end is refused once it is longer than 64 KiB", () => {
+test("an unterminated line is rejected once it exceeds 64 KiB", () => {
   const fill = (head: string, length: number): Uint8Array[] =>
     cut(
       bytesOf(head + "1".repeat(length)),
@@ -291,7 +291,7 @@ test("a line without an end is refused once it is longer than 64 KiB", () => {
   expect(decode(fill("*1\r\n$", 65536))).toEqual({ requests: [], error: bulk });
 });
 
-test("the bulk limit is the longest bulk accepted", () => {
+test("bulkLimit is the maximum accepted bulk length", () => {
   const longest = "x".repeat(1000);
   expect(decode([bytesOf(multibulk(longest))], { bulkLimit: 1000 })).toEqual({ requests: [[longest]] });
   expect(decode([bytesOf(multibulk(`${longest}x`))], { bulkLimit: 1000 })).toEqual({
@@ -300,7 +300,7 @@ test("the bulk limit is the longest bulk accepted", () => {
   });
 });
 
-test("while a bulk is awaited, `wanted` counts from the first byte kept to the bulk's end", () => {
+test("during an incomplete bulk string, `wanted` is the distance from the first retained byte to its end", () => {
   const memory = new PlainMemory();
   const decoder = new Decoder();
   const whole = multibulk("SET", "key", "v".repeat(5000));
@@ -311,7 +311,7 @@ test("while a bulk is awaited, `wanted` counts from the first byte kept to the b
   expect(decoder.wanted).toBe(whole.length);
 });
 
-test("who has not authenticated may send ten arguments of 16 KiB and no more", () => {
+test("an unauthenticated client may send at most 10 arguments of at most 16 KiB each", () => {
   const settings = { trusted: false };
   const ten = Array.from({ length: 10 }, () => "x");
   expect(decode([bytesOf(multibulk(...ten))], settings)).toEqual({ requests: [ten] });
@@ -327,7 +327,7 @@ test("who has not authenticated may send ten arguments of 16 KiB and no more", (
   });
 });
 
-test("a request tells whether its bytes are RESP already, and where they begin and end", () => {
+test("the decoder reports whether a request is multibulk, and its start and end offsets", () => {
   const memory = new PlainMemory();
   const decoder = new Decoder();
   const first = multibulk("A", "b");
@@ -344,7 +344,7 @@ test("a request tells whether its bytes are RESP already, and where they begin a
   ]);
 });
 
-test("a table that cannot grow is an error of the request, not of the process", () => {
+test("an argv table that cannot grow causes a protocol error, not a crash", () => {
   const memory = new PlainMemory();
   memory.reserveArgv = () => false;
   const decoder = new Decoder();
@@ -355,7 +355,7 @@ test("a table that cannot grow is an error of the request, not of the process", 
   expect(decoder.error).toBe("Protocol error: too many arguments for memory");
 });
 
-test("what lies behind the bytes that came is not taken for the rest of a request", () => {
+test("stale bytes after the received input are not decoded as part of the request", () => {
   const memory = new PlainMemory();
   const whole = "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n";
   for (let length = 0; length < whole.length; length++) {
@@ -369,7 +369,7 @@ test("what lies behind the bytes that came is not taken for the rest of a reques
   }
 });
 
-test("requests at the very end of memory", () => {
+test("a request at the very end of memory is decoded correctly", () => {
   const whole = "*1\r\n$4\r\nPING\r\n";
   for (let length = 1; length <= whole.length; length++) {
     const memory = new PlainMemory();

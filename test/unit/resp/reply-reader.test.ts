@@ -27,14 +27,14 @@ function read(chunks: readonly string[]): ReplyValue[] {
   return values;
 }
 
-test("whole, byte by byte, and in pieces", () => {
+test("every reply type parses the same whole, byte by byte and in chunks", () => {
   expect(read([stream])).toEqual([...expected]);
   expect(read([...stream])).toEqual([...expected]);
   expect(read(stream.match(/.{1,7}/gs)!)).toEqual([...expected]);
 });
 
 test.each(["hello\r\n", "$x\r\n", "*1x\r\n", "+a\rb\r\n", "%1\r\n+a\r\n+b\r\n"])(
-  "%j is no RESP2",
+  "%j is rejected as invalid RESP2",
   (bytes) => {
     expect(() => read([bytes])).toThrow(/reply/);
   },

@@ -19,7 +19,7 @@ function written(writer: RequestWriter, requests: readonly (readonly Part[])[]):
 const encoded = (requests: readonly (readonly Part[])[]): Buffer =>
   Buffer.concat(requests.map((parts) => encodeRequest(parts)));
 
-test("requests are what encodeRequest makes of them, whatever their sizes", () => {
+test("the output matches encodeRequest for arguments of all sizes", () => {
   const writer = new RequestWriter();
   for (const length of [
     0,
@@ -43,7 +43,7 @@ test("requests are what encodeRequest makes of them, whatever their sizes", () =
   }
 });
 
-test("bytes that were written elsewhere stand between what is written here, copied or not", () => {
+test("raw() and pieces() keep their position in the output, whether or not they are copied", () => {
   const writer = new RequestWriter();
   const pieces = [Uint8Array.of(1, 2), new Uint8Array(BLOCK_BYTES).fill(7), Uint8Array.of(3)];
   const set = encoded([["SET", Buffer.concat(pieces)]]);
@@ -59,7 +59,7 @@ test("bytes that were written elsewhere stand between what is written here, copi
   expect(Buffer.concat(writer.take()).equals(expected)).toBe(true);
 });
 
-test("what was taken stays as it was until the writer is told to begin anew", () => {
+test("buffers returned by take() stay valid until reset()", () => {
   const writer = new RequestWriter();
   writer.begin(1);
   writer.text("FIRST");
@@ -74,7 +74,7 @@ test("what was taken stays as it was until the writer is told to begin anew", ()
   expect(Buffer.concat(writer.take()).toString()).toBe("*1\r\n$5\r\nAGAIN\r\n");
 });
 
-test("a request with one part left out is that part and what stands around it", () => {
+test("encodeAround returns the bytes before and after an omitted argument", () => {
   const parts = ["RESTORE", "ключ", 17, "payload", "REPLACE"];
   const whole = Buffer.from(encodeRequest(parts));
   for (const [index, part] of parts.entries()) {

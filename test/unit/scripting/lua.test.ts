@@ -36,7 +36,7 @@ function define(lua: Lua, name: string, body: Parameters<Lua["pushFunction"]>[1]
   lua.api.lua_setfield(lua.state, LUA_GLOBALSINDEX, lua.name(name));
 }
 
-test("strings are bytes, of any length", () => {
+test("strings of any length pass between Lua and the host as raw bytes", () => {
   const lua = fresh();
   define(lua, "echo", (L) => {
     lua.pushBytes(L, lua.checkBytes(L, 1).slice());
@@ -70,14 +70,14 @@ test("a host function's error reaches the script, which may catch it", () => {
   ]);
 });
 
-test("a script that wants too much memory gets an error, and the next one runs", () => {
+test("a script that exceeds the memory limit gets an error, and the next script runs", () => {
   const lua = fresh(32 << 20);
   const [status, message] = run(lua, "local t = {} for i = 1, 1e9 do t[i] = i .. string.rep('x', 1000) end");
   expect([status, message]).toEqual([LUA_ERRMEM, "not enough memory"]);
   expect(run(lua, "return 'well'")).toEqual([0, "well"]);
 });
 
-test("C code may go as deep as Lua allows", () => {
+test("the interpreter's C code can recurse up to Lua's own limit", () => {
   const lua = fresh();
   const deep =
     "local n = 0 local function f(s) n = n + 1 return (s:gsub('.', f)) end return pcall(f, 'a'), n";
@@ -88,7 +88,7 @@ test("C code may go as deep as Lua allows", () => {
   expect(run(lua, `return ${"(".repeat(150)}1${")".repeat(150)}`)).toEqual([0, "1"]);
 });
 
-test("numbers become text with all their digits", () => {
+test("string.format formats numbers with the requested precision", () => {
   const format = "('%.17g %d %.3f %s'):format(1.05, 100, 0, 2 ^ 53)";
   expect(run(fresh(), `return ${format}`)).toEqual([0, "1.05 100 0.000 9.007199254741e+15"]);
 });

@@ -31,7 +31,7 @@ const draw = (random: Random): number =>
     [2, () => random.below(2 ** 40) / 2 ** random.below(40)],
   ]);
 
-test("every precision rounds as C does", async () => {
+test("formatG rounds like C's printf at every tested precision", async () => {
   const lua = new Lua(compileLua(readModule("lua"), readModule("lua.allocator")), () => 16 << 20);
   const { api, state } = lua;
   api.luaopen_string(state);

@@ -20,7 +20,7 @@ function run(sandbox: Sandbox, script: string): ScriptStop | undefined {
   return sandbox.run(sandbox.compile(Buffer.from(script), "@test") as number, () => 0);
 }
 
-test("a trap ends the script despite pcall, and breaks the sandbox", () => {
+test("a WebAssembly trap aborts the script despite pcall, and marks the sandbox as broken", () => {
   const sandbox = sandboxWith((_, lua) => lua.api.lua_gettop(0x7ff00000));
   expect(run(sandbox, "pcall(host)")).toMatchObject({
     text: expect.stringMatching(/^ERR the Lua interpreter failed: .*bounds/),

@@ -109,8 +109,8 @@ function wireMap(protocol: 2 | 3, fields: Readonly<Record<string, string | numbe
   return [head, ...written, ""].join("\r\n");
 }
 
-describe("in Valkey's words", () => {
-  test("MIGRATESLOTS asks for one move a group, and its client waits for the answer", () => {
+describe("Valkey's commands", () => {
+  test("MIGRATESLOTS requests one migration per SLOTSRANGE group, and defers its reply", () => {
     const migrations = new NotedMigrations();
     const line = `migrateslots slotsrange 0 9 20 29 node ${B} SLOTSRANGE 10 19 NODE ${C}`;
     expect(ask(line, { migrations })).toBe("");
@@ -155,13 +155,13 @@ describe("in Valkey's words", () => {
     [`migrateslots slotsrange 0 0 node ${A}`, "Target node can not be this node."],
     [`migrateslots slotsrange 0 0 node ${B} 5`, "syntax error"],
     [`migrateslots slotsrange 1 1 node ${B} slotsrange 0 2 node ${C}`, "Slot ranges in migrations overlap"],
-  ])("%s is refused, and nothing is asked", (line, text) => {
+  ])("%s is rejected and starts no migration", (line, text) => {
     const migrations = new NotedMigrations();
     expect(ask(line, { migrations })).toBe(`-ERR ${text}\r\n`);
     expect(migrations.asked).toEqual([]);
   });
 
-  test("MIGRATESLOTS is refused by what the cluster is like, before its arguments are looked at", () => {
+  test("MIGRATESLOTS checks the cluster state before it parses its arguments", () => {
     const refusal = (node: OneNode): string => ask("migrateslots x x", { node });
     expect(refusal(new OneNode(AS_REPLICA))).toBe(
       "-ERR Slot migration can only be used on primary nodes.\r\n",
@@ -173,7 +173,7 @@ describe("in Valkey's words", () => {
     expect(refusal(node)).toBe("-ERR Slots are being manually imported\r\n");
   });
 
-  test("MIGRATESLOTS refuses slots that nobody owns, and those on their way already", () => {
+  test("MIGRATESLOTS rejects unassigned slots and slots that are already being migrated", () => {
     const node = new OneNode(THREE_MASTERS);
     node.cluster("delslots 3");
     expect(ask("migrateslots slotsrange 0 5", { node })).toBe("-ERR Slot 3 has no node served.\r\n");
@@ -183,31 +183,34 @@ describe("in Valkey's words", () => {
     expect(busy(exported)).toBe("");
   });
 
-  test.each([2, 3] as const)("GETSLOTMIGRATIONS tells all of a job, newest first, in RESP%d", (protocol) => {
-    const failed = { ...imported, id: X, phase: "failed", message: "Data was flushed" } as const;
-    const migrations = new NotedMigrations([failed, exported]);
-    const times = { create_time: 1754870400, last_update_time: 1754870401, last_ack_time: 1754870402 };
-    const newer = {
-      name: JOB,
-      operation: "EXPORT",
-      slot_ranges: "0-10",
-      target_node: B,
-      source_node: A,
-      ...times,
-      state: "success",
-      message: "",
-      cow_size: 0,
-      remaining_repl_size: 0,
-      keys_sent: exported.keysSent,
-    };
-    const ends = { operation: "IMPORT", target_node: A, source_node: B };
-    const older = { ...newer, ...ends, name: X, state: "failed", message: "Data was flushed" };
-    expect(ask("getslotmigrations", { migrations, protocol })).toBe(
-      `*2\r\n${wireMap(protocol, newer)}${wireMap(protocol, older)}`,
-    );
-  });
+  test.each([2, 3] as const)(
+    "GETSLOTMIGRATIONS returns all fields of each job, newest first, in RESP%d",
+    (protocol) => {
+      const failed = { ...imported, id: X, phase: "failed", message: "Data was flushed" } as const;
+      const migrations = new NotedMigrations([failed, exported]);
+      const times = { create_time: 1754870400, last_update_time: 1754870401, last_ack_time: 1754870402 };
+      const newer = {
+        name: JOB,
+        operation: "EXPORT",
+        slot_ranges: "0-10",
+        target_node: B,
+        source_node: A,
+        ...times,
+        state: "success",
+        message: "",
+        cow_size: 0,
+        remaining_repl_size: 0,
+        keys_sent: exported.keysSent,
+      };
+      const ends = { operation: "IMPORT", target_node: A, source_node: B };
+      const older = { ...newer, ...ends, name: X, state: "failed", message: "Data was flushed" };
+      expect(ask("getslotmigrations", { migrations, protocol })).toBe(
+        `*2\r\n${wireMap(protocol, newer)}${wireMap(protocol, older)}`,
+      );
+    },
+  );
 
-  test("GETSLOTMIGRATIONS names ranges with blanks between, one slot as a range, and what is left to send", () => {
+  test("GETSLOTMIGRATIONS separates ranges with spaces, prints a single slot as a range, and reports the remaining bytes", () => {
     const ranges = [
       { start: 5, end: 5 },
       { start: 7, end: 9 },
@@ -219,11 +222,11 @@ describe("in Valkey's words", () => {
     expect(told).toContain("snapshotting");
   });
 
-  test("GETSLOTMIGRATIONS of a node without jobs is an empty list", () => {
+  test("GETSLOTMIGRATIONS returns an empty array if there are no jobs", () => {
     expect(ask("getslotmigrations")).toBe("*0\r\n");
   });
 
-  test("CANCELSLOTMIGRATIONS cancels what this node sends, and says when that is nothing", () => {
+  test("CANCELSLOTMIGRATIONS cancels active exports, and returns an error if there are none", () => {
     const answer = (...jobs: SlotMigrationJob[]): string =>
       ask("cancelslotmigrations", { migrations: new NotedMigrations(jobs) });
     expect(answer({ ...exported, ...active })).toBe("+OK\r\n");
@@ -232,8 +235,8 @@ describe("in Valkey's words", () => {
   });
 });
 
-describe("in Redis's words", () => {
-  test("MIGRATION IMPORT asks for the slots in order, ranges that touch made one", () => {
+describe("Redis's commands", () => {
+  test("MIGRATION IMPORT sorts the ranges and merges adjacent ones", () => {
     const migrations = new NotedMigrations();
     expect(ask("migration import 7050 7051 7010 7049 7000 7005", { migrations })).toBe("");
     expect(migrations.asked).toEqual([
@@ -266,13 +269,13 @@ describe("in Redis's words", () => {
     ["migration cancel id", WRONG_COUNT],
     ["migration cancel all 1", WRONG_COUNT],
     ["migration cancel abc def", "unknown argument"],
-  ])("%s is refused, and nothing is asked", (line, text) => {
+  ])("%s is rejected and starts no migration", (line, text) => {
     const migrations = new NotedMigrations();
     expect(ask(line, { migrations })).toBe(`-ERR ${text}\r\n`);
     expect(migrations.asked).toEqual([]);
   });
 
-  test("MIGRATION IMPORT is refused by what the cluster is like, once its slots could be read", () => {
+  test("MIGRATION IMPORT checks the cluster state after it parses its slots", () => {
     const refusal = (node: OneNode): string => ask("migration import 7000 7001", { node });
     expect(refusal(new OneNode(AS_REPLICA))).toBe("-ERR slot migration not allowed on replica.\r\n");
     for (const line of [`setslot 100 migrating ${B}`, `setslot 9000 importing ${B}`]) {
@@ -286,7 +289,7 @@ describe("in Redis's words", () => {
     expect(refusal(node)).toBe("-ERR slot has no owner: 7001\r\n");
   });
 
-  test("MIGRATION IMPORT refuses slots that are coming already", () => {
+  test("MIGRATION IMPORT rejects slots that are already being imported", () => {
     const coming = { ...imported, ...active, ranges: [{ start: 7000, end: 8000 }] };
     const answer = (line: string): string => ask(line, { migrations: new NotedMigrations([coming]) });
     expect(answer("migration import 8000 9000")).toBe(
@@ -295,46 +298,51 @@ describe("in Redis's words", () => {
     expect(answer("migration import 8001 9000")).toBe("");
   });
 
-  test.each([2, 3] as const)("MIGRATION STATUS tells all of a job, newest first, in RESP%d", (protocol) => {
-    const going = { ...imported, ...active, id: X, retries: 2, message: "lost" } as const;
-    const migrations = new NotedMigrations([exported, going]);
-    const older = {
-      id: JOB,
-      slots: "0-10",
-      source: A,
-      dest: B,
-      operation: "migrate",
-      state: "completed",
-      last_error: "",
-      retries: 0,
-      create_time: 1754870400123,
-      start_time: 1754870400124,
-      end_time: 1754870402001,
-      write_pause_ms: 3,
-    };
-    const ends = { operation: "import", source: B, dest: A };
-    const soFar = {
-      state: "accumulate-buffer",
-      last_error: "lost",
-      retries: 2,
-      end_time: -1,
-      write_pause_ms: 0,
-    };
-    const newer = { ...older, ...ends, ...soFar, id: X };
-    const told = (line: string): string => ask(line, { migrations, protocol });
-    expect(told("migration status all")).toBe(`*2\r\n${wireMap(protocol, newer)}${wireMap(protocol, older)}`);
-    expect(told(`migration status id ${JOB}`)).toBe(`*1\r\n${wireMap(protocol, older)}`);
-    expect(told(`migration status id ${A}`)).toBe("*0\r\n");
-  });
+  test.each([2, 3] as const)(
+    "MIGRATION STATUS returns all fields of each job, newest first, in RESP%d",
+    (protocol) => {
+      const going = { ...imported, ...active, id: X, retries: 2, message: "lost" } as const;
+      const migrations = new NotedMigrations([exported, going]);
+      const older = {
+        id: JOB,
+        slots: "0-10",
+        source: A,
+        dest: B,
+        operation: "migrate",
+        state: "completed",
+        last_error: "",
+        retries: 0,
+        create_time: 1754870400123,
+        start_time: 1754870400124,
+        end_time: 1754870402001,
+        write_pause_ms: 3,
+      };
+      const ends = { operation: "import", source: B, dest: A };
+      const soFar = {
+        state: "accumulate-buffer",
+        last_error: "lost",
+        retries: 2,
+        end_time: -1,
+        write_pause_ms: 0,
+      };
+      const newer = { ...older, ...ends, ...soFar, id: X };
+      const told = (line: string): string => ask(line, { migrations, protocol });
+      expect(told("migration status all")).toBe(
+        `*2\r\n${wireMap(protocol, newer)}${wireMap(protocol, older)}`,
+      );
+      expect(told(`migration status id ${JOB}`)).toBe(`*1\r\n${wireMap(protocol, older)}`);
+      expect(told(`migration status id ${A}`)).toBe("*0\r\n");
+    },
+  );
 
-  test("MIGRATION STATUS says who cancelled a job", () => {
+  test("MIGRATION STATUS reports that the user cancelled a job", () => {
     const migrations = new NotedMigrations([{ ...exported, phase: "cancelled" }]);
     const told = ask("migration status all", { migrations });
     expect(told).toContain("$8\r\ncanceled\r\n");
     expect(told).toContain("Cancelled due to user request");
   });
 
-  test("MIGRATION CANCEL says how many it cancelled", () => {
+  test("MIGRATION CANCEL returns the number of cancelled jobs", () => {
     const migrations = new NotedMigrations([exported, { ...exported, ...active, id: X }, { ...imported, ...active, id: A }]); // prettier-ignore
     expect(ask("migration cancel all", { migrations })).toBe(":2\r\n");
     expect(ask(`migration cancel id ${X}`, { migrations })).toBe(":1\r\n");
@@ -345,7 +353,7 @@ describe("in Redis's words", () => {
 
 const MOVES = [`migrateslots slotsrange 0 0 node ${B}`, "migration import 7000 7000"];
 
-test.each(MOVES)("inside a transaction nothing can wait: %s is refused", (line) => {
+test.each(MOVES)("%s is rejected inside a transaction, where a client cannot block", (line) => {
   const migrations = new NotedMigrations();
   expect(ask(line, { migrations, cannotBlock: true })).toMatch(
     /^-ERR CLUSTER [A-Z ]+ waits for another server/,

@@ -104,7 +104,7 @@ const scored = (all: readonly string[]): (readonly [string, number])[] => all.ma
 
 function dumpOf(side: InProcess): Uint8Array {
   const { value } = side.run("DUMP", "k").reply;
-  if (value.kind !== "bulk") throw new Error("there is no payload");
+  if (value.kind !== "bulk") throw new Error("DUMP did not return a payload");
   return Uint8Array.from(value.bytes);
 }
 
@@ -129,8 +129,8 @@ function smallPayloads(): Uint8Array[] {
   return [...dumps, ...forms.map((form) => payload(form))];
 }
 
-describe("the engine's RESTORE and the handler's", () => {
-  test("strings of every length and number around the limits of their forms", () => {
+describe("RESTORE's fast path and handler agree", () => {
+  test("on strings and integers around every encoding boundary", () => {
     const both = new Both();
     const edges = [7n, 8n, 15n, 16n, 31n, 32n, 53n, 63n].flatMap((bits) =>
       [-1n, 0n, 1n].map((by) => 2n ** bits + by),
@@ -152,7 +152,7 @@ describe("the engine's RESTORE and the handler's", () => {
     }
   });
 
-  test("compressed strings that spell numbers, and those that become long", () => {
+  test("on compressed strings that decompress to integers or to long values", () => {
     const both = new Both();
     for (const [packed, size] of [
       [[0, 49, 0x20, 0], 4],
@@ -177,7 +177,7 @@ describe("the engine's RESTORE and the handler's", () => {
     }
   });
 
-  test("the longest payload the engine takes, and those beyond it", () => {
+  test("on payloads around the size limit of the fast path", () => {
     const both = new Both();
     const head = stringPayload("x".repeat(20_000)).length - 20_000;
     for (const size of [LONGEST - 1, LONGEST]) {
@@ -188,7 +188,7 @@ describe("the engine's RESTORE and the handler's", () => {
     expect(both.engine.fallbackCount).toBe(1);
   });
 
-  test("collections in every form, of sizes around the limits of the small encodings", () => {
+  test("on collections in every RDB encoding, with sizes around the encoding thresholds", () => {
     const both = new Both();
     const limits = [64, 65].map((length) => names(3, length));
     for (const all of [names(1), names(2), names(127), names(128), names(129), ...limits]) {
@@ -211,7 +211,7 @@ describe("the engine's RESTORE and the handler's", () => {
     }
   });
 
-  test("payloads with any byte wrong, and with a checksum that fits it all the same", () => {
+  test("on corrupt and truncated payloads, with and without a matching checksum", () => {
     const both = new Both();
     for (const value of smallPayloads()) {
       for (let at = 0; at < value.length; at++) {
@@ -246,17 +246,17 @@ describe("the engine's RESTORE and the handler's", () => {
     ["a short list", [18, 1, ...node(uncounted(short))], [18, 2, ...node(uncounted(short))]],
     ["a long list", [18, 1, ...node(uncounted(long))], [18, 2, ...node(uncounted(long))]],
     [
-      "a list of two nodes",
+      "a list with two nodes",
       [18, 2, ...node(uncounted(short)), ...node(uncounted(["b"]))],
       [18, 3, ...node(uncounted(short)), ...node(uncounted(["b"]))],
     ],
-    ["a list of many elements", [18, 1, ...node(uncounted(many))], [18, 2, ...node(uncounted(many))]],
+    ["a list with many elements", [18, 1, ...node(uncounted(many))], [18, 2, ...node(uncounted(many))]],
     ["a hash", [16, ...string(uncounted(["f", "v"]))], [16, ...string(uncounted(["f", "v", "f", "w"]))]],
     ["a sorted set", [17, ...string(uncounted(["a", "1"]))], [17, ...string(uncounted(["a", "b"]))]],
     ["a set", [20, ...string(uncounted(["a", "b"]))], [20, ...string(uncounted(["a", "a"]))]],
   ];
   for (const [what, value, damaged] of uncountedForms) {
-    test(`${what} whose listpacks do not say how many elements they have is left as it was sent`, () => {
+    test(`on ${what} with an unknown listpack element count, and leave the payload unmodified`, () => {
       const both = new Both();
       const { rdb } = both.handler;
       const sent = payload(value, 10, (crc, bytes) => rdb.crc64(crc, bytes));
@@ -277,7 +277,7 @@ describe("the engine's RESTORE and the handler's", () => {
     });
   }
 
-  test("refusals leave no memory behind", () => {
+  test("and rejected payloads leak no memory", () => {
     const { engine } = new Both();
     const damaged = smallPayloads().map((value) => payload(value.subarray(0, value.length - 11)));
     const round = (): void => damaged.forEach((value) => void engine.run("RESTORE", "k", "0", value));
@@ -303,9 +303,9 @@ describe("the engine's RESTORE and the handler's", () => {
   for (const [what, keep, keepsExpired] of [
     ["a master", abi.EXPIRED_DELETED, false],
     ["a replica", abi.EXPIRED_HIDDEN, true],
-    ["its master's stream", abi.EXPIRED_ALIVE, true],
+    ["a replica applying its master's commands", abi.EXPIRED_ALIVE, true],
   ] as const) {
-    test(`every time to live, option and key that is there: ${what}`, () => {
+    test(`on every combination of TTL, options and existing key, on ${what}`, () => {
       const values = [stringPayload("text"), stringPayload("17"), payload(hashForms(pairs(["f"]))[0]!)];
       // Reuse one pair of engines: with hundreds of engines in a process, each new one triggers a garbage
       // collection.
@@ -334,7 +334,7 @@ describe("the engine's RESTORE and the handler's", () => {
     });
   }
 
-  test("where uses are counted", () => {
+  test("under an LFU eviction policy", () => {
     const both = new Both();
     both.each(({ memory }) => {
       memory.setU32(abi.STATE_LFU, 1);
@@ -350,7 +350,7 @@ describe("the engine's RESTORE and the handler's", () => {
     }
   });
 
-  test("requests of all kinds, one after the other", () => {
+  test("on a random sequence of requests", () => {
     seeded((random: Random) => {
       const good = smallPayloads();
       for (let round = 0; round < 10; round++) {
@@ -368,7 +368,7 @@ describe("the engine's RESTORE and the handler's", () => {
     });
   });
 
-  test("what there is no memory for changes nothing", () => {
+  test("and a RESTORE that runs out of memory changes nothing", () => {
     const { engine } = new Both({ limitBytes: 6 * 2 ** 20 });
     const restore = (key: string, value: Uint8Array): string =>
       JSON.stringify(plain(engine.run("RESTORE", key, "100", value).reply.value));

@@ -10,7 +10,7 @@ const scope = fileScope();
 const OK = "+OK\r\n";
 const ALLOWED = { "enable-debug-command": "yes" };
 
-test("POPULATE leaves what is there, and a snapshot that was begun before", async () => {
+test("POPULATE keeps existing keys and does not affect a snapshot in progress", async () => {
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
   expect(peer.ask("DEBUG", "POPULATE", "20000")).toBe(OK);
@@ -20,14 +20,14 @@ test("POPULATE leaves what is there, and a snapshot that was begun before", asyn
   expect(peer.ask("DBSIZE")).toBe(":40000\r\n");
   expect(peer.chunk("GET key:19999\r\nGET more:3\r\n")).toBe("$11\r\nvalue:19999\r\n$4\r\nmine\r\n");
   expect(peer.ask("GET", "more:12")).toBe(`$100\r\nvalue:12${"\0".repeat(92)}\r\n`);
-  await eventually(() => !node.persistence.isSaving, 20_000, "the end of the snapshot");
+  await eventually(() => !node.persistence.isSaving, 20_000, "the snapshot to finish");
   const next = bareNode(scope, ALLOWED);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
   expect(next.keys.size(0)).toBe(20_001);
 });
 
-test("POPULATE tells WATCH and those who cache keys", () => {
+test("POPULATE aborts a transaction that watches a created key", () => {
   const node = bareNode(scope, ALLOWED);
   const [peer, watcher] = [new Peer(node), new Peer(node)];
   watcher.chunk("WATCH key:1\r\nMULTI\r\nPING\r\n");
@@ -35,7 +35,7 @@ test("POPULATE tells WATCH and those who cache keys", () => {
   expect(watcher.ask("EXEC")).toBe("*-1\r\n");
 });
 
-test("CHANGE-REPL-ID lets nobody go on who had the same data", () => {
+test("CHANGE-REPL-ID prevents a partial resync with the old replication ID", () => {
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
   const follow = (request: string): string => {
@@ -50,7 +50,7 @@ test("CHANGE-REPL-ID lets nobody go on who had the same data", () => {
   expect(peer.ask("INFO", "replication")).not.toContain(id);
 });
 
-test("RESERVE takes addresses and no memory of the system's", () => {
+test("RESERVE allocates engine address space, and rejects invalid sizes", () => {
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
   const { usedBytes } = node.memory;
@@ -61,7 +61,7 @@ test("RESERVE takes addresses and no memory of the system's", () => {
   expect(peer.ask("DEBUG", "RESERVE", "x")).toStartWith("-ERR");
 });
 
-test("PAUSE-CRON keeps the server from what it does by itself", () => {
+test("PAUSE-CRON suspends background tasks such as the client timeout", () => {
   const node = bareNode(scope, { ...ALLOWED, timeout: "10" });
   const [peer, silent] = [new Peer(node), new Peer(node)];
   expect(peer.ask("DEBUG", "PAUSE-CRON", "1")).toBe(OK);
@@ -73,7 +73,7 @@ test("PAUSE-CRON keeps the server from what it does by itself", () => {
   expect(silent.isClosed).toBe(true);
 });
 
-test("SET-SKIP-CHECKSUM-VALIDATION lets in what was changed by hand, by RESTORE and in files", () => {
+test("SET-SKIP-CHECKSUM-VALIDATION accepts modified RESTORE payloads and RDB files", () => {
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
   peer.ask("SET", "k", "wrong text");
@@ -95,7 +95,7 @@ test("SET-SKIP-CHECKSUM-VALIDATION lets in what was changed by hand, by RESTORE 
   expect(peer.ask("RESTORE", "m", "0", changed)).toContain("checksum are wrong");
 });
 
-test("QUICKLIST-PACKED-THRESHOLD gives large elements that are pushed nodes of their own", () => {
+test("QUICKLIST-PACKED-THRESHOLD puts each large pushed element in its own node", () => {
   const peer = new Peer(bareNode(scope, ALLOWED));
   /** Returns a list's node count, which is the second byte of its DUMP payload. */
   const nodesOf = (key: string): number | undefined =>
@@ -116,7 +116,7 @@ test("QUICKLIST-PACKED-THRESHOLD gives large elements that are pushed nodes of t
   expect(peer.ask("LRANGE", "apart", "0", "-1")).toBe(peer.ask("LRANGE", "usual", "0", "-1"));
 });
 
-test("LISTPACK and QUICKLIST show what small and long values are made of", () => {
+test("LISTPACK and QUICKLIST print the internal structure of a value", () => {
   const peer = new Peer(bareNode(scope, ALLOWED));
   peer.ask("HSET", "hash", "field", "12", "f", '"\x01');
   expect(peer.ask("DEBUG", "LISTPACK", "hash")).toContain(
@@ -135,7 +135,7 @@ test("LISTPACK and QUICKLIST show what small and long values are made of", () =>
   expect(peer.ask("DEBUG", "LISTPACK", "nosuch")).toBe("-ERR no such key\r\n");
 });
 
-test("SET-DISABLE-DENY-SCRIPTS lets scripts call what is not for them", () => {
+test("SET-DISABLE-DENY-SCRIPTS lets scripts call noscript commands", () => {
   const peer = new Peer(bareNode(scope, ALLOWED));
   const call = (): string => peer.ask("EVAL", "return redis.call('debug', 'jmap')", "0");
   expect(call()).toContain("-ERR This Redis command is not allowed from script");

@@ -5,7 +5,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 const scope = fileScope();
 const HEALTHY = /^\$\d+\r\nNo memory problem was found\.\n\r\n$/;
 
-test("MEMORY DOCTOR names clients that do not read their replies, and what to do about it", () => {
+test("MEMORY DOCTOR reports memory used by clients that do not read their replies", () => {
   const node = bareNode(scope);
   const [peer, slow] = [new Peer(node), new Peer(node)];
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
@@ -16,7 +16,7 @@ test("MEMORY DOCTOR names clients that do not read their replies, and what to do
   expect(peer.ask("MEMORY", "DOCTOR")).toMatch(HEALTHY);
 });
 
-test("MEMORY DOCTOR tells of memory that holds nothing, and of a peak", () => {
+test("MEMORY DOCTOR reports unused engine memory and a high peak", () => {
   const node = bareNode(scope, { "enable-debug-command": "yes" });
   const peer = new Peer(node);
   for (let i = 0; i < 100; i++) peer.ask("SET", `k${i}`, "x".repeat(1_000_000));

@@ -25,7 +25,7 @@ test.each([
   ["inf", Infinity],
   ["-Infinity", -Infinity],
   ["2.2250738585072014e-308", 2 ** -1022],
-])("%j is a weight", (text, weight) => {
+])("%j is a valid weight", (text, weight) => {
   expect(parseWeight(text)).toBe(weight);
 });
 
@@ -47,7 +47,7 @@ test.each([
   "5e-324",
   "2.2250738585072011e-308",
   "0x1p-1075",
-])("%j is no weight", (text) => {
+])("%j is not a valid weight", (text) => {
   expect(parseWeight(text)).toBeUndefined();
 });
 
@@ -59,7 +59,7 @@ function withList(count: number): { readonly space: InProcess; readonly elements
   return { space, elements };
 }
 
-test("long lists are sorted, and a part of them found where it stands", () => {
+test("SORT sorts a long list, and LIMIT selects the correct range", () => {
   const { space, elements } = withList(20_000);
   const ask = (...args: string[]): unknown => plain(space.run(...args).reply.value);
   expect(ask("SORT", "l")).toEqual(elements.toSorted((a, b) => Number(a) - Number(b)));
@@ -73,7 +73,7 @@ test("long lists are sorted, and a part of them found where it stands", () => {
   );
 });
 
-test("replicas are told of what is stored, and of nothing else", () => {
+test("SORT is propagated only if STORE changes the destination", () => {
   const { space } = withList(10);
   expect(space.run("SORT", "l").records).toEqual([]);
   expect(space.run("SORT", "l", "STORE", "d").records).toEqual([["SORT", "l", "STORE", "d"]]);

@@ -31,7 +31,7 @@ function lengthByDefinition(a: Uint8Array, b: Uint8Array): number {
   return cell(a.length, b.length);
 }
 
-test("lengths are those of the definition", async () => {
+test("the length matches the textbook algorithm", async () => {
   await seeded((random) => {
     for (let round = 0; round < 2000; round++) {
       const [a, b] = [letters(random), letters(random)];
@@ -40,7 +40,7 @@ test("lengths are those of the definition", async () => {
   });
 });
 
-test("subsequence and matches are those redis-server finds", async () => {
+test("the subsequence and match ranges equal redis-server's", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < 400; round++) {
       const [a, b] = [letters(random), letters(random)];
