@@ -40,7 +40,7 @@ async function say(client: Client, ...requests: readonly (readonly Argument[])[]
   return blot(client.received.subarray(before).toString("latin1"));
 }
 
-test("who said QUIT is gone with the reply, though the connection stands", () =>
+test("after the reply to QUIT, the client is not in CLIENT LIST even if it keeps its socket open", () =>
   same(async (server) => {
     const socket = connect({ port: server.port, host: "127.0.0.1", allowHalfOpen: true });
     scope.defer(() => void socket.destroy());
@@ -52,7 +52,7 @@ test("who said QUIT is gone with the reply, though the connection stands", () =>
     return other.ask("CLIENT", "LIST", "ID", heard.slice(1, heard.indexOf("\r")));
   }));
 
-test.each([2, 3])("DEBUG PROTOCOL shows each type of reply of RESP%i", (protocol) =>
+test.each([2, 3])("DEBUG PROTOCOL returns every reply type in RESP%i", (protocol) =>
   same(async (server) => {
     const client = await server.connect();
     await client.reply("HELLO", protocol);
@@ -61,7 +61,7 @@ test.each([2, 3])("DEBUG PROTOCOL shows each type of reply of RESP%i", (protocol
   }),
 );
 
-test("CLIENT REPLY mutes what it says it mutes", () =>
+test("CLIENT REPLY OFF and SKIP suppress replies", () =>
   same(async (server) => {
     const client = await server.connect();
     return say(
@@ -83,7 +83,7 @@ test("CLIENT REPLY mutes what it says it mutes", () =>
     );
   }));
 
-test("a client that kills itself gets its reply and nothing after it", () =>
+test("a client that kills itself receives the reply to CLIENT KILL and no later replies", () =>
   same(async (server) => {
     const client = await server.connect();
     const id = String(await client.ask("CLIENT", "ID"));
@@ -100,7 +100,7 @@ test("a client that kills itself gets its reply and nothing after it", () =>
     return (await client.untilClosed()).subarray(before).toString();
   }));
 
-test("CLIENT KILL finds clients by id, address and type, and spares who asks", () =>
+test("CLIENT KILL selects clients by ID, address and type, and skips the caller", () =>
   same(async (server) => {
     const killer = await server.connect();
     const told: unknown[] = [];
@@ -119,7 +119,7 @@ test("CLIENT KILL finds clients by id, address and type, and spares who asks", (
     return told;
   }));
 
-test("CLIENT INFO and LIST have the fields redis-server's have, in its order", () =>
+test("CLIENT INFO and CLIENT LIST have the same fields as in Redis, in the same order", () =>
   same(async (server) => {
     const client = await server.connect({ protocol: 3 });
     await client.ok("CLIENT", "SETNAME", "me");
@@ -133,7 +133,7 @@ test("CLIENT INFO and LIST have the fields redis-server's have, in its order", (
     );
   }));
 
-test("CLIENT LIST names the last command, though it was refused, queued or unknown", () =>
+test("CLIENT LIST shows the last command even if it was rejected, queued or unknown", () =>
   same(async (server) => {
     const [client, other] = [await server.connect(), await server.connect()];
     const id = String(await client.ask("CLIENT", "ID"));
@@ -145,7 +145,7 @@ test("CLIENT LIST names the last command, though it was refused, queued or unkno
     return told;
   }));
 
-test("a pause holds writes, lets reads pass, and ends when it is told to", () =>
+test("CLIENT PAUSE WRITE delays writes until CLIENT UNPAUSE, and allows reads", () =>
   same(async (server) => {
     const [pauser, other] = [await server.connect(), await server.connect()];
     await pauser.ok("SET", "paused", "before");
@@ -173,7 +173,7 @@ test.each([
   [["SORT", "{t}none", "STORE", "{t}old"]],
   [["SUNIONSTORE", "{t}old", "{t}none"]],
   [["RESTORE", "{t}old", "1", "$DUMP", "REPLACE", "ABSTTL"]],
-])("a key whose time has come goes though a pause of writes keeps it: %p", (command) =>
+])("an expired key that CLIENT PAUSE WRITE keeps from being deleted is removed by %p", (command) =>
   same(async (server) => {
     const client = await server.connect();
     await client.ok("SET", "{t}new", "v");
@@ -194,7 +194,7 @@ test.each([
   }),
 );
 
-test("a pause of everything ends by itself", () =>
+test("CLIENT PAUSE ALL ends after its timeout", () =>
   same(async (server) => {
     const client = await server.connect();
     const since = performance.now(); // measured before the pause, because its reply may be read late
@@ -203,7 +203,7 @@ test("a pause of everything ends by itself", () =>
     return performance.now() - since >= 40;
   }));
 
-test("MONITOR shows what ran, without secrets and administration", () =>
+test("MONITOR shows executed commands, but no passwords and no admin commands", () =>
   same(async (server) => {
     const [monitor, client] = [await server.connect(), await server.connect()];
     await monitor.ok("MONITOR");
@@ -223,7 +223,7 @@ test("MONITOR shows what ran, without secrets and administration", () =>
     return blot(monitor.received.toString("latin1"));
   }));
 
-test("the slow log keeps requests short and secrets out", () =>
+test("the slow log truncates long requests and redacts passwords", () =>
   same(async (server) => {
     const client = await server.connect();
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "0", "slowlog-max-len", "6");
@@ -236,11 +236,11 @@ test("the slow log keeps requests short and secrets out", () =>
     await client.ask("GET", "k");
     const entries = await client.ask("SLOWLOG", "GET", "10");
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "10000", "masterauth", "");
-    if (!Array.isArray(entries)) throw new Error("no list");
+    if (!Array.isArray(entries)) throw new Error("SLOWLOG GET did not return an array");
     return entries.map((entry: unknown[]) => [entry[3], blot(String(entry[4])), entry[5]]);
   }));
 
-test("a request that waited for keys is in the slow log once it is served, and not when its time is over", () =>
+test("a blocked command is added to the slow log when it is served, but not when it times out", () =>
   same(async (server) => {
     const [client, waiter] = [await server.connect(), await server.connect()];
     const id = String(await waiter.ask("CLIENT", "ID"));
@@ -248,18 +248,18 @@ test("a request that waited for keys is in the slow log once it is served, and n
     const served = waiter.ask("BLPOP", "queue", "another", "0");
     const waits = async (): Promise<boolean> =>
       / flags=b/.test(await client.text("CLIENT", "LIST", "ID", id));
-    await eventually(waits, 5000, "it waits");
+    await eventually(waits, 5000, "the client is blocked");
     await client.ok("SLOWLOG", "RESET");
     await client.ask("RPUSH", "queue", "1");
     await served;
     await waiter.ask("BLPOP", "queue", "0.01");
     const entries = await client.ask("SLOWLOG", "GET", "10");
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "10000");
-    if (!Array.isArray(entries)) throw new Error("no list");
+    if (!Array.isArray(entries)) throw new Error("SLOWLOG GET did not return an array");
     return entries.map((entry: unknown[]) => entry[3]);
   }));
 
-test("a password set while clients are connected concerns those that come later", () =>
+test("setting requirepass affects new connections, but not existing ones", () =>
   same(async (server) => {
     const old = await server.connect();
     await old.ok("CONFIG", "SET", "requirepass", "sesame");
@@ -280,7 +280,7 @@ test("a password set while clients are connected concerns those that come later"
     return told;
   }));
 
-test("CONFIG REWRITE changes lines where they stand, and both servers start with what it wrote", async () => {
+test("CONFIG REWRITE updates existing lines in place and writes the same new lines as Redis", async () => {
   const lines = ["# mine", "maxclients 100", "", "slave-priority 7", "# last"];
   const found: string[][] = [];
   for (const begin of [startRedis, startSubject]) {
@@ -298,7 +298,7 @@ test("CONFIG REWRITE changes lines where they stand, and both servers start with
   expect(found[0]).toEqual(['masterauth "a \\"b\\""', "repl-timeout 61"]);
 });
 
-test("LATENCY HISTOGRAM names the commands that were called, subcommands apart", () =>
+test("LATENCY HISTOGRAM lists the commands that were called, with a separate entry per subcommand", () =>
   same(async (server) => {
     const client = await server.connect({ protocol: 3 });
     await client.ok("CONFIG", "RESETSTAT");
@@ -322,7 +322,7 @@ test("LATENCY HISTOGRAM names the commands that were called, subcommands apart",
     return calls.toSorted();
   }));
 
-test("CLIENT UNBLOCK ends a WAIT, as its timeout or with an error", () =>
+test("CLIENT UNBLOCK unblocks WAIT, either like a timeout or with an error", () =>
   same(async (server) => {
     const [other, waiting] = [await server.connect(), await server.connect()];
     const id = String(await waiting.ask("CLIENT", "ID"));
@@ -334,7 +334,7 @@ test("CLIENT UNBLOCK ends a WAIT, as its timeout or with an error", () =>
         unblocked = await other.ask("CLIENT", "UNBLOCK", id, ...how);
         return unblocked === 1;
       };
-      await eventually(tries, 5000, "the client waits");
+      await eventually(tries, 5000, "the client is blocked");
       told.push(unblocked, (await waiting.read()).raw.toString());
     }
     told.push(await other.ask("CLIENT", "UNBLOCK", id), await waiting.ask("PING"));

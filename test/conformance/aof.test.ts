@@ -84,15 +84,15 @@ async function untilWritten(client: Client): Promise<void> {
   await eventually(async () => ((await aofInfo(client)).get("aof_buffer_length") ?? "0") === "0", 5000);
 }
 
-describe("files that one has written, the other loads", () => {
+describe("each server loads the AOF that the other wrote", () => {
   const ways: [string, Start, Start][] = [
-    ["ours to redis-server", ours, redis],
-    ["redis-server's to us", redis, ours],
+    ["slotmesh to redis-server", ours, redis],
+    ["redis-server to slotmesh", redis, ours],
   ];
   const forms: [string, Flags][] = [
-    ["as it is by default", {}],
-    ["without an RDB, with timestamps", { "aof-use-rdb-preamble": "no", "aof-timestamp-enabled": "yes" }],
-    ["under other names", { appenddirname: "other dir", appendfilename: "other.log" }],
+    ["default settings", {}],
+    ["no RDB preamble, with timestamps", { "aof-use-rdb-preamble": "no", "aof-timestamp-enabled": "yes" }],
+    ["custom directory and file names", { appenddirname: "other dir", appendfilename: "other.log" }],
   ];
   const cases = ways.flatMap(([retryContext, from, to]) =>
     forms.map(([form, flags]) => ({ retryContext, form, from, to, flags })),
@@ -158,7 +158,7 @@ async function same(pair: readonly Client[], ...request: (string | number)[]): P
   return mine!.raw.toString();
 }
 
-test("the same requests leave the same files, and INFO says the same of them", async () => {
+test("the same requests produce the same AOF files and the same INFO persistence fields", async () => {
   const servers = await pairOf();
   const pair = await Promise.all(servers.map((server) => server.connect()));
   const compare = async (): Promise<void> => {
@@ -221,7 +221,7 @@ test("the same requests leave the same files, and INFO says the same of them", a
   await same(pair, "CONFIG", "SET", "appendfsync", "sometimes");
 });
 
-describe("a disk that takes nothing", () => {
+describe("when the disk is full", () => {
   /**
    * Starts both servers with the first incremental AOF file linked to /dev/full, so that every write to it
    * fails.
@@ -236,7 +236,7 @@ describe("a disk that takes nothing", () => {
     return [await start(redis), await start(ours)];
   }
 
-  test("writes are refused, and told why", async () => {
+  test("writes are rejected with a MISCONF error that names the cause", async () => {
     const pair = await Promise.all((await fullPair({})).map((server) => server.connect()));
     await same(pair, "SET", "a", 1);
     for (const client of pair)
@@ -249,7 +249,7 @@ describe("a disk that takes nothing", () => {
     await same(pair, "SET", "a", 3);
   });
 
-  test("with appendfsync always the node ends, and nobody is answered", async () => {
+  test("with appendfsync always, the server exits without replying", async () => {
     for (const server of await fullPair({ appendfsync: "always" })) {
       const client = await server.connect();
       client.write("GET a\r\nSET a 1\r\n");
@@ -260,7 +260,7 @@ describe("a disk that takes nothing", () => {
   });
 });
 
-test("a dump that was saved after the append-only file was turned off is what a start loads, and redis-server can", async () => {
+test("an RDB saved after the AOF was turned off is loaded at the next start, and redis-server can load it too", async () => {
   const server = await ours({}, tempDir(scope));
   const client = await server.connect();
   await client.ok("SET", "key", "old");
@@ -274,7 +274,7 @@ test("a dump that was saved after the append-only file was turned off is what a 
     expect(await (await (await next).connect()).ask("GET", "key")).toBe("new");
 });
 
-describe("what a start makes of files that are not as they were written", () => {
+describe("startup with damaged or altered AOF files", () => {
   const incr = "appendonlydir/appendonly.aof.1.incr.aof";
   const base = "appendonlydir/appendonly.aof.1.base.rdb";
   const manifest = "appendonlydir/appendonly.aof.manifest";
@@ -283,46 +283,46 @@ describe("what a start makes of files that are not as they were written", () => 
     writeFileSync(path, change(readFileSync(path, "latin1")), "latin1");
   };
   const cases: [string, (dir: string) => void, Flags][] = [
-    ["nothing has changed", () => {}, {}],
-    ["the last request is cut off", alter(incr, (text) => text.slice(0, -3)), {}],
-    ["the last request is cut off, which is not to be", alter(incr, (text) => text.slice(0, -3)), { "aof-load-truncated": "no" }],
-    ["a transaction has no end", alter(incr, (text) => `${text}*1\r\n$5\r\nMULTI\r\n*2\r\n$3\r\nDEL\r\n$1\r\na\r\n`), {}],
-    ["rubbish follows", alter(incr, (text) => `${text}rubbish\r\n`), {}],
-    ["rubbish within", alter(incr, (text) => text.replace("$3", "?3")), {}],
-    ["a command nobody knows", alter(incr, (text) => `${text}*1\r\n$6\r\nNOSUCH\r\n`), {}],
+    ["the files are unchanged", () => {}, {}],
+    ["the last command is truncated", alter(incr, (text) => text.slice(0, -3)), {}],
+    ["the last command is truncated, with aof-load-truncated no", alter(incr, (text) => text.slice(0, -3)), { "aof-load-truncated": "no" }],
+    ["a MULTI has no EXEC", alter(incr, (text) => `${text}*1\r\n$5\r\nMULTI\r\n*2\r\n$3\r\nDEL\r\n$1\r\na\r\n`), {}],
+    ["there is garbage at the end", alter(incr, (text) => `${text}rubbish\r\n`), {}],
+    ["there is garbage in the middle", alter(incr, (text) => text.replace("$3", "?3")), {}],
+    ["a command is unknown", alter(incr, (text) => `${text}*1\r\n$6\r\nNOSUCH\r\n`), {}],
     ["remarks", alter(incr, (text) => `#TS:1\r\n${text}#TS:2\r\n`), {}],
-    ["an empty increment", alter(incr, () => ""), {}],
-    ["an increment is missing", (dir) => rmSync(join(dir, incr)), {}],
-    ["a directory has the name of an increment", (dir) => {
+    ["the incremental file is empty", alter(incr, () => ""), {}],
+    ["the incremental file is missing", (dir) => rmSync(join(dir, incr)), {}],
+    ["the incremental file is a directory", (dir) => {
       rmSync(join(dir, incr));
       mkdirSync(join(dir, incr));
     }, {}],
-    ["a directory has the name of an old server's file", (dir) => mkdirSync(join(dir, "appendonly.aof")), {}],
-    ["the directory itself has that name", (dir) => {
+    ["a directory has the name of the legacy single-file AOF", (dir) => mkdirSync(join(dir, "appendonly.aof")), {}],
+    ["appenddirname is the name of the legacy single-file AOF", (dir) => {
       renameSync(join(dir, "appendonlydir"), join(dir, "appendonly.aof"));
     }, { appenddirname: "appendonly.aof" }],
-    ["the base is missing", (dir) => rmSync(join(dir, base)), {}],
-    ["the base is cut off", alter(base, (text) => text.slice(0, -9)), {}],
-    ["the base is rubbish", alter(base, () => "rubbish"), {}],
-    ["nothing is there but an empty directory", (dir) => rmSync(join(dir, "appendonlydir"), { recursive: true }), {}],
+    ["the base file is missing", (dir) => rmSync(join(dir, base)), {}],
+    ["the base file is truncated", alter(base, (text) => text.slice(0, -9)), {}],
+    ["the base file is garbage", alter(base, () => "rubbish"), {}],
+    ["the data directory has no AOF directory", (dir) => rmSync(join(dir, "appendonlydir"), { recursive: true }), {}],
     ["the manifest is empty", alter(manifest, () => ""), {}],
-    ["the manifest has a line too many", alter(manifest, (text) => `${text}rubbish\n`), {}],
-    ["the manifest names an increment twice", alter(manifest, (text) => text + text), {}],
-    ["two increments, the first cut off", (dir) => {
+    ["the manifest has an invalid line", alter(manifest, (text) => `${text}rubbish\n`), {}],
+    ["the manifest lists its files twice", alter(manifest, (text) => text + text), {}],
+    ["the first of two incremental files is truncated", (dir) => {
       copyFileSync(join(dir, incr), join(dir, incr.replace("1.incr", "2.incr")));
       truncateSync(join(dir, incr), 60);
       alter(manifest, (text) => `${text}file appendonly.aof.2.incr.aof seq 2 type i\n`)(dir);
     }, {}],
-    ["a file of an old server", (dir) => {
+    ["there is only a legacy single-file AOF", (dir) => {
       cpSync(join(dir, incr), join(dir, "appendonly.aof"));
       rmSync(join(dir, "appendonlydir"), { recursive: true });
     }, {}],
-    ["a file of an old server that begins with an RDB", (dir) => {
+    ["there is only a legacy single-file AOF with an RDB preamble", (dir) => {
       const parts = [base, incr].map((name) => readFileSync(join(dir, name)));
       writeFileSync(join(dir, "appendonly.aof"), Buffer.concat(parts));
       rmSync(join(dir, "appendonlydir"), { recursive: true });
     }, {}],
-    ["a file of an old server that was not yet moved", (dir) => {
+    ["the manifest lists a legacy AOF that has not been moved into the AOF directory yet", (dir) => {
       renameSync(join(dir, incr), join(dir, "appendonly.aof"));
       writeFileSync(join(dir, manifest), "file appendonly.aof seq 1 type b\n");
     }, {}],
@@ -356,12 +356,12 @@ describe("what a start makes of files that are not as they were written", () => 
     expect(mine!.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
-  test("the manifest alone is missing: redis-server would write over what is there", async () => {
+  test("slotmesh refuses to start if only the manifest is missing, whereas redis-server would overwrite the files", async () => {
     const dir = tempDir(scope);
     cpSync(await written, dir, { recursive: true });
     rmSync(join(dir, manifest));
     const before = filesOf({ dir } as Server);
-    await expect(ours({}, dir)).rejects.toThrow(/appendonly\.aof\.manifest: it is missing/);
+    await expect(ours({}, dir)).rejects.toThrow(/appendonly\.aof\.manifest: the manifest is missing/);
     expect(filesOf({ dir } as Server)).toEqual(before);
   });
 

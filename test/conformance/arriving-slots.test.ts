@@ -64,7 +64,7 @@ class Target {
     await eventually(
       async () => (await target.client.text("CLUSTER", "INFO")).includes("cluster_slots_ok:8192"),
       5000,
-      "it has its slots",
+      "the node owns its slots",
     );
     await target.fill();
     return target;
@@ -123,7 +123,7 @@ async function expectSame(target: Target, followers: readonly Client[]): Promise
       return true;
     },
     20_000,
-    "all hold the same",
+    "all digests are equal",
   );
 }
 
@@ -171,7 +171,7 @@ function change(target: Target): void {
   }
 }
 
-test("followers of every kind hold the same at every moment, whenever they come", async () => {
+test("Redis and slotmesh replicas match their master, whether they attach before or during an import", async () => {
   const target = await Target.start();
   const early = await followersOf(target);
   const half = Math.floor(rdb.length / 2);
@@ -190,14 +190,14 @@ test("followers of every kind hold the same at every moment, whenever they come"
   target.node.importStaging.commit(ARRIVING);
   await expectSame(target, followers);
   await expectSizes(followers, [all, all, all, all]);
-  await eventually(() => !target.node.aof.isRewriting, 10_000, "the file is rewritten");
+  await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
   await target.restart();
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
 }, 120_000);
 
-test("killed before it has the slots, it comes back without them, and so does whoever follows", async () => {
+test("a target that crashes before it owns the slots discards the imported keys, and so do its replicas", async () => {
   const target = await Target.start();
   const followers = await followersOf(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
@@ -208,13 +208,13 @@ test("killed before it has the slots, it comes back without them, and so does wh
   await eventually(
     () => target.node.keys.size(IMPORTING_DATABASE) === 0,
     10_000,
-    "nothing half-moved is left",
+    "the staging database is empty",
   );
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
   await expectSame(target, followers);
 }, 120_000);
 
-test("killed when it has the slots and not taken their keys over, it does so when it comes back", async () => {
+test("a target that crashes after it owns the slots, but before the commit, commits the import on restart", async () => {
   const target = await Target.start();
   const followers = await followersOf(target);
   arrive(target, 0, rdb.length);
@@ -228,7 +228,7 @@ test("killed when it has the slots and not taken their keys over, it does so whe
   await expectSizes([followers[1]], [await sized(target.client)]);
 }, 120_000);
 
-test("replicas of a replica that come amid what arrives go on there", async () => {
+test("sub-replicas that attach during an import receive the rest of the import", async () => {
   const target = await Target.start();
   const middle = await startSlotmesh(scope, { ...ALONE, "repl-diskless-sync-delay": 0 });
   const replica = await attachReplica(middle, target);
@@ -246,7 +246,7 @@ test("replicas of a replica that come amid what arrives go on there", async () =
   await expectSizes([ours!], [await sized(target.client)]);
 }, 120_000);
 
-test("a link that breaks amid what arrives goes on there", async () => {
+test("replicas that reconnect during an import continue it with a partial resync", async () => {
   const target = await Target.start();
   const followers = await followersOf(target);
   const half = Math.floor(rdb.length / 2);
@@ -263,7 +263,7 @@ test("a link that breaks amid what arrives goes on there", async () => {
   await expectSame(target, followers);
 }, 120_000);
 
-test("a replica that is restarted amid what arrives goes on there", async () => {
+test("a replica that restarts during an import continues it with a partial resync", async () => {
   const target = await Target.start();
   const flags = { ...ALONE, save: "3600 1", replicaof: `127.0.0.1 ${target.port}` };
   const server = await startSlotmesh(scope, flags);
@@ -284,7 +284,7 @@ test("a replica that is restarted amid what arrives goes on there", async () => 
   await expectSizes([replica], [await sized(target.client)]);
 }, 120_000);
 
-test("while slots leave, followers of every kind keep what is still to be deleted, and only redis-server shows it", async () => {
+test("replicas keep the keys of exported slots until the master deletes them, but only Redis replicas count them", async () => {
   const target = await Target.start();
   const own = await sized(target.client);
   arrive(target, 0, rdb.length);
@@ -302,7 +302,7 @@ test("while slots leave, followers of every kind keep what is still to be delete
   await expectSame(target, followers);
 }, 120_000);
 
-test("killed before all keys of slots that left are deleted, it deletes them when it comes back", async () => {
+test("a node that crashes before it has deleted the keys of exported slots deletes them on restart", async () => {
   const target = await Target.start();
   const digest = await target.client.ask("DEBUG", "DIGEST");
   arrive(target, 0, rdb.length);
@@ -317,7 +317,7 @@ test("killed before all keys of slots that left are deleted, it deletes them whe
 }, 120_000);
 
 test.each(["FLUSHALL", "FLUSHDB"])(
-  "%s takes along what arrives, here and at every follower",
+  "%s also deletes the staged keys, on the target and on its replicas",
   async (flush) => {
     const target = await Target.start();
     const followers = await followersOf(target);
@@ -339,14 +339,14 @@ test.each(["FLUSHALL", "FLUSHDB"])(
 );
 
 test.each(["yes", "no"])(
-  "redis-server reads the append-only file, with an RDB in it: %s",
+  "redis-server loads an AOF that was written during an import (aof-use-rdb-preamble %s)",
   async (hasRdb) => {
     const target = await Target.start();
     await target.client.ok("CONFIG", "SET", "aof-use-rdb-preamble", hasRdb);
     const half = Math.floor(rdb.length / 2);
     const copy = arrive(target, 0, half);
     expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
-    await eventually(() => !target.node.aof.isRewriting, 10_000, "the file is rewritten");
+    await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
     arrive(target, half, rdb.length, copy);
     change(target);
     target.node.importStaging.commit(ARRIVING.slice(0, 5000));
@@ -355,20 +355,24 @@ test.each(["yes", "no"])(
     const dir = tempDir(scope);
     cpSync(`${target.dir}/appendonlydir`, `${dir}/appendonlydir`, { recursive: true });
     const redis = await (await startRedis(scope, { appendonly: "yes" }, { dir })).connect();
-    await eventually(async () => (await redis.ask("DEBUG", "DIGEST")) === digest, 5000, "it holds the same");
+    await eventually(
+      async () => (await redis.ask("DEBUG", "DIGEST")) === digest,
+      5000,
+      "the digests are equal",
+    );
     await target.start();
     await eventually(
       () => target.node.keys.size(IMPORTING_DATABASE) === 0,
       10_000,
-      "nothing half-moved is left",
+      "the staging database is empty",
     );
   },
   120_000,
 );
 
 test.each([
-  ["before its master has the slots drops them", false],
-  ["when its master has the slots has their keys", true],
+  ["before its master owns the slots discards the imported keys", false],
+  ["after its master owns the slots serves the imported keys", true],
 ])(
   "a replica promoted %s",
   async (_when, hasSlots) => {
@@ -393,7 +397,7 @@ test.each([
     await eventually(
       () => heir.node.keys.size(IMPORTING_DATABASE) === 0,
       10_000,
-      "nothing half-moved is left",
+      "the staging database is empty",
     );
     await expectSizes([heir.client], [own + (hasSlots ? source.keys.size(0) : 0)]);
   },

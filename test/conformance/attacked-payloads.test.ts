@@ -45,7 +45,7 @@ async function judgesValues(judge: Client, random: Random): Promise<Buffer[]> {
   return all;
 }
 
-test("what is accepted here is a value there", async () => {
+test("every corrupted payload that slotmesh accepts results in a value that Redis also accepts", async () => {
   const [ours, theirs] = await Promise.all([
     startSlotmesh(scope),
     startRedis(scope, { "sanitize-dump-payload": "yes" }),
@@ -63,7 +63,7 @@ test("what is accepted here is a value there", async () => {
       const wrong = i % 2 === 0 ? attack.payload(i) : payload(mutated(random, pick(), pick()));
       const answer = await subject.ask("RESTORE", "k", 0, wrong, "REPLACE");
       if (answer !== "OK") {
-        expect(String(answer)).toMatch(/Bad data format|holds no modules/);
+        expect(String(answer)).toMatch(/Bad data format|does not support modules/);
         continue;
       }
       accepted++;

@@ -68,7 +68,7 @@ function portions(command: string, words: readonly (string | number)[]): Argumen
 const digest = (): Promise<string> => expectEqual("DEBUG", "DIGEST-VALUE", KEY, "copy");
 
 for (const [name, make] of Object.entries(VALUES))
-  test(`a ${name}`, async () => {
+  test(`RESTORE of a large ${name} behaves as in Redis`, async () => {
     await seeded(async (random) => {
       for (const request of make(random)) await expectEqual(...request);
       const { raw } = await judge.client.reply("DUMP", KEY);
@@ -97,7 +97,7 @@ for (const [name, make] of Object.entries(VALUES))
       await expectEqual("RESTORE", "copy", 0, payload);
       await expectEqual("EXEC");
       const [expected, found] = [await judge.next(), await subject.next()];
-      if (found !== expected) throw new Error("replicas are told something else");
+      if (found !== expected) throw new Error("the replication streams differ");
       // With a relative TTL, the expiry times differ between the servers, so compare the TTL approximately
       // and mask the time.
       const relative = await expectEqual("RESTORE", "copy", 3_600_000, payload, "REPLACE");

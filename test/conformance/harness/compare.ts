@@ -17,7 +17,7 @@ export function near(tolerance: number): Compare {
     if (a.kind !== "integer" || b.kind !== "integer") return sameBytes(theirs, ours);
     const [x, y] = [Number(a.text), Number(b.text)];
     if (x < 0 || y < 0) return sameBytes(theirs, ours);
-    return Math.abs(x - y) <= tolerance ? undefined : `more than ${tolerance} apart`;
+    return Math.abs(x - y) <= tolerance ? undefined : `the integers differ by more than ${tolerance}`;
   };
 }
 
@@ -26,32 +26,32 @@ export const sameObject: Compare = (theirs, ours) => {
   const [a, b] = [theirs, ours].map(({ raw }) =>
     raw.toString().replace(/(at:0x|lru:|idle:)[0-9a-f]+/g, "$1"),
   );
-  return a === b ? undefined : "the values are kept differently";
+  return a === b ? undefined : "the DEBUG OBJECT fields differ";
 };
 
 /** Accepts the same members in any order. */
 export const unordered: Compare = (theirs, ours) => {
   const [a, b] = [membersOf(theirs.value), membersOf(ours.value)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
-  if (theirs.value.kind !== ours.value.kind) return "another kind of reply";
-  if (a.length !== b.length) return `${a.length} members against ${b.length}`;
-  return a.every((member, i) => member === b[i]) ? undefined : "other members";
+  if (theirs.value.kind !== ours.value.kind) return "the reply types differ";
+  if (a.length !== b.length) return `expected ${a.length} members, got ${b.length}`;
+  return a.every((member, i) => member === b[i]) ? undefined : "the members differ";
 };
 
 /** Accepts the same pairs in any order, in a map or in a flat array of names and values. */
 export const unorderedPairs: Compare = (theirs, ours) => {
   const [a, b] = [pairsOf(theirs.value), pairsOf(ours.value)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
-  if (theirs.value.kind !== ours.value.kind) return "another kind of reply";
-  if (a.length !== b.length) return `${a.length} pairs against ${b.length}`;
-  return a.every((pair, i) => pair === b[i]) ? undefined : "other pairs";
+  if (theirs.value.kind !== ours.value.kind) return "the reply types differ";
+  if (a.length !== b.length) return `expected ${a.length} pairs, got ${b.length}`;
+  return a.every((pair, i) => pair === b[i]) ? undefined : "the pairs differ";
 };
 
 /** Accepts any members, as long as both replies have the same number of them. */
 export const sameCount: Compare = (theirs, ours) => {
   const [a, b] = [membersOf(theirs.value), membersOf(ours.value)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
-  return a.length === b.length ? undefined : `${a.length} members against ${b.length}`;
+  return a.length === b.length ? undefined : `expected ${a.length} members, got ${b.length}`;
 };
 
 /**
@@ -61,14 +61,14 @@ export const sameCount: Compare = (theirs, ours) => {
 export const sameShape: Compare = (theirs, ours) => {
   if (theirs.value.kind === "error") return sameBytes(theirs, ours);
   const [a, b] = [shapeOf(theirs.value), shapeOf(ours.value)];
-  return a === b ? undefined : `shape ${a} against ${b}`;
+  return a === b ? undefined : `expected shape ${a}, got ${b}`;
 };
 
 /** Returns a comparator that ignores the values of the named fields, in a map or in a flat array of pairs. */
 export function exceptFields(...names: readonly string[]): Compare {
   return (theirs, ours) => {
     const [a, b] = [blot(theirs, names), blot(ours, names)];
-    return a === b ? undefined : "fields differ";
+    return a === b ? undefined : "the fields differ";
   };
 }
 

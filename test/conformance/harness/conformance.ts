@@ -82,7 +82,7 @@ export function conformance(name: string, generate: Generator, options: Conforma
             if (fault === undefined) return;
             if (saved !== undefined) throw new Error(fault);
             const again = await saveShortened(pair.servers, title, seed, steps, run);
-            throw new Error(`${fault}\nrepeat with SLOTMESH_SEED=${seed}${again}`);
+            throw new Error(`${fault}\nreproduce with SLOTMESH_SEED=${seed}${again}`);
           },
           TIMEOUT_MS + count * STEP_MS,
         );
@@ -124,7 +124,7 @@ async function saveShortened(
   // Stop if a server has exited: every attempt would then fail.
   const mayGoOn = (): boolean => theirs.child.isRunning && ours.child.isRunning && performance.now() < endMs;
   const kept = await shortened(steps.length, fails, mayGoOn);
-  return `\nor the ${kept.length} steps of it that matter with SLOTMESH_STREAM=${saveStream(title, seed, steps, kept)}`;
+  return `\nor replay the stream shrunk to ${kept.length} steps with SLOTMESH_STREAM=${saveStream(title, seed, steps, kept)}`;
 }
 
 /** Runs the steps on both servers. Returns a failure report, or undefined if the servers behave the same. */
@@ -166,7 +166,7 @@ const LAST_BYTES = 2000;
 async function lastWords({ name, child }: Server): Promise<string> {
   if (!(await endsSoon(child))) return "";
   const { code, output } = await child.exited;
-  return `\n${name} ended with ${code}:\n${output.slice(-LAST_BYTES)}`;
+  return `\n${name} exited with code ${code}:\n${output.slice(-LAST_BYTES)}`;
 }
 
 /**
@@ -174,7 +174,7 @@ async function lastWords({ name, child }: Server): Promise<string> {
  * before it exits.
  */
 function endsSoon(child: Server["child"]): Promise<boolean> {
-  return within(() => !child.isRunning, CRASH_MS, "it ends").then(
+  return within(() => !child.isRunning, CRASH_MS, "the server exits").then(
     () => true,
     () => false,
   );

@@ -13,13 +13,13 @@ const option = (request: Request): string => String(request.args[1] ?? "").toLow
 
 const INTENDED: readonly Intended[] = [
   {
-    reason: "moments of expiry are doubles: beyond 2^53 ms, in the year 287396, they are rounded",
+    reason: "expiry times are stored as doubles, so times beyond 2^53 ms (the year 287396) are rounded",
     matches: (request, theirs, ours) =>
       ["pexpiretime", "pttl"].includes(name(request)) &&
       [theirs, ours].every((reply) => Number(plain(reply.value)) > Number.MAX_SAFE_INTEGER - 2e12),
   },
   {
-    reason: "so two such moments may be one, and neither is the later",
+    reason: "two expiry times beyond 2^53 ms may round to the same value, which affects GT and LT",
     matches: (request, theirs, ours) =>
       /^p?expire(at)?$/.test(name(request)) &&
       [theirs, ours].every((reply) => reply.value.kind === "integer") &&
@@ -27,24 +27,25 @@ const INTENDED: readonly Intended[] = [
   },
   {
     reason:
-      "a millisecond's last ID has no successor: Redis 7.0 says then why the request before it failed, if one did",
+      "when XADD exhausts the sequence numbers of a millisecond, Redis 7.0 may report an earlier request's error",
     matches: (request, theirs, ours) =>
       name(request) === "xadd" &&
       plain(theirs.value) === "-ERR Elements are too large to be stored" &&
       String(plain(ours.value)).startsWith("-ERR The ID specified in XADD is equal or smaller"),
   },
   {
-    reason: "values are never shared: REFCOUNT tells what Redis shares, but not that its COPY does not",
+    reason:
+      "values are never shared: OBJECT REFCOUNT imitates Redis's shared integers, but not that COPY unshares them",
     matches: (request, theirs, ours) =>
       option(request) === "refcount" && plain(theirs.value) === 1 && plain(ours.value) === 2 ** 31 - 1,
   },
   {
-    reason: "LOLWUT draws our own picture; only the kind of reply is kept",
+    reason: "LOLWUT draws a different picture; only the reply type is the same",
     matches: (request, theirs, ours) =>
       name(request) === "lolwut" && theirs.value.kind === ours.value.kind && ours.value.kind !== "error",
   },
   {
-    reason: "help texts are our own words",
+    reason: "slotmesh has its own HELP texts",
     matches: (request, theirs, ours) =>
       option(request) === "help" && theirs.value.kind === "array" && ours.value.kind === "array",
   },

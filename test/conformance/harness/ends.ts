@@ -188,7 +188,7 @@ export class Ends {
       views = await Promise.all(Array.from(this.links.values(), view));
       return new Set(views).size === 1;
     };
-    await eventually(agree, AGREE_MS, `all nodes tell the same ${what}`).catch((reason: unknown) => {
+    await eventually(agree, AGREE_MS, `all nodes report the same ${what}`).catch((reason: unknown) => {
       throw new Error(`${String(reason)}\n${views.join("\n--\n")}`, { cause: reason });
     });
   }

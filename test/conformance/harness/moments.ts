@@ -21,7 +21,7 @@ const compared =
   (theirs, ours) => {
     if (theirs.value.kind === "error") return sameBytes(theirs, ours);
     const [a, b] = [shown(theirs), shown(ours)].map((each) => JSON.stringify(each));
-    return a === b ? undefined : `beside moments it is\n    theirs ${a}\n    ours   ${b}`;
+    return a === b ? undefined : `the replies differ apart from timestamps\n    theirs ${a}\n    ours   ${b}`;
   };
 
 /** Returns a comparator that ignores timestamps and the values of the named fields. */

@@ -57,9 +57,12 @@ export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
       if (typeof scene === "string") await talk.play(scene);
       else await scene(talk, world);
     } catch (error) {
-      throw new Error(`${which}: ${String(error)}\nso far\n${talk.heard.slice(-20).join("\n")}`, {
-        cause: error,
-      });
+      throw new Error(
+        `${which}: ${String(error)}\nlast transcript lines:\n${talk.heard.slice(-20).join("\n")}`,
+        {
+          cause: error,
+        },
+      );
     }
     return talk.end();
   };

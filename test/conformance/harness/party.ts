@@ -83,7 +83,7 @@ export class Party {
     const witness = await this.server.connect();
     const hasCome = async (): Promise<boolean> =>
       !/ qbuf=0 .* argv-mem=0 /.test(await witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!));
-    await eventually(hasCome, 5000, `the beginning of a request of ${name}`);
+    await eventually(hasCome, 5000, `the server has read the first part of the request from ${name}`);
     witness.close();
     await meanwhile();
     client.write(bytes.subarray(length));
@@ -104,7 +104,11 @@ export class Party {
     const client = this.#client(name);
     const before = client.received.length;
     client.write(encodeRequest(request));
-    await eventually(() => client.received.includes("subscribe", before), 5000, "the subscription");
+    await eventually(
+      () => client.received.includes("subscribe", before),
+      5000,
+      "the subscription is confirmed",
+    );
   }
 
   /** Waits until the server has closed the named connection. */
@@ -163,7 +167,7 @@ export class Party {
     this.#client(name).close();
     const witness = await this.server.connect();
     const isGone = async (): Promise<boolean> => (await witness.text("CLIENT", "LIST", "ID", id)) === "";
-    await eventually(isGone, 5000, `${name} is gone`);
+    await eventually(isGone, 5000, `${name} is disconnected`);
     witness.close();
   }
 
@@ -215,7 +219,7 @@ export class Party {
 
   #client(name: string): Client {
     const client = this.clients.get(name);
-    if (client === undefined) throw new Error(`nobody is called ${name}`);
+    if (client === undefined) throw new Error(`there is no connection named ${name}`);
     return client;
   }
 }

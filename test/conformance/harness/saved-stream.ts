@@ -45,7 +45,7 @@ export function chosenStream(): SavedStream | undefined {
   const name = process.env["SLOTMESH_STREAM"];
   if (name === undefined) return undefined;
   const path = join(FOLDER, `${name}.json`);
-  if (!existsSync(path)) throw new Error(`no stream is saved as ${name}: there is no ${path}`);
+  if (!existsSync(path)) throw new Error(`there is no saved stream named ${name}: ${path} does not exist`);
   return JSON.parse(readFileSync(path, "utf8")) as SavedStream;
 }
 
@@ -57,7 +57,9 @@ export function keptSteps({ kept, requests }: SavedStream, steps: readonly Step[
   return kept.map((index, i) => {
     const step = steps[index];
     if (step === undefined || textOf(step) !== requests[i])
-      throw new Error(`the generator draws other steps by now; what was ${requests[i]} is not`);
+      throw new Error(
+        `the generator has changed since the stream was saved: it no longer produces ${requests[i]}`,
+      );
     return step;
   });
 }

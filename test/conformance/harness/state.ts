@@ -24,7 +24,7 @@ export async function compareState(pair: Pair): Promise<Difference[]> {
   for (const name of new Set([...theirs.keys(), ...ours.keys()])) {
     const [a, b] = [theirs.get(name), ours.get(name)];
     const why =
-      a === undefined ? "held by ours alone" : b === undefined ? "held by theirs alone" : differ(a, b);
+      a === undefined ? "exists only in ours" : b === undefined ? "exists only in theirs" : differ(a, b);
     if (why === undefined) continue;
     const key = printable(Buffer.from(name, "latin1"), 80);
     differences.push({ index: -1, name: "state", text: `key "${key}" at the end: ${why}` });
@@ -37,7 +37,7 @@ export async function keysOf(client: Client): Promise<Buffer[]> {
   const { value } = await client.reply("KEYS", "*");
   if (value.kind !== "array") throw new Error(`KEYS *: ${JSON.stringify(plain(value))}`);
   return value.items.map((item) => {
-    if (item.kind !== "bulk") throw new Error("KEYS gave something other than keys");
+    if (item.kind !== "bulk") throw new Error("KEYS returned an element that is not a bulk string");
     return item.bytes;
   });
 }

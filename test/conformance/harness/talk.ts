@@ -63,7 +63,7 @@ export class Talk {
     const line = `\nblocked_clients:${count}\r`;
     const isSo = async (): Promise<boolean> =>
       (await this.ends.link(node).text("INFO", "clients")).includes(line);
-    await eventually(isSo, 10_000, `${count} clients wait at ${node}`);
+    await eventually(isSo, 10_000, `${count} clients are blocked on ${node}`);
   }
 
   /**
@@ -80,7 +80,7 @@ export class Talk {
 
   async #line(line: string): Promise<void> {
     const [, name, , how, rest] = LINE.exec(line) ?? [];
-    if (name === undefined || rest === undefined) throw new Error(`not a line of a script: '${line}'`);
+    if (name === undefined || rest === undefined) throw new Error(`invalid script line: '${line}'`);
     const speaker = await this.#speaker(name);
     if (how === "?") {
       for (let left = Number(rest || 1); left > 0; left--) this.#note(name, await speaker.client.read());

@@ -52,7 +52,9 @@ export async function transcribe(
     const endAtMs = performance.now() + SILENCE_MS;
     while (!client.isClosed && !client.received.includes(echo)) {
       if (performance.now() > endAtMs)
-        throw new Error(`neither answer nor end; so far "${printable(client.received)}"`);
+        throw new Error(
+          `the server neither replied nor closed the connection; received so far: "${printable(client.received)}"`,
+        );
       await Bun.sleep(1);
     }
     const all = client.received;

@@ -20,5 +20,5 @@ export async function sendWaiting(
   client.write(Buffer.concat(requests.map(encodeRequest)));
   const isWaiting = async (): Promise<boolean> =>
     / flags=\S*b/.test(await listed()) || NOTHING_CAME.test(client.received.toString("latin1", before));
-  await eventually(isWaiting, 5000, "the client waits");
+  await eventually(isWaiting, 5000, "the client is blocked");
 }
