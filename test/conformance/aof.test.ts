@@ -94,8 +94,8 @@ describe("each server loads the AOF that the other wrote", () => {
     ["no RDB preamble, with timestamps", { "aof-use-rdb-preamble": "no", "aof-timestamp-enabled": "yes" }],
     ["custom directory and file names", { appenddirname: "other dir", appendfilename: "other.log" }],
   ];
-  const cases = ways.flatMap(([retryContext, from, to]) =>
-    forms.map(([form, flags]) => ({ retryContext, form, from, to, flags })),
+  const cases = ways.flatMap(([way, from, to]) =>
+    forms.map(([form, flags]) => ({ way, form, from, to, flags })),
   );
 
   test.each(cases)("$way, $form", async ({ from, to, flags }) => {
@@ -290,7 +290,7 @@ describe("startup with damaged or altered AOF files", () => {
     ["there is garbage at the end", alter(incr, (text) => `${text}rubbish\r\n`), {}],
     ["there is garbage in the middle", alter(incr, (text) => text.replace("$3", "?3")), {}],
     ["a command is unknown", alter(incr, (text) => `${text}*1\r\n$6\r\nNOSUCH\r\n`), {}],
-    ["remarks", alter(incr, (text) => `#TS:1\r\n${text}#TS:2\r\n`), {}],
+    ["the file contains annotations", alter(incr, (text) => `#TS:1\r\n${text}#TS:2\r\n`), {}],
     ["the incremental file is empty", alter(incr, () => ""), {}],
     ["the incremental file is missing", (dir) => rmSync(join(dir, incr)), {}],
     ["the incremental file is a directory", (dir) => {

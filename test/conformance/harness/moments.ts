@@ -9,8 +9,8 @@ const isMoment = (value: number): boolean => value > 1.4e12 && value < 3e12;
 /** Returns the reply with a placeholder for each timestamp and for the value of each named field. */
 export function withoutMoments(value: Value, ...fields: readonly string[]): Plain {
   const blot = (at: Plain, before: Plain | undefined): Plain => {
-    if (typeof before === "string" && fields.includes(before)) return "a moment";
-    if (typeof at === "number" && isMoment(at)) return "a moment";
+    if (typeof before === "string" && fields.includes(before)) return "<timestamp>";
+    if (typeof at === "number" && isMoment(at)) return "<timestamp>";
     return Array.isArray(at) ? at.map((item, i) => blot(item, at[i - 1])) : at;
   };
   return blot(plain(value), undefined);
