@@ -1,11 +1,12 @@
-// Bits of strings: every command with every option, on few strings whose lengths lie around words and blocks.
+// Generates random bitmap commands with all their options, on a few strings whose lengths are around word and
+// block boundaries.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { around, INTEGERS, integer } from "./harness/sizes.ts";
 import type { Mode, Step } from "./harness/step.ts";
 import { mangle, mixCase } from "./harness/values.ts";
 
-/** Lengths in bytes around what is read at once, and around the pieces BITOP works in. */
+/** String lengths in bytes, around the word sizes and around the chunk size of BITOP. */
 const LENGTHS = [0, ...around(1, 8, 16, 32, 44, 64, 256, 8192, 16384, 65536)];
 
 const key = (random: Random): string =>
@@ -15,7 +16,7 @@ const key = (random: Random): string =>
     [1, () => "{b}list"],
   ]);
 
-/** All 0, all 1, few of either, or any. */
+/** Returns a random string: all zeros or all ones with up to two bits flipped, or random bytes. */
 function bits(random: Random): Buffer {
   const length = random.weighted([
     [6, () => random.between(0, 70)],
@@ -30,7 +31,9 @@ function bits(random: Random): Buffer {
   return bytes;
 }
 
-/** A place in bits; beyond some thousands only where no string would grow so far. */
+/**
+ * Returns a bit offset. Huge offsets are used only if they are invalid, so that no string grows very large.
+ */
 function offset(random: Random): string {
   return random.weighted([
     [12, () => String(random.between(0, 600))],
@@ -60,7 +63,7 @@ const type = (random: Random): string =>
     [0.3, () => random.pick(["u64", "i65", "i0", "u0", "x8", "", "i", "u-1", "i08", "I8"])],
   ]);
 
-/** A number of about the field's width, or any. */
+/** Returns a value or increment for BITFIELD, often at the limit of an integer width. */
 const amount = (random: Random): string =>
   random.weighted([
     [3, () => String(random.between(-300, 300))],

@@ -1,4 +1,4 @@
-// Bits of strings against redis-server: see bitmaps.stream.ts.
+// Compares the bitmap commands with redis-server. bitmaps.stream.ts generates the requests.
 import { conformance } from "./harness/conformance.ts";
 import { bitmapStep } from "./bitmaps.stream.ts";
 

@@ -1,5 +1,6 @@
-// Several clients that wait, push, pop and change types at random, in and out of transactions: who is told what must be
-// the same with redis-server and with ours, and so must be what is left. By seed.
+// Seeded random test of blocking commands. Several clients block while another client pushes, deletes and
+// overwrites keys, inside and outside transactions. After each step, redis-server and slotmesh must have sent
+// the same replies and must have the same clients blocked.
 import { expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
@@ -88,7 +89,7 @@ function changeOf(random: Random): Words {
   ]);
 }
 
-/** One of the two servers, and those who talk to it. */
+/** The connections to one of the two servers: the clients that block, and one writer. */
 class Side {
   readonly #told: string[][] = Array.from({ length: CLIENTS }, () => []);
   readonly #asked: number[] = Array.from({ length: CLIENTS }, () => 0);
@@ -108,12 +109,15 @@ class Side {
     return new Side(clients, ids, writer);
   }
 
-  /** Does as a step says. @returns what was said to everybody meanwhile, and who waits */
+  /**
+   * Runs a step. Returns the replies that each connection received during the step, and the clients that are
+   * now blocked.
+   */
   async take({ who, wait, changes, unblocks }: Step): Promise<unknown> {
     const said: string[] = [];
     if (wait !== undefined && !this.#waiting.has(who)) {
       this.#asked[who]!++;
-      void this.#note(who, wait).catch(() => {}); // who waits to the end is never answered
+      void this.#note(who, wait).catch(() => {}); // a client that is still blocked at the end gets no reply
     }
     if (unblocks) said.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
     for (const { raw } of await this.writer.pipeline(changes)) said.push(raw.toString("latin1"));
@@ -132,7 +136,10 @@ class Side {
     this.#told[who]!.push((await this.clients[who]!.reply(...request)).raw.toString("latin1"));
   }
 
-  /** Whoever does not wait has been answered, and nobody else since the server was asked who waits. */
+  /**
+   * Returns true if every request has been answered, except for exactly one request of each client that
+   * CLIENT LIST shows as blocked.
+   */
   async #isSettled(): Promise<boolean> {
     const list = await this.writer.text("CLIENT", "LIST", "ID", ...this.ids.map(String));
     const waiting = list.split("\n").filter((line) => / flags=\S*b/.test(line));
@@ -146,7 +153,7 @@ class Side {
 interface Step {
   readonly who: number;
   readonly wait: Words | undefined;
-  /** What is written, a transaction if there are several. */
+  /** The writer's requests: none, one command, or a MULTI/EXEC transaction. */
   readonly changes: readonly Words[];
   readonly unblocks: boolean;
 }

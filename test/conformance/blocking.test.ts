@@ -1,5 +1,5 @@
-// Commands that wait: the same dialogues of several connections with redis-server and with ours, and every byte that
-// arrives on any of them must be the same.
+// Tests blocking commands. Each scenario runs with several connections against redis-server and against
+// slotmesh, and each connection must receive the same bytes from both.
 import { describe, test } from "bun:test";
 import { type Judged, judged } from "./harness/conformance.ts";
 import { sameInBoth } from "./harness/dialogue.ts";
@@ -308,7 +308,8 @@ describe("several clients", () => {
         await party.count(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
       await party.count("errorstat_WRONGTYPE");
       await party.say("m", ["PING"]);
-      // The looks of the test itself are as many as the machine is busy.
+      // Remove the harness's own polling from the MONITOR output: the number of polls depends on the
+      // machine's load.
       party.blot(/\+\d+\.\d+ \[\d+ [\d.:]+\] "(CLIENT" "LIST|INFO)".*?\\r\\n/g, "");
       party.blot(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
     }));

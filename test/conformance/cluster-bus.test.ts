@@ -1,4 +1,5 @@
-// The bus beside real redis-servers: what they say of us and what we say of them must be the same.
+// Runs slotmesh's cluster bus and cluster state machine in one cluster with real redis-server nodes. All
+// nodes must converge on the same view of the cluster.
 import { expect, test } from "bun:test";
 import { describeNodes } from "../../src/cluster/nodes-conf.ts";
 import { BusNode } from "../support/bus-node.ts";
@@ -14,14 +15,14 @@ async function cli(port: number, ...args: string[]): Promise<string> {
   return (await redisCli(["-p", port, ...args])).trimEnd();
 }
 
-/** Real servers by port, for those tests that end one. */
+/** The redis-server processes by port, for the tests that stop one. */
 const servers = new Map<number, Server>();
 
 async function startReal(): Promise<number> {
   const flags = {
     "cluster-enabled": "yes",
     "cluster-node-timeout": 2000,
-    "cluster-replica-validity-factor": 0, // a bus alone has no data to be too old
+    "cluster-replica-validity-factor": 0, // a bus-only node does not replicate, so it has no data age to check
   };
   const server = await startRedis(scope, flags);
   servers.set(server.port, server);
@@ -41,7 +42,7 @@ async function startBus(): Promise<BusNode> {
   return node;
 }
 
-/** CLUSTER NODES without what differs by nature: who speaks, ping times, order. */
+/** Normalizes CLUSTER NODES: removes the `myself` flag and the ping and pong times, and sorts the lines. */
 function normal(text: string): string {
   return text
     .trim()
@@ -97,13 +98,13 @@ test("three real servers and three machines come to one view, roles and moves of
   );
   await eventually(() => ours.every((node) => node.machine.state.ok), LIMIT_MS);
 
-  // A replica of a real master, and one of ours that a real server follows.
+  // A slotmesh node becomes the replica of a Redis master.
   const realId = await cli(reals[0]!, "cluster", "myid");
   expect(third!.ask({ type: "replicate", node: realId })).toEqual({ status: "OK" });
   const text = await agree(reals, ours, 6);
   expect(text).toContain(`slave ${realId}`);
 
-  // A slot moves from ours to a real one and back, by SETSLOT alone.
+  // Migrate a slot from a slotmesh node to a Redis node and back, using only SETSLOT.
   const target = await cli(reals[1]!, "cluster", "myid");
   const source = first!.machine.state.myself.id;
   expect(await cli(reals[1]!, "cluster", "setslot", "6000", "importing", source)).toBe("OK");
@@ -149,7 +150,8 @@ test("masters of both kinds elect replicas of both kinds", async () => {
   const idOf = (node: BusNode | undefined): string => node!.machine.state.myself.id;
   await eventually(() => ours.every((node) => node.machine.state.ok), LIMIT_MS);
 
-  // One of ours follows a real master, which dies: two real masters and two of ours are left to vote.
+  // A slotmesh node replicates a Redis master, which is then killed. Two Redis masters and two slotmesh
+  // masters can vote.
   const dying = await cli(reals[0]!, "cluster", "myid");
   third!.ask({ type: "replicate", node: dying });
   await agree(reals, ours, 6);
@@ -161,14 +163,14 @@ test("masters of both kinds elect replicas of both kinds", async () => {
     LIMIT_MS,
   );
   expect(await cli(left[0]!, "cluster", "nodes")).toContain(`${idOf(third)} 127.0.0.1:`);
-  // Three of the four who are left are enough: one of these two may have heard of the death later. On a busy machine it may
-  // take more than one election.
+  // Three of the four votes are enough, so one Redis master may not have voted if it learned of the failure
+  // late. On a busy machine, more than one election may be needed.
   const votes = await Promise.all(left.map((port) => cli(port, "cluster", "info")));
   expect(votes.join()).toMatch(/auth-ack_sent:[1-9]/);
   for (const port of left) await cli(port, "cluster", "forget", dying);
   for (const node of ours) node.ask({ type: "forget", node: dying });
 
-  // A real server follows one of ours, which dies.
+  // A Redis node replicates a slotmesh master, which is then stopped.
   const fresh = await startReal();
   await cli(fresh, "cluster", "meet", "127.0.0.1", `${left[0]}`);
   await agree([...left, fresh], ours, 6);
@@ -187,7 +189,8 @@ test("a real server steps over the offer of compact frames, which it hears once 
   node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
   await agree([port], [node], 2);
 
-  // It comes back, and the first it hears on the new link is a PING of a node it knows: such extensions it looks at.
+  // Restart the Redis node. The first packet on the new link is then a PING from a known node, so Redis
+  // parses its extensions.
   const first = servers.get(port)!;
   await first.stop("SIGTERM");
   const heard = (): number => node.machine.state.received.get("pong") ?? 0;

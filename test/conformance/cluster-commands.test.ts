@@ -1,5 +1,6 @@
-// CLUSTER step by step on a node that knows nobody: every check of every argument and every change it accepts, in one
-// fixed order, replies compared byte by byte. Random streams (cluster.test.ts) cannot change slots without parting.
+// Runs fixed scripts of CLUSTER subcommands against redis-server and slotmesh and compares the replies, first
+// on a single node and then on a master with a replica. The scripts cover the argument checks and the
+// commands that change the configuration, which the random streams in cluster.test.ts avoid.
 import { expect, test } from "bun:test";
 import { CommandLink } from "../../src/launch/command-link.ts";
 import { join } from "../../src/launch/join.ts";
@@ -13,11 +14,14 @@ import { comparableText } from "./harness/node-text.ts";
 
 const scope = fileScope();
 
-/** Stands for the id of the node that is asked; in a cluster of two, `$MASTER` and `$REPLICA` for theirs. */
+/**
+ * Placeholder for the ID of the node that receives the request. The two-node scripts use `$MASTER` and
+ * `$REPLICA`.
+ */
 const ME = "$ME";
 const STRANGER = "0123456789abcdef0123456789abcdef01234567";
 
-/** A request per line; words are parted by blanks, `''` is the empty word. */
+/** Requests are separated by `|` or a newline, and arguments by spaces. `''` is the empty string. */
 const script = `
 cluster | cluster nosuch | cluster '' | CLUSTER MyId x | cluster help x
 cluster info | cluster nodes | cluster slots | cluster shards | cluster links | cluster myid
@@ -77,16 +81,17 @@ async function startBoth(flags: Flags): Promise<readonly [theirs: Server, ours: 
   return await Promise.all([startRedis(scope, flags), startSubject(scope, { ...flags, ...strict })]);
 }
 
-/** A node's reply with what differs between any two nodes replaced: id, port, bus port. */
+/** Sends a request and returns the reply, with placeholders for the node's ID, port and bus port. */
 async function told(client: Client, server: Server, id: string, request: readonly string[]): Promise<string> {
   const args: Argument[] = request.map((word) => word.replace(ME, id));
   const { raw } = await client.reply(...args);
-  // State and size are worked out anew from time to time, by timers of each node's own.
+  // Mask the cluster state and size, because each node recomputes them on its own timer.
   const text = printable(raw, 100_000)
     .replaceAll(id, ME)
     .replace(/^([$=])\d+(.*)cluster_state:[a-z]+/, "$1N$2cluster_state:…")
     .replace(/cluster_size:\d+/, "cluster_size:…");
-  // Lengths of bulks count digits of ports, and those of the nodes differ.
+  // Mask the lengths of bulk strings that contain a port, because the ports may have different numbers of
+  // digits.
   return namePorts(text, server.port).replaceAll(/([$=])\d+(?=\\r\\n(txt:)?[^$*]*PORT)/g, "$1N");
 }
 
@@ -113,7 +118,7 @@ for (const mode of ["yes", "no"] as const) {
 
 // --- A master and its replica ---------------------------------------------------------------------------------
 
-/** What each of the two is asked; the master holds one key, of slot 15495. */
+/** The requests for each of the two nodes. The master has one key, in slot 15495. */
 const pairScript = {
   replica: `
 cluster slots | cluster shards | cluster nodes | cluster myid | cluster replicas $MASTER | cluster replicas $REPLICA
@@ -152,7 +157,7 @@ async function startPair(start: (flags: Flags) => Promise<Server>): Promise<Pair
     const knowsReplica = async (link: CommandLink): Promise<boolean> =>
       (JSON.stringify(await link.ask("CLUSTER", "SLOTS")).match(/"127\.0\.0\.1"/g)?.length ?? 0) === 2;
     for (const link of links) {
-      // The bus tells how far the replica has come; before that it is left out of CLUSTER SLOTS.
+      // CLUSTER SLOTS omits a replica until the cluster bus has reported a replication offset for it.
       await eventually(() => knowsReplica(link), 10_000, "CLUSTER SLOTS names the replica");
     }
     const [masterId, replicaId] = await Promise.all(links.map((link) => link.text("CLUSTER", "MYID")));
@@ -188,7 +193,8 @@ test("a master and its replica tell and refuse what redis-servers do", async () 
     startPair((flags) => startRedis(scope, flags)),
     startPair((flags) => startSubject(scope, flags)),
   ]);
-  // The replica first: it learns what the master's part changes when the bus tells, sooner or later.
+  // Test the replica first. The master's script changes the configuration, and the replica learns of that at
+  // an unpredictable time.
   for (const role of ["replica", "master"] as const) {
     for (const protocol of [2, 3] as const) {
       const expected = await tellAll(theirs, role, protocol);

@@ -1,4 +1,5 @@
-// cluster-link-sendbuf-limit: a peer that does not read costs no more memory than that, here and at redis-server.
+// Tests when slotmesh and redis-server close cluster bus links. `cluster-link-sendbuf-limit` bounds the
+// memory used for a peer that does not read.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -21,7 +22,7 @@ async function pair(start: (flags: Flags) => Promise<Server>): Promise<readonly 
   return [talker!, sleeper!];
 }
 
-/** Bytes waiting on the links of a node, as CLUSTER LINKS tells. */
+/** Returns the total bytes in the send buffers of a node's links, according to CLUSTER LINKS. */
 async function waiting(client: Client): Promise<number> {
   const links = (await client.ask("CLUSTER", "LINKS")) as (string | number)[][];
   return links.reduce((sum, link) => sum + Number(link[link.indexOf("send-buffer-used") + 1]), 0);
@@ -43,7 +44,7 @@ test.each([
       await client.ask("PUBLISH", "news", MESSAGE);
     };
 
-    // Without a limit what waits is kept, and told.
+    // Without a limit, the send buffer keeps growing, and CLUSTER LINKS reports its size.
     await eventually(
       async () => {
         await publish();
@@ -54,12 +55,12 @@ test.each([
     );
     expect(await overLimit(client)).toBe(0);
 
-    // A limit set at run time holds for what waits already.
+    // A limit that is set at run time also applies to data that is already queued.
     await client.ok("CONFIG", "SET", "cluster-link-sendbuf-limit", "1mb");
     await eventually(async () => (await overLimit(client)) === 1, 20_000, "the link was closed");
     expect(await waiting(client)).toBeLessThan(LIMIT);
 
-    // It is made anew, and closed anew.
+    // The link is reconnected, and closed again when its buffer fills.
     await eventually(
       async () => {
         await publish();
@@ -81,7 +82,7 @@ test("what one transaction publishes is held to the limit message by message", a
   const client = await talker.connect();
   sleeper.child.kill("SIGSTOP");
   await client.ok("MULTI");
-  for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more than the system takes
+  for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more than the kernel buffers
   await client.ask("EXEC");
   const closing = /Closing a link of the cluster bus: (\d+) bytes/;
   await eventually(() => closing.test(talker.child.output), 20_000, "the link was closed");

@@ -1,4 +1,5 @@
-// CLUSTER with arguments chance drew, most of them wrong: on a node that knows nobody, the same answers as redis-server's.
+// Sends CLUSTER subcommands with random, mostly invalid arguments to a single node. The replies must be the
+// same as redis-server's.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { printable, printRequest } from "../support/resp.ts";
@@ -25,7 +26,7 @@ const WORDS = [
   "stable", "importing", "migrating", "node", "STABLE", "soft", "hard", "force", "takeover", "FORCE", "foo", "",
 ] as const; // prettier-ignore
 
-/** No two nodes answer these alike, or they would talk to what is at that address. */
+/** Returns true for a CLUSTER MEET with an address and a port, which starts a handshake if it is accepted. */
 const isTalk = (words: readonly string[]): boolean => words[0]!.toLowerCase() === "meet" && words.length >= 3;
 
 function draw(random: Random): string[] {
@@ -60,9 +61,9 @@ function draw(random: Random): string[] {
   ]);
 }
 
-/** What is known to differ on purpose. */
+/** Returns true for a request to which slotmesh intentionally replies differently. */
 function isDifferent(words: readonly string[]): boolean {
-  // Epochs that peers would refuse: redis-server takes them.
+  // slotmesh rejects an epoch so large that its peers would reject it. redis-server accepts it.
   return words[0]!.toLowerCase() === "set-config-epoch" && words[1] === "9223372036854775807";
 }
 
@@ -90,7 +91,8 @@ test("what redis-server refuses is refused in its words, and what it takes is ta
         }),
       );
       expect(replies[1], `step ${n}: ${printRequest(["CLUSTER", ...words])}`).toBe(replies[0]!);
-      // A node that was met is a node known: from here on the two would differ by chance.
+      // An accepted MEET adds a node, which would make later replies depend on timing. Reset to remove that
+      // node.
       if (isTalk(words) && replies[0]!.startsWith("+OK")) {
         for (const { client } of sides) await client.ask("CLUSTER", "RESET");
       }

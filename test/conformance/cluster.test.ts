@@ -1,4 +1,5 @@
-// The cluster commands that look at keys and slots, and every way to get the changing ones refused.
+// Compares random CLUSTER requests with redis-server: the subcommands that read keys and slots, and invalid
+// forms of the subcommands that change the configuration.
 import { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { sameCount, unordered } from "./harness/compare.ts";
@@ -7,7 +8,7 @@ import type { Compare, Step } from "./harness/step.ts";
 import { integer, key, keys, mixCase, value } from "./harness/values.ts";
 
 const UNKNOWN_ID = "0123456789abcdef0123456789abcdef01234567";
-/** Slots of the keys that are met often, so that counting finds something. */
+/** The slots of frequently generated keys, so that COUNTKEYSINSLOT and GETKEYSINSLOT find keys. */
 const BUSY_SLOTS = ["15495", "3300", "1649", "12182", "12185", "16000"] as const;
 
 function slot(random: Random): string {
@@ -19,7 +20,10 @@ function slot(random: Random): string {
   ]);
 }
 
-/** All that is refused by a node that owns every slot and knows nobody; nothing here changes it. */
+/**
+ * Returns the arguments of a CLUSTER request that is rejected by a single node that owns all slots. No such
+ * request changes the node.
+ */
 function refused(random: Random): readonly Argument[] {
   return random.pick<readonly Argument[]>([
     ["ADDSLOTS", slot(random)],

@@ -1,4 +1,5 @@
-// COMMAND: the rows against redis-server's own, and whole requests against its GETKEYS.
+// Compares COMMAND with redis-server: the metadata of every row of the command table, and the keys that
+// COMMAND GETKEYS extracts.
 import { beforeAll, expect, test } from "bun:test";
 import type { Server } from "../../src/commands/context.ts";
 import { commandTable } from "../../src/commands/families.ts";
@@ -23,7 +24,9 @@ beforeAll(async () => {
   redis = { 2: await server.connect(), 3: await server.connect({ protocol: 3 }) };
 });
 
-/** What COMMAND of ours answers, from the handler of its row alone. */
+/**
+ * Returns slotmesh's reply to a COMMAND request, by calling the command's handler directly without a server.
+ */
 function ask(table: CommandTable, protocol: 2 | 3, ...words: string[]): Value {
   const args = new TextArgs(words);
   const arena = new TextArena();
@@ -54,8 +57,8 @@ function run(table: CommandTable, args: TextArgs, reply: Reply): void {
 }
 
 /**
- * A reply without summaries, and with subcommands in one order: redis-server's is that of a hash table. RESP2 does not
- * say what is a set or a map, so there containers are left to RESP3.
+ * Normalizes a reply: removes the summaries, and sorts the subcommands, which redis-server returns in hash
+ * table order. RESP2 does not mark maps and sets, so commands with subcommands are compared only in RESP3.
  */
 function comparable(value: Value): Plain {
   if (value.kind === "map") {
@@ -122,7 +125,10 @@ const AN_OPERATORS = [
   [],
 ];
 
-/** Commands the judge does not have yet, as COMMAND INFO of the version of Redis or Valkey that brought them describes them. */
+/**
+ * Expected COMMAND INFO of the commands that Redis 7.0.15 lacks, as in the Redis or Valkey version that
+ * introduced them.
+ */
 const LATER: Readonly<Record<string, readonly Plain[]>> = {
   "cluster|cancelslotmigrations": [2, ...AN_OPERATORS],
   "cluster|getslotmigrations": [2, ...AN_OPERATORS],
@@ -198,7 +204,10 @@ test("COMMAND's other subcommands answer as redis-server's over the same table",
   }
 });
 
-/** LIST walks a hash table there. */
+/**
+ * Normalizes a reply, and sorts it if it is from COMMAND LIST, which redis-server returns in hash table
+ * order.
+ */
 function inOneOrder(value: Value, words: readonly string[]): Plain {
   const tree = comparable(value);
   if (words[1] !== "LIST" || value.kind !== "array") return tree;
@@ -232,7 +241,7 @@ test("key specs find the keys of whole requests as redis-server does", async () 
   const table = new CommandTable(await redisFamilies(redis[3]));
   for (const request of requests) {
     const keys = table.named(request[0] ?? "")?.command.keys ?? [];
-    if (keys.some(({ flags }) => flags.includes("variable_flags"))) continue; // needs a finder of the row's own
+    if (keys.some(({ flags }) => flags.includes("variable_flags"))) continue; // needs a command-specific key function
     await expectSameKeys(table, request);
   }
 });
@@ -254,7 +263,7 @@ test("each row of ours finds the keys redis-server finds", async () => {
 
 const judgedNames = new Set(judgedRows.map(({ fullName }) => fullName));
 
-/** A description with only those subcommands that we have and the judge may have. */
+/** Returns a command description with only the subcommands that both slotmesh and Redis 7.0 have. */
 function withSharedSubcommands(value: Value): Value {
   const isShared = (name: Value | undefined): boolean =>
     name?.kind !== "bulk" || !name.bytes.includes("|") || judgedNames.has(name.bytes.toString());

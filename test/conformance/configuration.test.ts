@@ -1,5 +1,5 @@
-// The configuration from outside: command line, files, bytes, what is set and taken back; redis-server and ours, started
-// alike, must answer alike.
+// Compares configuration handling with redis-server: the command line, configuration files, binary values,
+// CONFIG SET and CONFIG REWRITE. Both servers start with the same settings and must reply the same.
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -33,7 +33,7 @@ async function both(
   ];
 }
 
-/** Holds a dialogue with each; what both were told. */
+/** Runs a scenario against both servers, checks that the results are equal, and returns the result. */
 async function same<T>(servers: readonly Server[], dialogue: (server: Server) => Promise<T>): Promise<T> {
   const [wanted, got] = [await dialogue(servers[0]!), await dialogue(servers[1]!)];
   expect(got).toEqual(wanted);
@@ -61,7 +61,7 @@ describe("a refused command line", () => {
     [["-p", "7000"]],
   ])("%p", (args) => expectSameRefusal(OURS, args));
 
-  // `slotmesh server` prints its help here.
+  // `slotmesh server` would print its help for these arguments.
   test("--help after a directive, when called as redis-server", () =>
     expectSameRefusal([process.execPath, MAIN, "redis-server"], ["--hz", "20", "--help"]));
 
@@ -170,7 +170,10 @@ test("a configuration on standard input, and what is wrong in it", async () => {
 });
 
 describe("a password of any bytes", () => {
-  /** Starts a server that asks for PASSWORD from its first moment on; a client that gave it. */
+  /**
+   * Starts a server whose configuration file sets `requirepass` to `PASSWORD`. Returns a client that has not
+   * authenticated yet.
+   */
   async function guarded(
     command: readonly string[],
   ): Promise<{ file: string; port: number; client: Client }> {
@@ -272,7 +275,7 @@ test("what is set and taken back has no effect any more", async () => {
     await listener.reply("PSUBSCRIBE", "__key*");
     await set("notify-keyspace-events", "KEA", "");
     told.push(await client.ask("SET", "k", "v"));
-    await set("notify-keyspace-events", "KAn", "AK"); // reads the same as "KAn", and is not
+    await set("notify-keyspace-events", "KAn", "AK"); // CONFIG GET shows the same text for both, but they differ
     told.push(await client.ask("SET", "new", "v"));
     told.push(await listener.read().then(({ raw: bytesRead }) => bytesRead.toString()));
     await set("replica-announce-ip", "10.0.0.9", "");
@@ -333,7 +336,7 @@ test.each(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as const)(
     await same(await both(), async (server) => {
       const client = await server.connect();
       for (let i = 0; i < 3; i++) server.child.kill(signal);
-      // The signal has come when the system has shown the process to us as without it.
+      // The signals have been delivered once /proc shows no pending signals for the process.
       const isTaken = (): boolean =>
         /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${server.child.pid}/status`, "utf8"));
       await eventually(isTaken, 5000, "the signal was taken");

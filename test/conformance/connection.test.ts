@@ -1,4 +1,4 @@
-// The connection family: who am I, in which protocol, in which database.
+// Compares random connection commands (PING, ECHO, SELECT, CLIENT, HELLO, AUTH, RESET) with redis-server.
 import { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
@@ -6,7 +6,7 @@ import { exceptFields, sameShape } from "./harness/compare.ts";
 import type { Compare, Mode, Step } from "./harness/step.ts";
 import { integer, mangle, mixCase, value } from "./harness/values.ts";
 
-/** Differ between any two servers: the connection's number. */
+/** Compares HELLO replies, ignoring the client ID, which differs between servers. */
 const exceptId = exceptFields("id");
 
 function connectionStep(random: Random, mode: Mode): Step {
@@ -40,7 +40,10 @@ function connectionStep(random: Random, mode: Mode): Step {
   return { args: mangleMost(random, args), ...(compare === undefined ? {} : { compare }) };
 }
 
-/** CLIENT ID and HELLO keep to their forms: their replies are compared by a rule that a misspelling would escape. */
+/**
+ * Applies `mangle`, except to CLIENT and HELLO: their replies need special comparators, which might not fit
+ * an altered request.
+ */
 function mangleMost(random: Random, args: readonly Argument[]): readonly Argument[] {
   const words = args.slice(0, 2).map((arg) => String(arg).toUpperCase());
   return words[0] === "HELLO" || words[0] === "CLIENT" ? args : mangle(random, args);

@@ -1,4 +1,5 @@
-// What DEBUG shows and switches, beside redis-server's: tests of others that use it find what they look for.
+// Tests the DEBUG subcommands and client memory statistics that third-party test suites rely on, mostly by
+// comparison with redis-server.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";

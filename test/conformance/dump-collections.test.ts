@@ -1,5 +1,6 @@
-// DUMP and RESTORE of collections, both ways between redis-server and ours: what one dumps the other restores to the
-// same elements, in the same encoding, and where the encoding is a row of bytes both dump the same bytes.
+// Tests DUMP and RESTORE of collections in both directions between redis-server and slotmesh. A restored
+// value must have the same elements and encoding. For listpacks, intsets and quicklists, both servers must
+// also dump the same bytes.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -59,7 +60,7 @@ function randomScore(random: Random): string {
   ]);
 }
 
-/** What builds a value of a type from `count` elements. */
+/** For each type, a function that returns a request which creates a value with about `count` elements. */
 const BUILDERS: Readonly<Record<string, (random: Random, count: number) => Argument[]>> = {
   list: (random, count) => ["RPUSH", "key", ...Array.from({ length: count }, () => randomText(random))],
   "list from both ends": (random, count) => [
@@ -89,7 +90,8 @@ const ROW_ENCODINGS = ["listpack", "intset", "quicklist"];
 
 async function restoreBothWays(): Promise<void> {
   const payload = await bytesOf(judge, "DUMP", "key");
-  // A hash that held a long value for a moment is a hashtable, and a listpack once it is restored.
+  // Take the expected encoding from a restored copy: a hash that once had a long value stays a hashtable, but
+  // is restored as a listpack.
   expect(await textOf(judge, "RESTORE", "restored", 0, payload, "REPLACE")).toBe("+OK\r\n");
   const encoding = await textOf(judge, "OBJECT", "ENCODING", "restored");
   expect(await textOf(subject, "RESTORE", "key", 0, payload, "REPLACE")).toBe("+OK\r\n");
@@ -105,7 +107,10 @@ async function restoreBothWays(): Promise<void> {
   await copyAndMove(digest, encoding);
 }
 
-/** COPY makes another value of the same elements, RENAME and MOVE give it another place. */
+/**
+ * Checks that COPY and RENAME preserve the elements and the encoding, and that MEMORY USAGE of the result is
+ * plausible.
+ */
 async function copyAndMove(digest: string, encoding: string): Promise<void> {
   expect(await textOf(subject, "COPY", "key", "copy", "REPLACE")).toBe(":1\r\n");
   expect(await textOf(subject, "RENAME", "copy", "renamed")).toBe("+OK\r\n");

@@ -1,4 +1,4 @@
-// DUMP and RESTORE against redis-server: payloads equal to the byte, refusals equal to the letter.
+// Compares DUMP and RESTORE of strings with redis-server. Payloads and error messages must be identical.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -28,13 +28,16 @@ async function expectEqual(...request: Request): Promise<string> {
   return expected;
 }
 
-/** Of numbers that a clock makes smaller or greater meanwhile. */
+/**
+ * Checks that both servers reply with nearly the same integer. For values that change with time, such as a
+ * TTL.
+ */
 async function expectNear(...request: Request): Promise<void> {
   const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
   expect(near(30)(expected, found), request.map(String).join(" ")).toBeUndefined();
 }
 
-/** The bulk string in a reply. */
+/** Returns the content of a bulk string reply. */
 function bulk(reply: string): Buffer {
   return Buffer.from(reply.slice(reply.indexOf("\r\n") + 2, -2), "latin1");
 }
@@ -44,7 +47,8 @@ function randomValue(random: (below: number) => number): Uint8Array {
   const letters = [1, 3, 10, 256][random(4)] as number;
   const value = new Uint8Array(length);
   for (let i = 0; i < length; i++) {
-    // Half of it repeats what stood up to 9000 bytes before, which LZF finds or just misses.
+    // Half of the bytes repeat a byte up to 9000 positions earlier, which is inside or just outside LZF's
+    // window.
     const back = 1 + random(Math.min(Math.max(i, 1), 9000));
     value[i] = i > 10 && random(2) === 0 ? (value[i - back] as number) : 97 + random(letters);
   }

@@ -1,4 +1,5 @@
-// FAILOVER beside redis-server's: a master and its replica change places under load, whoever of them is ours.
+// Tests the FAILOVER command, with which a master and its replica swap roles. Either of them, or both, can be
+// slotmesh; the other is redis-server.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -38,7 +39,10 @@ async function until(client: Client, state: string): Promise<void> {
   );
 }
 
-/** Both do as they did before, the replica as master. */
+/**
+ * Checks that the roles are swapped: the former replica accepts writes and replicates them to the former
+ * master.
+ */
 async function expectChangedPlaces({ master, replica }: Pair): Promise<void> {
   await untilLinked(master);
   expect((await replicationInfo(replica)).get("role")).toBe("master");
@@ -96,7 +100,7 @@ describe.each([
     await until(servers.master, "no-failover");
     await expectChangedPlaces(servers);
     expect(await servers.replica.ask("GET", "count")).toBe(String(acknowledged));
-    // It went on where it was.
+    // The former master continued with a partial resync.
     expect(await servers.replica.text("INFO", "stats")).toContain("sync_partial_ok:1\r\n");
   });
 

@@ -1,5 +1,5 @@
-// Functions beside redis-server: the same requests go to both, and every byte of the replies must be the same, in RESP2 and in
-// RESP3.
+// Compares FUNCTION and FCALL with redis-server. The same requests go to both servers, and the replies must
+// be identical in RESP2 and in RESP3.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
@@ -27,7 +27,10 @@ beforeAll(async () => {
 
 beforeEach(() => same("FUNCTION", "FLUSH"));
 
-/** Both give the same bytes to clients of both versions; those of the last are given. */
+/**
+ * Sends a request to both servers, in RESP2 and then in RESP3, and checks that the replies are identical.
+ * Returns the RESP3 reply.
+ */
 async function same(...request: Argument[]): Promise<Buffer> {
   let last: Buffer = Buffer.alloc(0);
   for (const { judge, subject } of clients) {

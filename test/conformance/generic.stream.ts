@@ -1,4 +1,4 @@
-// Keys whatever they hold: looking for them, moving them, letting them expire.
+// Generates random commands that work on keys of any type: lookup, SCAN, renaming, copying and expiry.
 import { eventually } from "../support/eventually.ts";
 import type { Client } from "../support/client.ts";
 import type { Random } from "../support/random.ts";
@@ -16,7 +16,7 @@ const PATTERNS: readonly Argument[] = [
 
 const DATABASES = ["0", "1", "2", "15", "16", "-1", "abc", "", "2147483648", "9223372036854775808"] as const;
 
-/** Times for EXPIRE and its sisters: far ahead, long past, or beyond what they take. */
+/** Returns a time argument for the EXPIRE family of commands: far in the future, in the past, or invalid. */
 function moment(random: Random, command: string): Argument {
   const isSeconds = command === "EXPIRE" || command === "EXPIREAT";
   const far = (command.endsWith("AT") ? 4_000_000_000 : 0) + farSeconds(random);
@@ -53,7 +53,10 @@ function scanOptions(random: Random): Argument[] {
   return options;
 }
 
-/** A whole iteration: which keys it finds, each once (nothing changes meanwhile). */
+/**
+ * Returns a probe that runs a full SCAN iteration and reports the distinct keys found. The keyspace does not
+ * change during the scan.
+ */
 function wholeScan(random: Random): Probe {
   const options = scanOptions(random);
   return {
@@ -74,13 +77,13 @@ function wholeScan(random: Random): Probe {
   };
 }
 
-/** Where an iteration stands is each server's own affair. */
+/** Accepts any two SCAN pages, because cursors are specific to each server. Errors must be equal. */
 const pageOrError: Compare = (theirs, ours) =>
   theirs.value.kind === "array" && theirs.value.items.length === 2 && ours.value.kind === "array"
     ? undefined
     : sameBytes(theirs, ours);
 
-/** Arguments that SCAN refuses, and cursors it takes all the same. */
+/** Returns a SCAN request with invalid arguments, or with an unusual cursor that is still accepted. */
 function refusedScan(random: Random): Draw {
   return [
     [
@@ -96,7 +99,10 @@ function refusedScan(random: Random): Draw {
   ]; // prettier-ignore
 }
 
-/** A key that really expires, seen through every command that must no longer see it. */
+/**
+ * Returns a probe that lets a key expire and then runs a random command on it. The command must treat the key
+ * as missing.
+ */
 function expiring(random: Random, mode: Mode): Probe {
   const name = `{a}expiring:${random.below(1000)}`;
   const born: readonly Argument[] = random.pick([
@@ -117,7 +123,7 @@ function expiring(random: Random, mode: Mode): Probe {
     name: `${born.join(" ")}, then ${look.join(" ")}`,
     find: async (client) => {
       await client.ok(...born);
-      // Watched from afar: what is to meet the expired key first is the command under test.
+      // Wait without accessing the key, so that the command under test is the first to find it expired.
       const watched = await gone(client, name);
       const after = await client.reply(...look);
       const ttl = await client.reply("TTL", name);
@@ -127,7 +133,7 @@ function expiring(random: Random, mode: Mode): Probe {
   };
 }
 
-/** Waits on the server's own clock until a key of the same life has ended. */
+/** Waits until a 1 ms TTL has elapsed on the server's clock, by polling a second key with that TTL. */
 async function gone(client: Client, name: string): Promise<string> {
   const twin = `${name}:twin`;
   await client.ok("SET", twin, "v", "PX", 1);

@@ -1,4 +1,5 @@
-// Keys of any type against redis-server: see generic.stream.ts.
+// Compares the commands that work on keys of any type with redis-server. generic.stream.ts generates the
+// requests.
 import { conformance } from "./harness/conformance.ts";
 import { genericStep } from "./generic.stream.ts";
 

@@ -1,4 +1,5 @@
-// Glob patterns against redis-server: KEYS shows whether the one key there fits, COMMAND LIST the same with case ignored.
+// Compares the glob matcher with redis-server's. KEYS on a database with one key tests case-sensitive
+// matching, and COMMAND LIST FILTERBY PATTERN tests case-insensitive matching.
 import { beforeAll, expect, test } from "bun:test";
 import { Glob } from "../../src/commands/glob.ts";
 import { fileScope } from "../support/cleanup.ts";
@@ -16,7 +17,8 @@ beforeAll(async () => {
 
 const PAIRS = 20_000;
 const BATCH = 500;
-// Few letters, so that patterns fit often; all that patterns give a meaning, and bytes on both sides of 0x80.
+// The alphabet has few letters, so that patterns match often. It includes every glob metacharacter, and bytes
+// on both sides of 0x80.
 const textBytes = Buffer.from("aabbcABZ-^]*?[\\\0\x7f\x80\xff", "latin1");
 const patternBytes = Buffer.concat([textBytes, Buffer.from("***??[[[]]]^-\\\\")]);
 
@@ -26,7 +28,10 @@ function draw(random: Random, from: Uint8Array, longest: number): Buffer {
   );
 }
 
-/** A text and a pattern made from it, so that long ones fit too, or from nothing. */
+/**
+ * Returns a text and a pattern. Half of the patterns are derived from the text, so that long patterns match
+ * too; the rest are random.
+ */
 function pair(random: Random): readonly [text: Buffer, pattern: Buffer] {
   const text = draw(random, textBytes, 12);
   if (random.chance(0.5)) return [text, draw(random, patternBytes, 10)];
@@ -62,7 +67,7 @@ test("random patterns fit the keys they fit there", async () => {
         const { value } = replies[i * 3 + 2]!;
         const theirs = value.kind === "array" && value.items.length === 1;
         const glob = new Glob(pattern);
-        // KEYS * takes every key, even the empty one, without asking the matcher.
+        // KEYS * returns every key, even the empty one, without calling the matcher.
         const ours = glob.matchesAll || glob.matches(text);
         if (ours !== theirs) {
           throw new Error(`"${printable(pattern)}" and "${printable(text)}": ${ours}, there ${theirs}`);

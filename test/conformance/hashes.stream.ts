@@ -1,5 +1,5 @@
-// Hashes: every command with every option, on few keys and few fields, with limits of the small encoding so low that
-// hashes outgrow it all the time.
+// Generates random hash commands with all their options, on a few keys and fields. The listpack limits are
+// set low, so that hashes are often converted to hash tables.
 import type { Client } from "../support/client.ts";
 import type { Random } from "../support/random.ts";
 import { type Argument, plain } from "../support/resp.ts";
@@ -10,7 +10,10 @@ import { float, integer, key as anyKey, mangle, mixCase, value } from "./harness
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-/** Mostly one of a few, so that hashes grow, shrink, and meet other types. */
+/**
+ * Returns a key, usually one of six, so that hashes grow and shrink and commands also hit keys of other
+ * types.
+ */
 const key = (random: Random): Argument => (random.chance(0.8) ? `h:${random.below(6)}` : anyKey(random));
 
 const BINARY_FIELD = Buffer.from([0, 255, 13, 10]);
@@ -31,7 +34,7 @@ function field(random: Random): Argument {
 const fields = (random: Random): Argument[] =>
   Array.from({ length: random.between(1, 5) }, () => field(random));
 
-/** Values, a good part of them small enough for any limit. */
+/** Returns a field value. Most values are short, so that hashes can stay listpacks. */
 const content = (random: Random): Argument =>
   random.weighted<Argument>([
     [5, () => integer(random)],
@@ -43,14 +46,17 @@ const content = (random: Random): Argument =>
 const pairs = (random: Random): Argument[] =>
   Array.from({ length: random.between(1, 6) }, () => [field(random), content(random)]).flat();
 
-/** About as many fields as a small hash has at most. */
+/** Returns fields and values whose number is around one of the `hash-max-listpack-entries` limits in use. */
 const manyPairs = (random: Random): Argument[] =>
   Array.from({ length: random.pick([7, 8, 9, 15, 16, 17, 127, 128, 129]) }, (_, i) => [
     `f${i}`,
     content(random),
   ]).flat();
 
-/** A hash as a whole, in its order where it has one. */
+/**
+ * Returns a probe that reads a whole hash. For a listpack, the order of the fields is compared too; for a
+ * hash table, only the reply types.
+ */
 function wholeHash(random: Random): Probe {
   const name = key(random);
   return {
@@ -92,7 +98,10 @@ function scanOptions(random: Random): Argument[] {
   return options;
 }
 
-/** A whole iteration: which fields it finds with which values (nothing changes meanwhile). */
+/**
+ * Returns a probe that runs a full HSCAN iteration and reports the fields and values found. The hash does not
+ * change during the scan.
+ */
 function wholeScan(random: Random): Probe {
   const name = key(random);
   const options = scanOptions(random);
@@ -117,7 +126,7 @@ async function allPages(client: Client, name: Argument, options: readonly Argume
   return JSON.stringify([...found].toSorted());
 }
 
-/** Where an iteration stands is each server's own affair. */
+/** Accepts any two HSCAN pages, because cursors are specific to each server. Errors must be equal. */
 const pageOrError: Compare = (theirs, ours) =>
   theirs.value.kind === "array" && theirs.value.items.length === 2 && ours.value.kind === "array"
     ? undefined
@@ -132,7 +141,10 @@ function oddScan(random: Random): Draw {
   return [["HSCAN", key(random), ...rest], pageOrError];
 }
 
-/** Counts a server can be asked for: greatly negative ones are a reply of that length. */
+/**
+ * Counts for HRANDFIELD. There is no valid large negative count, because the reply would have that many
+ * elements.
+ */
 const COUNTS = [
   "0", "1", "2", "3", "5", "12", "100", "-1", "-2", "-7", "-40", "9223372036854775807", "4611686018427387903",
   "4611686018427387904", "-9223372036854775808", "9223372036854775808", "abc", "", "1.5", "-0",

@@ -1,4 +1,4 @@
-// Hashes against redis-server: see hashes.stream.ts.
+// Compares the hash commands with redis-server. hashes.stream.ts generates the requests.
 import { conformance } from "./harness/conformance.ts";
 import { hashStep } from "./hashes.stream.ts";
 

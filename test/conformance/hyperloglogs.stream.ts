@@ -1,5 +1,5 @@
-// HyperLogLogs: every command, on few keys of few and of many elements, with hll-sparse-max-bytes so low that some become
-// dense soon, and on strings that only look like HyperLogLogs.
+// Generates random HyperLogLog commands on a few keys of low and high cardinality, and on corrupted
+// HyperLogLogs. `hll-sparse-max-bytes` is often set low, so that some keys soon become dense.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import type { Mode, Step } from "./harness/step.ts";
@@ -27,8 +27,9 @@ function elements(random: Random): Argument[] {
 }
 
 /**
- * What begins as a HyperLogLog does, and goes on in any way. But no long run lacks its second byte at the end: there
- * redis-server reads, and PFADD keeps, what happens to lie behind the string.
+ * Returns a string with a HyperLogLog header and arbitrary registers. The string never ends in the middle of
+ * a two-byte XZERO opcode: redis-server would read past the end of the string, and PFADD would keep that
+ * byte.
  */
 function damaged(random: Random): Buffer {
   const encoding = random.pick([0, 1, 1, 1, 1, 2, 255]);
@@ -46,7 +47,10 @@ function damaged(random: Random): Buffer {
   return Buffer.concat([head, registers]).subarray(0, random.pick([Infinity, Infinity, Infinity, 15, 16]));
 }
 
-/** One element at a time: of several a redis-server keeps those that came before it found the damage. */
+/**
+ * Returns a request on the corrupted key. PFADD gets only one element, because redis-server keeps the
+ * elements that it added before it detected the corruption.
+ */
 function onDamaged(random: Random): readonly Argument[] {
   return random.weighted<readonly Argument[]>([
     [5, () => ["SET", "{h}damaged", damaged(random)]],

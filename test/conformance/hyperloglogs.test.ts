@@ -1,4 +1,4 @@
-// HyperLogLogs against redis-server: see hyperloglogs.stream.ts.
+// Compares the HyperLogLog commands with redis-server. hyperloglogs.stream.ts generates the requests.
 import { conformance, examples } from "./harness/conformance.ts";
 import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
 

@@ -1,4 +1,4 @@
-// Whom `timeout` closes: clients that are silent and could speak. The same dialogue with redis-server and with ours.
+// Checks that the `timeout` directive closes the same idle clients in slotmesh as in redis-server.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Client } from "../support/client.ts";
@@ -7,7 +7,7 @@ import { type Server, startRedis, startSubject } from "../support/servers.ts";
 
 const scope = fileScope();
 
-/** What each client says before it falls silent. */
+/** The requests that each client sends before it becomes idle. */
 const SILENT: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
   nothing: [],
   "a request": [["PING"]],
@@ -30,7 +30,10 @@ const SILENT: Readonly<Record<string, readonly (readonly (string | number)[])[]>
   replica: [["SYNC"]],
 };
 
-/** Who is still there once a client that came after all of them has been silent for too long, twice. */
+/**
+ * Returns the clients that are still connected after two later idle clients, one after the other, have timed
+ * out.
+ */
 async function survivors(server: Server): Promise<string[]> {
   const clients = new Map<string, Client>();
   for (const [who, requests] of Object.entries(SILENT)) {

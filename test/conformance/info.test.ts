@@ -1,4 +1,4 @@
-// What INFO tells, beside redis-server's: tools read it by its names.
+// Compares INFO and MEMORY STATS with redis-server. Monitoring tools depend on the field names.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -15,7 +15,7 @@ test("INFO has every field that redis-server's has, in its order", async () => {
     servers.map(async (server) => {
       const text = await (await server.connect()).text("INFO", "everything");
       const names = text.split("\r\n").map((line) => line.replace(/:.*/, ""));
-      return names.filter((name) => !/^(cmdstat|latency_percentiles)_/.test(name)); // of what has been run, in any order
+      return names.filter((name) => !/^(cmdstat|latency_percentiles)_/.test(name)); // per-command fields have no defined order
     }),
   );
   const known = new Set(theirs);

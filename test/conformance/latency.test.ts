@@ -1,4 +1,5 @@
-// LATENCY's events beside redis-server's: which there are, and what is told of them. How long each took is any server's own.
+// Compares the LATENCY command with redis-server: which events are recorded, and the format of the replies.
+// Measured durations are ignored.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -12,7 +13,10 @@ beforeAll(async () => {
   clients = await Promise.all([servers[0].connect(), servers[1].connect()]);
 }, 60_000);
 
-/** Times and durations are no more than numbers. */
+/**
+ * Sends a request to both servers and compares the replies, with all integers (timestamps and durations)
+ * masked.
+ */
 async function expectAlike(...request: (string | number)[]): Promise<string> {
   const replies = await Promise.all(clients.map((client) => client.reply(...request)));
   const [expected, found] = replies.map(({ raw }) => raw.toString().replace(/^:\d+/gm, ":n"));
@@ -22,11 +26,11 @@ async function expectAlike(...request: (string | number)[]): Promise<string> {
 
 test("what took as long as latency-monitor-threshold is told, until it is forgotten", async () => {
   await expectAlike("LATENCY", "LATEST");
-  await expectAlike("DEBUG", "SLEEP", 0.02); // nobody watches yet
+  await expectAlike("DEBUG", "SLEEP", 0.02); // the latency monitor is still disabled
   await expectAlike("LATENCY", "LATEST");
   await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 20);
   await expectAlike("DEBUG", "SLEEP", 0.03);
-  await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 0); // what a busy machine holds up is not the point
+  await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 0); // so that a busy machine adds no events
   expect(await expectAlike("LATENCY", "LATEST")).toContain("command");
   await expectAlike("LATENCY", "HISTORY", "command");
   await expectAlike("LATENCY", "HISTORY", "COMMAND");

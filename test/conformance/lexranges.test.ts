@@ -1,13 +1,18 @@
-// Ranges of members of sorted sets whose scores are not all the same. Redis leaves open what they give, yet a small sorted
-// set always gives the same, and of a big one what lies beyond its first and last member is never in range
-// of those who read it (ZREMRANGEBYLEX does not ask).
+// Compares lexicographic ranges (BYLEX) on sorted sets whose scores are not all equal. Redis documents the
+// result as unspecified, but two cases are deterministic:
+//
+// - Any range of a small (listpack) sorted set.
+// - A range of a large sorted set that lies outside its first and last members. Read commands return nothing
+//   for it. ZREMRANGEBYLEX does not make that check, so it is tested only on small sets.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
 import type { Step } from "./harness/step.ts";
 
 const small = (random: Random): string => `{z}${random.below(4)}`;
-/** It begins and ends with members that begin with `m`, and has one that is too long for a listpack. */
+/**
+ * The large sorted set. Its first and last members start with `m`, and one member is too long for a listpack.
+ */
 const big = "{z}big";
 
 const member = (random: Random): string =>
@@ -36,7 +41,9 @@ function rangeOf(random: Random, name: string, low: string, high: string): reado
   ]);
 }
 
-/** Ends of a range before or behind what the big sorted set begins and ends with, or in the wrong order. */
+/**
+ * Returns the bounds of a range that is before the large set's first member, after its last member, or empty.
+ */
 const outside = (random: Random): readonly [low: string, high: string] =>
   random.pick([
     [random.pick(["[n", "(mz", "+"]), random.pick(["[z", "+", "(q"])],

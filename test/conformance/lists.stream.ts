@@ -1,11 +1,14 @@
-// Lists: every command with every option, on few keys, with nodes so small that lists are split and joined all the time.
+// Generates random list commands with all their options, on a few keys. Quicklist nodes are configured to be
+// small, so that they are often split and merged.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { LISTPACK_EMPTY, lengthOf, listpackBytes, textOf, textWithin } from "./harness/sizes.ts";
 import type { Mode, Step } from "./harness/step.ts";
 import { integer, key as anyKey, keys, mangle, mixCase, value } from "./harness/values.ts";
 
-/** Mostly one of a few, so that lists grow, shrink, and meet other types. */
+/**
+ * Returns a key, usually one of six, so that lists grow and shrink and commands also hit keys of other types.
+ */
 const key = (random: Random): Argument =>
   random.weighted<Argument>([
     [80, () => `{l}${random.below(6)}`],
@@ -13,10 +16,10 @@ const key = (random: Random): Argument =>
     [12, () => anyKey(random)],
   ]);
 
-/** Deleted again and again, and then filled at once. */
+/** Returns one of two keys that are repeatedly deleted and then filled by a single push. */
 const full = (random: Random): string => `{l}full${random.below(2)}`;
 
-/** Elements, most of them met again and again. */
+/** Returns a list element. Most elements recur often. */
 function element(random: Random): Argument {
   return random.weighted<Argument>([
     [60, () => `e${random.below(15)}`],
@@ -28,7 +31,10 @@ function element(random: Random): Argument {
   ]);
 }
 
-/** As many elements as bring a list to about the bytes at which it is kept in another way, and one that brings it there. */
+/**
+ * Returns elements whose listpack is within a few bytes of a size at which the list's representation changes.
+ * The last element makes up the remainder.
+ */
 function fill(random: Random): Argument[] {
   const bytes = random.weighted([
     [4, () => 1024],
@@ -53,7 +59,7 @@ const place = (random: Random): Argument =>
     [1, () => integer(random)],
   ]);
 
-/** How many elements to pop, or to find. */
+/** Returns a count argument for a pop command or LPOS. */
 const count = (random: Random): Argument =>
   random.weighted<Argument>([
     [8, () => String(random.between(0, 5))],
@@ -98,7 +104,7 @@ function popSeveral(random: Random, mode: Mode): Argument[] {
 const sameSlot = (random: Random): Argument[] =>
   Array.from({ length: random.between(1, 3) }, () => `{l}${random.below(7)}`);
 
-/** Two keys, mostly of one slot, often the same. */
+/** Returns a source key and a destination key, usually in the same slot and often equal. */
 const two = (random: Random): Argument[] =>
   random.chance(0.9) ? [`{l}${random.below(6)}`, `{l}${random.below(6)}`] : [key(random), key(random)];
 

@@ -1,4 +1,4 @@
-// Lists against redis-server: see lists.stream.ts.
+// Compares the list commands with redis-server. lists.stream.ts generates the requests.
 import type { Random } from "../support/random.ts";
 import { sameObject } from "./harness/compare.ts";
 import { conformance } from "./harness/conformance.ts";
@@ -7,7 +7,10 @@ import { listStep } from "./lists.stream.ts";
 
 conformance("lists", listStep, { steps: 5000 });
 
-/** Streams that have set how much a node holds. A list of redis-server's keeps to what was set when it was made. */
+/**
+ * The streams that have sent their initial configuration step. The node size is set only once, at the start,
+ * because a list in redis-server keeps the limit that applied when it was created.
+ */
 const begun = new WeakSet<Random>();
 
 function nodesStep(random: Random, mode: Mode): Step {
@@ -25,10 +28,14 @@ function nodesStep(random: Random, mode: Mode): Step {
   }
 }
 
-// What DUMP holds is the nodes as they are.
+// A DUMP payload contains the quicklist nodes as they are stored, so this stream compares how lists are split
+// into nodes.
 conformance("nodes of lists", nodesStep, { steps: 5000 });
 
-/** Redis keeps large elements in nodes of another kind. */
+/**
+ * Generates list steps with a varying QUICKLIST-PACKED-THRESHOLD. Redis stores larger elements in plain nodes
+ * instead of listpacks.
+ */
 function largeStep(random: Random, mode: Mode): Step {
   if (!begun.has(random) || random.chance(0.01)) {
     begun.add(random);

@@ -1,4 +1,5 @@
-// Scripts that run for long, beside redis-server: what others are told meanwhile, and what ends them.
+// Compares long-running scripts with redis-server: the replies that other clients get while a script is busy,
+// and the ways to stop the script.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -32,7 +33,10 @@ const MEANWHILE = [
   "SCRIPT FLUSH",
 ];
 
-/** What both servers answer while a script runs and when it is killed, and what the script's client is told then. */
+/**
+ * Runs a script on each server until it is busy, sends `BUSY_REQUESTS` and `finalRequests` from a second
+ * client, and calls `release`. Returns each server's replies, including the script's own.
+ */
 async function told(
   script: string,
   ends: readonly string[],
@@ -66,7 +70,7 @@ test.each([
 test("one that has written is not, and ends by itself", async () => {
   const witnesses = await Promise.all(
     pairs.map(async ({ looks, witness }) => {
-      await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"); // so that it can look who is there
+      await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"); // lets the script call CLIENT LIST
       const client = await witness();
       await client.ok("CLIENT", "SETNAME", "witness");
       return client;
@@ -147,7 +151,7 @@ test("a signal ends the server once a script that has written is done, and all o
   }
 });
 
-// A redis-server goes on with these until somebody kills them.
+// An intended difference: redis-server keeps running these scripts until they are killed.
 test.each([
   ["within MULTI", "while true do end", true],
   ["within what C code calls", "table.sort({1, 2}, function() while true do end end)", false],

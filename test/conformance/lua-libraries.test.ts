@@ -1,4 +1,5 @@
-// cjson, cmsgpack, struct and bit against those of redis-server: random calls, what they return and what they raise.
+// Compares the Lua libraries cjson, cmsgpack, struct and bit with redis-server's: the results and errors of
+// random calls.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -18,7 +19,7 @@ beforeAll(async () => {
   subject = await (await startSubject(scope)).connect();
 }, 60_000);
 
-/** Makes the calls here and there; gives those that differ, with what they gave. */
+/** Evaluates the calls on both servers. Returns the calls whose results differ, each with both results. */
 async function differences(calls: readonly string[]): Promise<string[]> {
   const script = scriptOf(calls);
   const wanted = (await judge.text("EVAL", script, 0)).split("\n");
@@ -60,7 +61,7 @@ test("nesting and numbers of results end at the same limits", async () => {
 test("what would fill all memory is an error", async () => {
   const error = (before: string, call: string): Promise<string> =>
     subject.text("EVAL", `${before} return select(2, pcall(function() return ${call} end))`, 0);
-  await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // or a busy machine reaches the time limit first
+  await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // otherwise a busy machine reaches the time limit first
   const endless = "local t = {} for i = 1, 9 do t[i] = t end";
   expect(await error(endless, "cmsgpack.pack(t)")).toBe("not enough memory");
   expect(await error("cjson.encode_sparse_array(false, 0)", "cjson.encode({[2 ^ 31 - 1] = 1})")).toBe(
