@@ -121,7 +121,7 @@ class Side {
     }
     if (unblocks) said.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
     for (const { raw } of await this.writer.pipeline(changes)) said.push(raw.toString("latin1"));
-    await eventually(() => this.#isSettled(), 5000, "everybody is answered or waits");
+    await eventually(() => this.#isSettled(), 5000, "every client has its reply or is blocked");
     const told = this.#told.map((replies) => replies.splice(0));
     this.#asked.fill(0);
     for (const waiter of this.#waiting) this.#asked[waiter] = 1;
@@ -169,7 +169,7 @@ function stepOf(random: Random): Step {
 }
 
 for (const protocol of [2, 3] as const)
-  test(`RESP${protocol}`, async () => {
+  test(`random blocking commands and writes behave as in Redis, RESP${protocol}`, async () => {
     await seeded(async (random) => {
       const theirs = await Side.of(pair.servers.theirs, protocol);
       const ours = await Side.of(pair.servers.ours, protocol);

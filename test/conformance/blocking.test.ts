@@ -39,8 +39,8 @@ const TIMEOUTS = [
   ".001",
 ];
 
-describe("at once, or not at all", () => {
-  test("what is there is taken", () =>
+describe("blocking commands that return immediately", () => {
+  test("available elements are popped, and wrong types and invalid arguments are rejected", () =>
     same(async (party) => {
       for (const lines of [
         "RPUSH l 1 2 3 4 5 6 7 8; BLPOP l 0; BRPOP l 0; BLPOP n l m 0; BLMPOP 0 1 l LEFT; BLMPOP 0 2 n l RIGHT COUNT 2; LRANGE l 0 -1",
@@ -57,12 +57,12 @@ describe("at once, or not at all", () => {
     }));
 
   for (const name of ["BLPOP n", "BZPOPMAX n", "BRPOPLPUSH n m", "BLMOVE n m LEFT RIGHT"])
-    test(`${name}: times that are none`, () =>
+    test(`${name}: unusual and invalid timeouts are parsed as in Redis`, () =>
       same(async (party) => {
         for (const timeout of TIMEOUTS) await party.say("a", ["MULTI"], [...words(name), timeout], ["EXEC"]);
       }));
 
-  test("in a transaction nothing waits", () =>
+  test("commands do not block inside a transaction", () =>
     same(async (party) => {
       await party.say(
         "a",
@@ -74,7 +74,7 @@ describe("at once, or not at all", () => {
     }));
 });
 
-describe("a client that waits", () => {
+describe("a blocked client", () => {
   const waits = [
     ["BLPOP k 0", "RPUSH k 1 2 3"],
     ["BRPOP j k 0", "RPUSH k 1 2 3"],
@@ -89,14 +89,14 @@ describe("a client that waits", () => {
     ["BZMPOP 0 1 k MAX COUNT 9", "ZADD k 1 a 2.5 b 3 c"],
   ] as const;
   for (const [wait, write] of waits) {
-    test(`${wait}; then ${write}`, () =>
+    test(`${wait} is served by ${write}`, () =>
       same(async (party) => {
         await party.wait("a", words(wait), ["PING"], ["GET", "nope"]);
         await party.say("b", words(write), ["TYPE", "k"], ["TYPE", "m"], ["DBSIZE"]);
         await party.say("a", ["LRANGE", "m", "0", "-1"]);
       }));
 
-    test(`${wait}: made in a transaction, by other commands, under another type`, () =>
+    test(`${wait} ignores other types and short-lived keys, and is served by RENAME, COPY, SWAPDB and MOVE`, () =>
       same(async (party) => {
         const isList = write.startsWith("RPUSH");
         await party.wait("a", words(wait));
@@ -131,7 +131,7 @@ describe("a client that waits", () => {
         );
       }));
 
-    test(`${wait}: its time, CLIENT UNBLOCK`, () =>
+    test(`${wait} is unblocked by its timeout and by CLIENT UNBLOCK`, () =>
       same(async (party) => {
         const short = wait.replace(/ 0$/, " 0.01").replace(/MPOP 0/, "MPOP 0.01");
         await party.say("a", words(short), ["PING"]);
@@ -149,8 +149,8 @@ describe("a client that waits", () => {
   }
 });
 
-describe("several clients", () => {
-  test("are served in the order in which they began to wait", () =>
+describe("several blocked clients", () => {
+  test("clients are served in the order in which they blocked", () =>
     same(async (party) => {
       for (const name of ["b", "a", "c"]) await party.wait(name, words("BLPOP k 0"));
       await party.say(
@@ -162,7 +162,7 @@ describe("several clients", () => {
       );
     }));
 
-  test("some wait for lists and some for sorted sets", () =>
+  test("clients can block on the same key for a list and for a sorted set", () =>
     same(async (party) => {
       await party.wait("a", words("BZPOPMIN k 0"));
       await party.wait("b", words("BLPOP k 0"));
@@ -182,7 +182,7 @@ describe("several clients", () => {
     [other, false] as const,
     [other, true] as const,
   ]);
-  test("what takes the place of a stream is given while somebody waits for a stream, wherever", () =>
+  test("overwriting a key with another type serves clients as in Redis, with and without a blocked XREAD on another key", () =>
     same(async (party) => {
       for (const before of BEFORE) {
         for (const over of OVER) {
@@ -199,7 +199,7 @@ describe("several clients", () => {
       }
     }));
 
-  test("keys are served in the order in which they came to be", () =>
+  test("keys are served in the order in which they were created", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k1 k2 k3 0"));
       await party.say(
@@ -216,7 +216,7 @@ describe("several clients", () => {
       );
     }));
 
-  test("one feeds the next", () =>
+  test("a served BLMOVE serves the client that is blocked on its destination", () =>
     same(async (party) => {
       await party.wait("a", words("BLMOVE k l LEFT RIGHT 0"));
       await party.wait("b", words("BLMOVE l m LEFT RIGHT 0"));
@@ -230,7 +230,7 @@ describe("several clients", () => {
       await party.say("d", ...all("SET s 1; RPUSH k 1 2; LRANGE k 0 -1"));
     }));
 
-  test("one who leaves is passed over, one who is killed too", () =>
+  test("a client that disconnects or is killed is not served", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k 0"));
       await party.wait("b", words("BLPOP k 0"));
@@ -240,7 +240,7 @@ describe("several clients", () => {
       await party.say("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
     }));
 
-  test("CLIENT REPLY, and requests behind one that waits", () =>
+  test("CLIENT REPLY applies to blocked commands, and pipelined requests run after the client is unblocked", () =>
     same(async (party) => {
       await party.wait("a", words("CLIENT REPLY OFF"), words("BLPOP k 0"), words("CLIENT REPLY ON"));
       await party.wait(
@@ -255,7 +255,7 @@ describe("several clients", () => {
       await party.say("d", words("LRANGE k 0 -1"));
     }));
 
-  test("one that waits and writes to what others wait for", () =>
+  test("a write pipelined after a blocking command serves other blocked clients", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k 0"), words("RPUSH l 1"), words("BLPOP m 0"));
       await party.wait("b", words("BLPOP l 0"), words("RPUSH m 2"));
@@ -263,7 +263,7 @@ describe("several clients", () => {
       await party.settled();
     }));
 
-  test("watched keys and tracked ones", () =>
+  test("serving a blocked client invalidates watched and tracked keys", () =>
     same(async (party) => {
       await party.join("e", 3);
       await party.say("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
@@ -278,7 +278,7 @@ describe("several clients", () => {
       await party.ask("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
     }));
 
-  test("notifications", () =>
+  test("serving a blocked client publishes keyspace notifications", () =>
     same(async (party) => {
       await party.join("e", 2);
       await party.say("d", ...all("CONFIG SET notify-keyspace-events KEA"));
@@ -294,7 +294,7 @@ describe("several clients", () => {
       await party.subscribe("e", ["PUNSUBSCRIBE"]);
     }));
 
-  test("counters, and MONITOR", () =>
+  test("INFO statistics and MONITOR report blocked commands as in Redis", () =>
     same(async (party) => {
       await party.join("m", 2);
       await party.say("d", ["CONFIG", "RESETSTAT"]);
@@ -315,8 +315,8 @@ describe("several clients", () => {
     }));
 });
 
-describe("the server around them", () => {
-  test("what was pushed is gone when its time came before the transaction had ended", () =>
+describe("blocked clients and changes of the server's state", () => {
+  test("a list that expires before the end of the transaction that created it does not serve a client", () =>
     same(async (party) => {
       await party.wait("a", ["BLPOP", "l", "0"]);
       await party.ask("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
@@ -325,7 +325,7 @@ describe("the server around them", () => {
       await party.settled();
     }));
 
-  test("a pause of writes, and of all", () =>
+  test("CLIENT PAUSE WRITE lets blocked clients time out, and delays the writes that would serve them", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k 1"));
       await party.say("d", words("CLIENT PAUSE 100000 WRITE"));
@@ -338,7 +338,7 @@ describe("the server around them", () => {
       await party.settled();
     }));
 
-  test("it becomes a replica", () =>
+  test("blocked clients are disconnected when the server becomes a replica", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k 0"));
       await party.wait("b", words("WAIT 5 0"));
@@ -348,7 +348,7 @@ describe("the server around them", () => {
       await party.say("d", words("REPLICAOF NO ONE"));
     }));
 
-  test("a slot that goes, and a cluster that is down", () =>
+  test("clients are unblocked when their slot is unassigned or the cluster goes down", () =>
     same(async (party) => {
       await party.say("d", words("CONFIG SET cluster-require-full-coverage no"));
       await party.wait("a", words("BLPOP k 0"));

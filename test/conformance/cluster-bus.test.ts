@@ -65,7 +65,7 @@ async function agree(reals: readonly number[], ours: readonly BusNode[], nodes: 
     const seen = await views(reals, ours);
     const [first] = seen;
     if (new Set(seen).size === 1 && first?.split("\n").length === nodes) return first;
-    throw new Error(`no agreement:\n${[...new Set(seen)].join("\n---\n")}`);
+    throw new Error(`the nodes disagree:\n${[...new Set(seen)].join("\n---\n")}`);
   }, LIMIT_MS);
 }
 
@@ -89,7 +89,7 @@ async function makeMixed(): Promise<{ reals: number[]; ours: BusNode[] }> {
   return { reals, ours };
 }
 
-test("three real servers and three machines come to one view, roles and moves of slots included", async () => {
+test("three Redis nodes and three slotmesh nodes converge on one view, including role changes and slot migrations", async () => {
   const { reals, ours } = await makeMixed();
   const [first, second, third] = ours;
   await eventually(
@@ -124,7 +124,7 @@ test("three real servers and three machines come to one view, roles and moves of
   for (const node of ours) expect(node.malformedCount).toBe(0);
 });
 
-test("a node of ours that dies is failed by all, and a forgotten one stays forgotten", async () => {
+test("all nodes mark a stopped slotmesh node as FAIL, and remove it after CLUSTER FORGET", async () => {
   const { reals, ours } = await makeMixed();
   const [first, second, third] = ours;
   first!.stop();
@@ -144,7 +144,7 @@ test("a node of ours that dies is failed by all, and a forgotten one stays forgo
   await agree(reals, [second!, third!], 5);
 });
 
-test("masters of both kinds elect replicas of both kinds", async () => {
+test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async () => {
   const { reals, ours } = await makeMixed();
   const [first, second, third] = ours;
   const idOf = (node: BusNode | undefined): string => node!.machine.state.myself.id;
@@ -183,7 +183,7 @@ test("masters of both kinds elect replicas of both kinds", async () => {
   await eventually(() => second!.machine.state.ok && third!.machine.state.ok, LIMIT_MS);
 });
 
-test("a real server steps over the offer of compact frames, which it hears once a link", async () => {
+test("Redis ignores the PING extension that offers compact frames, which is sent once per link", async () => {
   const port = await startReal();
   const node = await startBus();
   node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });

@@ -97,7 +97,7 @@ async function told(client: Client, server: Server, id: string, request: readonl
 
 for (const mode of ["yes", "no"] as const) {
   for (const protocol of [2, 3] as const) {
-    test(`cluster-enabled ${mode}, RESP${protocol}: step by step as redis-server`, async () => {
+    test(`a single node replies to CLUSTER subcommands as Redis does (cluster-enabled ${mode}, RESP${protocol})`, async () => {
       const servers = await startBoth({ "cluster-enabled": mode });
       const [theirs, ours] = await Promise.all(
         servers.map(async (server) => {
@@ -158,7 +158,7 @@ async function startPair(start: (flags: Flags) => Promise<Server>): Promise<Pair
       (JSON.stringify(await link.ask("CLUSTER", "SLOTS")).match(/"127\.0\.0\.1"/g)?.length ?? 0) === 2;
     for (const link of links) {
       // CLUSTER SLOTS omits a replica until the cluster bus has reported a replication offset for it.
-      await eventually(() => knowsReplica(link), 10_000, "CLUSTER SLOTS names the replica");
+      await eventually(() => knowsReplica(link), 10_000, "CLUSTER SLOTS lists the replica");
     }
     const [masterId, replicaId] = await Promise.all(links.map((link) => link.text("CLUSTER", "MYID")));
     return { servers: { master, replica }, ids: { master: masterId!, replica: replicaId! } };
@@ -188,7 +188,7 @@ async function tellAll(pair: Pair, role: "master" | "replica", protocol: 2 | 3):
   return replies;
 }
 
-test("a master and its replica tell and refuse what redis-servers do", async () => {
+test("a master and its replica reply to CLUSTER subcommands as Redis does", async () => {
   const [theirs, ours] = await Promise.all([
     startPair((flags) => startRedis(scope, flags)),
     startPair((flags) => startSubject(scope, flags)),

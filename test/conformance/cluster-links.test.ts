@@ -18,7 +18,7 @@ async function pair(start: (flags: Flags) => Promise<Server>): Promise<readonly 
   await client.ok("CLUSTER", "MEET", "127.0.0.1", sleeper!.port);
   const linked = async (): Promise<boolean> =>
     ((await client.ask("CLUSTER", "LINKS")) as unknown[]).length === 2;
-  await eventually(linked, 20_000, "links both ways");
+  await eventually(linked, 20_000, "the links in both directions exist");
   return [talker!, sleeper!];
 }
 
@@ -51,7 +51,7 @@ test.each([
         return (await waiting(client)) > 2 * LIMIT;
       },
       20_000,
-      "more than the limit waits",
+      "the send buffer exceeds the limit",
     );
     expect(await overLimit(client)).toBe(0);
 
@@ -67,7 +67,7 @@ test.each([
         return (await overLimit(client)) > 1;
       },
       30_000,
-      "it was closed again",
+      "the link was closed again",
     );
     expect(await waiting(client)).toBeLessThan(LIMIT + MESSAGE.length * 2);
     expect(String(await client.ask("PING"))).toBe("PONG");
@@ -76,7 +76,7 @@ test.each([
   90_000,
 );
 
-test("what one transaction publishes is held to the limit message by message", async () => {
+test("the send buffer limit is checked after each message that a transaction publishes", async () => {
   const flags = { "cluster-link-sendbuf-limit": "1mb" };
   const [talker, sleeper] = await pair((others) => startSlotmesh(scope, { ...others, ...flags }));
   const client = await talker.connect();
@@ -84,7 +84,7 @@ test("what one transaction publishes is held to the limit message by message", a
   await client.ok("MULTI");
   for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more than the kernel buffers
   await client.ask("EXEC");
-  const closing = /Closing a link of the cluster bus: (\d+) bytes/;
+  const closing = /Freeing cluster link \((\d+) bytes queued\)/;
   await eventually(() => closing.test(talker.child.output), 20_000, "the link was closed");
   const [, bytes] = closing.exec(talker.child.output)!;
   expect(Number(bytes)).toBeLessThan(LIMIT + MESSAGE.length * 2);
@@ -95,7 +95,7 @@ test.each([
   ["redis-server", (flags: Flags) => startRedis(scope, flags)],
   ["ours", (flags: Flags) => startSlotmesh(scope, flags)],
 ])(
-  "%s makes links anew that DEBUG CLUSTERLINK has closed",
+  "%s reconnects links that DEBUG CLUSTERLINK KILL has closed",
   async (_, start) => {
     const [node, other] = await pair(start);
     const client = await node.connect();
@@ -105,13 +105,13 @@ test.each([
       return links.map((link) => Number(link[link.indexOf("create-time") + 1]));
     };
     const before = Math.max(...(await madeAt()));
-    await eventually(() => Date.now() > before + 1, 5000, "the clock goes on");
+    await eventually(() => Date.now() > before + 1, 5000, "the clock has advanced");
     await client.ok("DEBUG", "CLUSTERLINK", "KILL", "ALL", id);
     const areNew = async (): Promise<boolean> => {
       const times = await madeAt();
       return times.length === 2 && times.every((time) => time > before);
     };
-    await eventually(areNew, 20_000, "new links both ways");
+    await eventually(areNew, 20_000, "new links exist in both directions");
     expect(await client.ask("DEBUG", "CLUSTERLINK", "KILL", "TO", "nobody")).toContain("Unknown node nobody");
   },
   60_000,

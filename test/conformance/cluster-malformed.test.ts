@@ -67,7 +67,7 @@ function isDifferent(words: readonly string[]): boolean {
   return words[0]!.toLowerCase() === "set-config-epoch" && words[1] === "9223372036854775807";
 }
 
-test("what redis-server refuses is refused in its words, and what it takes is taken", async () => {
+test("random CLUSTER requests are accepted or rejected as in Redis, with the same errors", async () => {
   await seeded(async (random) => {
     const flags = { "cluster-enabled": "yes" };
     const strict = subjectIsRedis() ? {} : { "cluster-solo": "no" };

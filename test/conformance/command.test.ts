@@ -78,7 +78,7 @@ function comparable(value: Value): Plain {
 
 function texts(value: Value): readonly string[] {
   const items = plain(value);
-  if (!Array.isArray(items)) throw new Error("not a list");
+  if (!Array.isArray(items)) throw new Error("expected an array");
   return items.map(String);
 }
 
@@ -92,7 +92,7 @@ function isText(value: Value | undefined, text: string): boolean {
 }
 
 function sorted(items: Plain): readonly Plain[] {
-  if (!Array.isArray(items)) throw new Error("not a list");
+  if (!Array.isArray(items)) throw new Error("expected an array");
   return items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
 }
 
@@ -101,7 +101,7 @@ async function expectSame(table: CommandTable, protocol: 2 | 3, ...words: string
   expect(comparable(ask(table, protocol, ...words))).toEqual(comparable(value));
 }
 
-test("every row of ours is described as redis-server describes it, subcommands only one of them has left out", async () => {
+test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand that both servers have", async () => {
   for (const row of judgedRows) {
     for (const protocol of row.subcommands.length > 0 ? ([3] as const) : ([2, 3] as const)) {
       for (const form of ["INFO", "DOCS"]) {
@@ -141,12 +141,12 @@ const LATER: Readonly<Record<string, readonly Plain[]>> = {
   "client|setinfo": [4, ["noscript", "loading", "stale"], 0, 0, 0, ["@slow", "@connection"], ["request_policy:all_nodes", "response_policy:all_succeeded"], [], []],
 }; // prettier-ignore
 
-test("rows newer than the judge are described as they are where they come from", () => {
+test("commands newer than Redis 7.0 have the COMMAND INFO of the release that introduced them", () => {
   const described = laterRows.map(({ fullName }) => plain(ask(commandTable, 2, "COMMAND", "INFO", fullName)));
   expect(described).toEqual(Object.entries(LATER).map(([name, fields]) => [[name, ...fields]]));
 });
 
-test("redis-server's commands are all there, but for ACL and MODULE", async () => {
+test("slotmesh has all Redis commands except those of ACL and MODULE", async () => {
   const theirs = new Set(texts((await redis[2].reply("COMMAND", "LIST")).value));
   const ours = new Set(texts(ask(commandTable, 2, "COMMAND", "LIST")));
   const missing = [...theirs].filter((name) => !ours.has(name));
@@ -155,7 +155,7 @@ test("redis-server's commands are all there, but for ACL and MODULE", async () =
   expect(beyond.toSorted()).toEqual(laterRows.map(({ fullName }) => fullName).toSorted());
 });
 
-test("rows can say all that redis-server's commands are", async () => {
+test("the command table can represent the metadata of every Redis command", async () => {
   const table = new CommandTable(await redisFamilies(redis[3]));
   expect(table.commands.length).toBe(Number(await redis[3].ask("COMMAND", "COUNT")));
   for (const protocol of [2, 3] as const) {
@@ -189,7 +189,7 @@ const lists = [
   ["COMMAND", "HELP", "x"],
 ] as const;
 
-test("COMMAND's other subcommands answer as redis-server's over the same table", async () => {
+test("the other COMMAND subcommands reply as Redis does, given the same command table", async () => {
   const table = new CommandTable(await redisFamilies(redis[3]));
   for (const protocol of [2, 3] as const) {
     for (const words of lists) {
@@ -237,7 +237,7 @@ async function expectSameKeys(table: CommandTable, request: readonly string[]): 
   }
 }
 
-test("key specs find the keys of whole requests as redis-server does", async () => {
+test("Redis's key specs extract the same keys in slotmesh as in Redis", async () => {
   const table = new CommandTable(await redisFamilies(redis[3]));
   for (const request of requests) {
     const keys = table.named(request[0] ?? "")?.command.keys ?? [];
@@ -246,7 +246,7 @@ test("key specs find the keys of whole requests as redis-server does", async () 
   }
 });
 
-test("each row of ours finds the keys redis-server finds", async () => {
+test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command", async () => {
   for (const request of requests) {
     if (commandTable.named(request[0] ?? "") !== undefined) await expectSameKeys(commandTable, request);
   }

@@ -43,7 +43,7 @@ async function same<T>(servers: readonly Server[], dialogue: (server: Server) =>
 const raw = async (client: Client, ...args: Parameters<Client["reply"]>): Promise<string> =>
   (await client.reply(...args)).raw.toString("latin1");
 
-describe("a refused command line", () => {
+describe("an invalid command line is rejected with Redis's message", () => {
   const last = (output: string): string[] =>
     output
       .trimEnd()
@@ -76,7 +76,7 @@ describe("a refused command line", () => {
   }
 });
 
-test("names that were directives once, aliases and bytes in a file", async () => {
+test("a configuration file may contain obsolete directives, aliases and binary values", async () => {
   const config = [
     "list-max-ziplist-entries 512", "list-max-ziplist-value 64", "lua-replicate-commands yes", "slave-priority 7",
     "hash-max-ziplist-entries 9", "list-max-ziplist-size -3", "lua-time-limit 99", "min-slaves-max-lag 3",
@@ -92,7 +92,7 @@ test("names that were directives once, aliases and bytes in a file", async () =>
   });
 });
 
-test("included files: patterns, files within files, and where a relative name begins", async () => {
+test("include supports glob patterns and nesting, and resolves relative paths as Redis does", async () => {
   const dirs = [tempDir(scope), tempDir(scope)];
   for (const dir of dirs) {
     mkdirSync(join(dir, "sub/conf.d"), { recursive: true });
@@ -121,7 +121,7 @@ test("included files: patterns, files within files, and where a relative name be
   expect(shown).toEqual(["hz,12", "timeout,22", "maxmemory-samples,7", "lfu-decay-time,3"]);
 });
 
-test("who is on the machine may change what is protected, where that is said", async () => {
+test("enable-protected-configs local lets a local client change protected settings", async () => {
   const flags = { "enable-protected-configs": "local" };
   const servers = [
     await startRedis(scope, flags),
@@ -134,7 +134,7 @@ test("who is on the machine may change what is protected, where that is said", a
   expect(answers[1]).toBe("OK");
 });
 
-test("a policy that goes by how keys are used has no integers shared", async () => {
+test("OBJECT REFCOUNT reports no shared integers when maxmemory is set with an LRU or LFU policy", async () => {
   const servers = [await startRedis(scope), await startSlotmesh(scope, { "cluster-enabled": "no" })];
   const counts = await same(servers, async (server) => {
     const client = await server.connect();
@@ -154,7 +154,7 @@ test("a policy that goes by how keys are used has no integers shared", async () 
   expect(counts).toEqual([2 ** 31 - 1, 1, 1, 2 ** 31 - 1]);
 });
 
-test("a configuration on standard input, and what is wrong in it", async () => {
+test("an error in a configuration on standard input is reported with its line number", async () => {
   const cwd = tempDir(scope);
   const told = await Promise.all(
     [["redis-server"], OURS].map(async (command) => {
@@ -169,7 +169,7 @@ test("a configuration on standard input, and what is wrong in it", async () => {
   expect(told[0]?.[0]).toBe(1);
 });
 
-describe("a password of any bytes", () => {
+describe("a binary password", () => {
   /**
    * Starts a server whose configuration file sets `requirepass` to `PASSWORD`. Returns a client that has not
    * authenticated yet.
@@ -197,7 +197,7 @@ describe("a password of any bytes", () => {
     }
   }
 
-  test("in a file, on the wire, shown and rewritten", async () => {
+  test("works in a configuration file, AUTH, CONFIG GET and CONFIG REWRITE", async () => {
     const told = [];
     for (const command of [["redis-server"], OURS]) {
       const { file, client } = await guarded(command);
@@ -222,7 +222,7 @@ describe("a password of any bytes", () => {
     expect(told[0]?.[3]).toBe("OK");
   });
 
-  test("set by CONFIG SET it opens what it closed", async () => {
+  test("is required and accepted after CONFIG SET requirepass", async () => {
     await same(await both(), async (server) => {
       const client = await server.connect();
       const set = await client.ask("CONFIG", "SET", "requirepass", PASSWORD);
@@ -241,22 +241,25 @@ describe("a password of any bytes", () => {
     [0, 1],
     [1, 0],
     [1, 1],
-  ])("is what a replica tells its master (%p follows %p; 0 = redis-server)", async (replica, master) => {
-    const servers = await both();
-    const more = await both();
-    const [follower, leader] = [servers[replica]!, more[master]!];
-    const boss = await leader.connect();
-    await boss.ok("CONFIG", "SET", "requirepass", PASSWORD);
-    const client = await follower.connect();
-    await client.ok("CONFIG", "SET", "masterauth", PASSWORD);
-    await client.ok("REPLICAOF", "127.0.0.1", leader.port);
-    const isUp = async (): Promise<boolean> =>
-      (await client.text("INFO", "replication")).includes("master_link_status:up");
-    await eventually(isUp, 15_000, "the link is up");
-  });
+  ])(
+    "works as masterauth (replica %p, master %p; 0 = redis-server, 1 = slotmesh)",
+    async (replica, master) => {
+      const servers = await both();
+      const more = await both();
+      const [follower, leader] = [servers[replica]!, more[master]!];
+      const boss = await leader.connect();
+      await boss.ok("CONFIG", "SET", "requirepass", PASSWORD);
+      const client = await follower.connect();
+      await client.ok("CONFIG", "SET", "masterauth", PASSWORD);
+      await client.ok("REPLICAOF", "127.0.0.1", leader.port);
+      const isUp = async (): Promise<boolean> =>
+        (await client.text("INFO", "replication")).includes("master_link_status:up");
+      await eventually(isUp, 15_000, "the link is up");
+    },
+  );
 });
 
-test("what is set and taken back has no effect any more", async () => {
+test("a setting that is changed and then changed back has no lasting effect", async () => {
   await same(await both(), async (server) => {
     const client = await server.connect();
     const told: unknown[] = [];
@@ -298,7 +301,7 @@ test("what is set and taken back has no effect any more", async () => {
   });
 });
 
-test("whom REPLICAOF has it follow is shown, rewritten and followed again at the next start", async () => {
+test("the master set by REPLICAOF appears in CONFIG GET and is saved by CONFIG REWRITE", async () => {
   const servers = await both({}, { config: ["# mine", "slaveof 127.0.0.1 9", "# last"] });
   await same(servers, async (server) => {
     const client = await server.connect();
@@ -320,7 +323,7 @@ test("whom REPLICAOF has it follow is shown, rewritten and followed again at the
   });
 });
 
-test("an unknown directive is echoed byte by byte", async () => {
+test("the error for an unknown directive repeats its name byte for byte", async () => {
   await same(await both(), async (server) => {
     const client = await server.connect();
     return [
@@ -331,7 +334,7 @@ test("an unknown directive is echoed byte by byte", async () => {
 });
 
 test.each(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as const)(
-  "%s ends neither",
+  "%s stops neither server",
   async (signal) => {
     await same(await both(), async (server) => {
       const client = await server.connect();
@@ -339,7 +342,7 @@ test.each(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as const)(
       // The signals have been delivered once /proc shows no pending signals for the process.
       const isTaken = (): boolean =>
         /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${server.child.pid}/status`, "utf8"));
-      await eventually(isTaken, 5000, "the signal was taken");
+      await eventually(isTaken, 5000, "the signal was delivered");
       return [
         await client.ask("SET", "k", "v"),
         await (await server.connect()).ask("GET", "k"),

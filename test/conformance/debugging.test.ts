@@ -9,7 +9,7 @@ import { startSlotmesh, startRedis, type Server } from "../support/servers.ts";
 const scope = fileScope();
 const ALONE = { "cluster-enabled": "no" };
 
-test("DEBUG answers as redis-server does, numbers of bytes left out", async () => {
+test("DEBUG replies as Redis does, apart from allocation sizes", async () => {
   const answers = async (server: Server): Promise<string[]> => {
     const client = await server.connect();
     await client.ok("SET", "key", "x".repeat(100));
@@ -39,7 +39,7 @@ test("DEBUG answers as redis-server does, numbers of bytes left out", async () =
   expect(ours).toEqual(theirs);
 });
 
-test("a connection that says nothing takes memory too", async () => {
+test("an idle connection counts towards client memory", async () => {
   const client = await (await startSlotmesh(scope, ALONE)).connect();
   const normal = async (): Promise<number> =>
     Number(/mem_clients_normal:(\d+)/.exec(await client.text("INFO", "memory"))?.[1]);
@@ -48,7 +48,7 @@ test("a connection that says nothing takes memory too", async () => {
   expect(Number(/tot-mem=(\d+)/.exec(await client.text("CLIENT", "LIST"))?.[1])).toBeGreaterThan(1000);
 });
 
-test("so do the keys that a client watches, and its subscriptions", async () => {
+test("watched keys and subscriptions count towards client memory", async () => {
   const grown = async (server: Server): Promise<boolean[]> => {
     const [client, listener] = await Promise.all([server.connect(), server.connect()]);
     const bytes = async (): Promise<number[]> =>
@@ -69,7 +69,7 @@ test("so do the keys that a client watches, and its subscriptions", async () => 
   ]);
 });
 
-test("messages of the bus are lost that DEBUG DROP-CLUSTER-PACKET-FILTER names", async () => {
+test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given type", async () => {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 1000 };
   const [node, other] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [client, listener, speaker] = await Promise.all([node.connect(), node.connect(), other.connect()]);
@@ -78,11 +78,7 @@ test("messages of the bus are lost that DEBUG DROP-CLUSTER-PACKET-FILTER names",
     Number(/messages_ping_received:(\d+)/.exec(await client.text("CLUSTER", "INFO"))?.[1] ?? 0);
   const hearsMore = async (): Promise<void> => {
     const before = await heartbeats();
-    await eventually(
-      async () => (await heartbeats()) > before + 1,
-      20_000,
-      "heartbeats that were sent since",
-    );
+    await eventually(async () => (await heartbeats()) > before + 1, 20_000, "two more PINGs have arrived");
   };
   await hearsMore();
   await listener.ask("SUBSCRIBE", "news");

@@ -122,7 +122,7 @@ async function copyAndMove(digest: string, encoding: string): Promise<void> {
   expect(usage).toBeGreaterThan((await bytesOf(subject, "DUMP", "renamed")).length / 20);
 }
 
-describe("collections are dumped and restored both ways", () => {
+describe("DUMP and RESTORE of collections work in both directions", () => {
   for (const [name, build] of Object.entries(BUILDERS)) {
     test(
       name,
@@ -140,7 +140,7 @@ describe("collections are dumped and restored both ways", () => {
     );
   }
 
-  test("all of them have the digest redis-server has for the same data", async () => {
+  test("DEBUG DIGEST of a keyspace with all these types is the same as in Redis", async () => {
     await seeded(async (random) => {
       for (const client of [judge, subject]) await client.reply("FLUSHALL");
       for (const [name, build] of Object.entries(BUILDERS)) {

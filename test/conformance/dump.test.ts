@@ -56,7 +56,7 @@ function randomValue(random: (below: number) => number): Uint8Array {
 }
 
 describe("DUMP", () => {
-  test("gives the same bytes for values of every form", async () => {
+  test("returns the same bytes as Redis for strings of every encoding", async () => {
     const seed = 7001;
     let state = seed;
     const random = (below: number): number => {
@@ -75,11 +75,11 @@ describe("DUMP", () => {
       expect(other).toEqual(["+OK\r\n", "+OK\r\n"]);
       const [, copied] = await both(["GET", "copy"]);
       if (!bulk(copied).equals(Buffer.from(value)))
-        throw new Error(`seed ${seed}: value ${i} came back as another`);
+        throw new Error(`seed ${seed}: value ${i} changed after DUMP and RESTORE`);
     }
   }, 60_000);
 
-  test("also of values that grew into numbers, or out of them", async () => {
+  test("returns the same bytes as Redis for strings that become or stop being integers", async () => {
     await expectEqual("DEL", "key");
     await expectEqual("APPEND", "key", "12");
     await expectEqual("DUMP", "key");
@@ -94,7 +94,7 @@ describe("DUMP", () => {
 });
 
 describe("RESTORE", () => {
-  test("refuses in the same words and the same order of checks", async () => {
+  test("rejects invalid requests with Redis's errors, checked in the same order", async () => {
     await expectEqual("SET", "source", "value");
     const payload = bulk(await expectEqual("DUMP", "source"));
     await expectEqual("SET", "taken", "1");
@@ -132,7 +132,7 @@ describe("RESTORE", () => {
     await expectEqual("RESTORE", "free", "0");
   }, 60_000);
 
-  test("keeps expiries, relative and absolute, and leaves out what is past", async () => {
+  test("applies relative and absolute TTLs, and does not create a key that has already expired", async () => {
     await expectEqual("SET", "source", "value");
     const payload = bulk(await expectEqual("DUMP", "source"));
     const at = Date.now() + 100_000;

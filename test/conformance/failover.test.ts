@@ -27,7 +27,7 @@ async function pair(startMaster: Start, startReplica: Start): Promise<Pair> {
   const replica = await attachReplica(servers[1], servers[0]);
   const isOnline = async (): Promise<boolean> =>
     (await master.text("INFO", "replication")).includes("state=online");
-  await eventually(isOnline, 20_000, "the replica has told its master that it has everything");
+  await eventually(isOnline, 20_000, "the master reports the replica as online");
   return { servers, master, replica };
 }
 
@@ -35,7 +35,7 @@ async function until(client: Client, state: string): Promise<void> {
   await eventually(
     async () => (await replicationInfo(client)).get("master_failover_state") === state,
     20_000,
-    `the failover is at ${state}`,
+    `master_failover_state is ${state}`,
   );
 }
 
@@ -51,7 +51,7 @@ async function expectChangedPlaces({ master, replica }: Pair): Promise<void> {
   expect(await master.ask("GET", "after")).toBe("1");
 }
 
-test("what is refused, in the same words", async () => {
+test("invalid FAILOVER requests are rejected with Redis's errors", async () => {
   const [theirs, mine] = await Promise.all([pair(redis, redis), pair(ours, ours)]);
   const expectEqual = async (who: "master" | "replica", ...request: (string | number)[]): Promise<void> => {
     const replies = await Promise.all([theirs, mine].map((servers) => servers[who].reply(...request)));
@@ -82,8 +82,8 @@ describe.each([
   ["ours", ours, "ours", ours],
   ["ours", ours, "redis-server", redis],
   ["redis-server", redis, "ours", ours],
-] as const)("%s and its replica, %s", (_, startMaster, __, startReplica) => {
-  test("change places under load, and nothing acknowledged is lost", async () => {
+] as const)("%s master with a %s replica", (_, startMaster, __, startReplica) => {
+  test("FAILOVER swaps the roles under load without losing an acknowledged write", async () => {
     const servers = await pair(startMaster, startReplica);
     const writer = await servers.servers[0].connect();
     let acknowledged = 0;
@@ -94,7 +94,7 @@ describe.each([
         acknowledged++;
       }
     })();
-    await eventually(() => acknowledged > 100, 20_000, "there is load");
+    await eventually(() => acknowledged > 100, 20_000, "more than 100 writes are acknowledged");
     await servers.master.ok("FAILOVER", "TO", "127.0.0.1", servers.servers[1].port, "TIMEOUT", 20_000);
     expect(await load).toStartWith("-READONLY");
     await until(servers.master, "no-failover");
@@ -104,7 +104,7 @@ describe.each([
     expect(await servers.replica.text("INFO", "stats")).toContain("sync_partial_ok:1\r\n");
   });
 
-  test("one that does not answer: given up in time, or forced", async () => {
+  test("FAILOVER to an unresponsive replica is aborted after TIMEOUT, unless FORCE is given", async () => {
     const servers = await pair(startMaster, startReplica);
     const { port, child } = servers.servers[1];
     child.kill("SIGSTOP");

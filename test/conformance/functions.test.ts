@@ -49,7 +49,7 @@ const library = (code: string, name = "lib"): string => `#!lua name=${name}\n${c
 const one = (body: string, name = "f"): string =>
   `redis.register_function('${name}', function(keys, args) ${body} end)`;
 
-describe("what a library is", () => {
+describe("FUNCTION LOAD accepts and rejects the same libraries as Redis", () => {
   test.each([
     "",
     "x",
@@ -111,7 +111,7 @@ describe("what a library is", () => {
   });
 });
 
-describe("what a function may do", () => {
+describe("a function runs in the same Lua environment as in Redis", () => {
   test.each([
     "return {keys, args}",
     "return keys[1] .. args[2]",
@@ -144,7 +144,7 @@ describe("what a function may do", () => {
     await same("DEL", "k");
   });
 
-  test("locals of the library are shared, and what it kept of the time it was loaded", async () => {
+  test("a library's functions share its locals, and cannot use a saved register_function after loading", async () => {
     const code = library(
       `local count, register = 0, redis.register_function
        ${one("count = count + 1 return {count, type(redis.call)}")}
@@ -156,7 +156,7 @@ describe("what a function may do", () => {
     await same("FCALL", "g", 0);
   });
 
-  test("flags hold it to what it said", async () => {
+  test("function flags are enforced", async () => {
     const writes = "redis.call('set', 'x', 1)";
     const flagged = (flags: string): string =>
       library(
@@ -170,7 +170,7 @@ describe("what a function may do", () => {
   });
 });
 
-test("requests that ask for something else", async () => {
+test("invalid and unusual FCALL and FUNCTION requests get Redis's replies", async () => {
   await same("FUNCTION", "LOAD", library(one("return 1")));
   for (const request of [
     ["FCALL"],
@@ -207,12 +207,12 @@ test("requests that ask for something else", async () => {
   await same("FUNCTION", "LIST");
 });
 
-describe("dumps", () => {
+describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
   const code = library(
     one("return 1 -- and a remark that is long enough to be compressed, enough to be compressed"),
   );
 
-  test("are the same bytes, and go either way", async () => {
+  test("payloads are identical to Redis's, and are restored with every policy", async () => {
     await same("FUNCTION", "DUMP");
     await same("FUNCTION", "LOAD", "REPLACE", code);
     const dumped = bulk(await same("FUNCTION", "DUMP"));
@@ -228,7 +228,7 @@ describe("dumps", () => {
     await same("FUNCTION", "LIST");
   });
 
-  test("that are none are refused alike", async () => {
+  test("invalid payloads are rejected with Redis's errors", async () => {
     const nothing = bulk(await same("FUNCTION", "DUMP"));
     const damaged = Buffer.from(nothing);
     damaged[5] = 255 - (damaged[5] ?? 0);
@@ -241,7 +241,7 @@ describe("dumps", () => {
   });
 });
 
-test("one that runs for long is told of, and ended by FUNCTION KILL", async () => {
+test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and is stopped by FUNCTION KILL", async () => {
   await same("FUNCTION", "LOAD", library(one("while true do end")));
   await same("CONFIG", "SET", "busy-reply-threshold", 20);
   const told: string[][] = [];
@@ -267,7 +267,7 @@ test("one that runs for long is told of, and ended by FUNCTION KILL", async () =
   await same("CONFIG", "SET", "busy-reply-threshold", 5000);
 });
 
-test("they outlive FLUSHALL and a restart", async () => {
+test("functions survive FLUSHALL and DEBUG RELOAD", async () => {
   await same("FUNCTION", "LOAD", "REPLACE", library(one("return 'here'")));
   await same("FLUSHALL");
   await same("FCALL", "f", 0);
@@ -278,7 +278,7 @@ test("they outlive FLUSHALL and a restart", async () => {
   await same("FUNCTION", "LIST", "WITHCODE");
 });
 
-test("files of either kind carry them", async () => {
+test("each server loads functions from the other's RDB and AOF files", async () => {
   const kinds = [startRedis, startSubject];
   const code = library(one("return 'from the file'"));
   for (const [write, read] of [kinds, kinds.toReversed()] as const)
@@ -307,7 +307,7 @@ test("files of either kind carry them", async () => {
     }
 }, 60_000);
 
-test("redis-cli --functions-rdb gets them, and no keys", async () => {
+test("redis-cli --functions-rdb fetches the functions but no keys", async () => {
   const source = await subjectServer.connect();
   await source.text("FUNCTION", "LOAD", "REPLACE", library(one("return 'fetched'")));
   await source.ok("SET", "key", "value");
@@ -321,7 +321,7 @@ test("redis-cli --functions-rdb gets them, and no keys", async () => {
   await source.ok("FLUSHALL");
 });
 
-test("replicas of either kind have them, from a copy and as they change", async () => {
+test("Redis and slotmesh replicas receive functions in a full sync and in the replication stream", async () => {
   const says = (text: string): string =>
     library(
       `redis.register_function{function_name='f', callback=function() return '${text}' end, flags={'no-writes'}}`,

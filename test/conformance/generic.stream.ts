@@ -68,7 +68,7 @@ function wholeScan(random: Random): Probe {
         const { value: reply } = await client.reply("SCAN", cursor, ...options);
         if (reply.kind !== "array") return String(plain(reply));
         const [next, page] = reply.items;
-        if (next?.kind !== "bulk" || page?.kind !== "array") return "not a page";
+        if (next?.kind !== "bulk" || page?.kind !== "array") return "malformed SCAN reply";
         cursor = next.bytes.toString();
         for (const item of page.items) found.push(item.kind === "bulk" ? item.bytes.toString("latin1") : "?");
       } while (cursor !== "0");

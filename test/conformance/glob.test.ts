@@ -52,7 +52,7 @@ function pair(random: Random): readonly [text: Buffer, pattern: Buffer] {
   return [text, Buffer.from(parts)];
 }
 
-test("random patterns fit the keys they fit there", async () => {
+test("random patterns match the same keys as in Redis", async () => {
   await seeded(async (random) => {
     let fitting = 0;
     for (let done = 0; done < PAIRS; done += BATCH) {
@@ -70,7 +70,9 @@ test("random patterns fit the keys they fit there", async () => {
         // KEYS * returns every key, even the empty one, without calling the matcher.
         const ours = glob.matchesAll || glob.matches(text);
         if (ours !== theirs) {
-          throw new Error(`"${printable(pattern)}" and "${printable(text)}": ${ours}, there ${theirs}`);
+          throw new Error(
+            `pattern "${printable(pattern)}", text "${printable(text)}": slotmesh ${ours}, Redis ${theirs}`,
+          );
         }
         if (theirs) fitting++;
       });
@@ -79,7 +81,7 @@ test("random patterns fit the keys they fit there", async () => {
   });
 });
 
-test("random patterns fit the names they fit there when case is ignored", async () => {
+test("random case-insensitive patterns match the same command names as in Redis", async () => {
   const names = (await redis.ask("COMMAND", "LIST")) as string[];
   const letters = Buffer.from("geGEtTsS|*?[]-^\\zZaA");
   await seeded(async (random) => {
@@ -111,7 +113,7 @@ function mutate(random: Random, name: Uint8Array): Buffer {
   return Buffer.from(parts);
 }
 
-test("a pattern full of stars takes no longer than text times pattern", () => {
+test("a pattern with many stars does not take exponential time", () => {
   const text = Buffer.alloc(20_000, "a");
   const pattern = Buffer.from(`${"*a".repeat(500)}*${"a".repeat(500)}b`);
   const before = process.cpuUsage();

@@ -118,7 +118,7 @@ async function allPages(client: Client, name: Argument, options: readonly Argume
     const { value: reply } = await client.reply("HSCAN", name, cursor, ...options);
     if (reply.kind !== "array") return String(plain(reply));
     const [next, page] = reply.items;
-    if (next?.kind !== "bulk" || page?.kind !== "array") return "not a page";
+    if (next?.kind !== "bulk" || page?.kind !== "array") return "malformed HSCAN reply";
     cursor = next.bytes.toString();
     const texts = page.items.map((item) => (item.kind === "bulk" ? item.bytes.toString("latin1") : "?"));
     for (let i = 0; i < texts.length; i += 2) found.set(texts[i] ?? "", texts[i + 1] ?? "nothing");

@@ -5,7 +5,7 @@ import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
 conformance("hyperloglogs", hyperLogLogStep, { steps: 6000 });
 
 examples({
-  "nothing is added to one that is too long to be one": [
+  "PFADD and PFCOUNT treat an oversized sparse HyperLogLog as Redis does": [
     ["PFADD", "h", "a"],
     ["APPEND", "h", "x".repeat(50_000)],
     ["PFADD", "h"],

@@ -45,7 +45,7 @@ async function survivors(server: Server): Promise<string[]> {
   return [...clients].filter(([, client]) => !client.isClosed).map(([who]) => who);
 }
 
-test("those who wait for others, watch, or replicate may be silent", async () => {
+test("the idle timeout does not close blocked clients, subscribers, monitors or replicas", async () => {
   const flags = { timeout: 1, "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
   const [judge, subject] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
   const [expected, found] = await Promise.all([survivors(judge), survivors(subject)]);

@@ -9,7 +9,7 @@ const scope = fileScope();
 const startBoth = (): Promise<Server[]> =>
   Promise.all([startRedis(scope), startSlotmesh(scope, { "cluster-enabled": "no" })]);
 
-test("INFO has every field that redis-server's has, in its order", async () => {
+test("INFO has all of Redis's fields, in the same order", async () => {
   const servers = await startBoth();
   const [theirs, ours] = await Promise.all(
     servers.map(async (server) => {
@@ -22,13 +22,13 @@ test("INFO has every field that redis-server's has, in its order", async () => {
   expect(ours!.filter((name) => known.has(name))).toEqual(theirs!);
 });
 
-test("MEMORY STATS has redis-server's fields, in its order", async () => {
+test("MEMORY STATS has Redis's fields, in the same order", async () => {
   const [theirs, ours] = await Promise.all(
     (await startBoth()).map(async (server) => {
       const client = await server.connect();
       await client.ok("SET", "k", "v");
       const { value } = await client.reply("MEMORY", "STATS");
-      if (value.kind !== "array") throw new Error("no list");
+      if (value.kind !== "array") throw new Error("MEMORY STATS did not return an array");
       return value.items.map((item, i) =>
         i % 2 === 0 && item.kind === "bulk" ? String(item.bytes) : item.kind,
       );
@@ -37,7 +37,7 @@ test("MEMORY STATS has redis-server's fields, in its order", async () => {
   expect(ours).toEqual(theirs!);
 });
 
-test("INFO tells how many clients wait, and how many of them for a time", async () => {
+test("INFO counts blocked clients, and those of them that have a timeout", async () => {
   const [theirs, ours] = await Promise.all(
     (await startBoth()).map(async (server) => {
       const [client, ...waiting] = await Promise.all(Array.from({ length: 5 }, () => server.connect()));
@@ -46,14 +46,14 @@ test("INFO tells how many clients wait, and how many of them for a time", async 
       let text = "";
       const wait = async (): Promise<boolean> =>
         (text = await client!.text("INFO", "clients")).includes("blocked_clients:4\r");
-      await eventually(wait, 5000, "all wait");
+      await eventually(wait, 5000, "all four clients are blocked");
       return /clients_in_timeout_table:\d+/.exec(text)?.[0];
     }),
   );
   expect(ours).toBe(theirs!);
 });
 
-test("INFO names the commands run though it is to tell no percentiles of them", async () => {
+test("INFO latencystats lists executed commands even if no percentiles are configured", async () => {
   const [theirs, ours] = await Promise.all(
     (await startBoth()).map(async (server) => {
       const client = await server.connect();

@@ -24,7 +24,7 @@ async function expectAlike(...request: (string | number)[]): Promise<string> {
   return found!;
 }
 
-test("what took as long as latency-monitor-threshold is told, until it is forgotten", async () => {
+test("an event that reaches latency-monitor-threshold is reported until LATENCY RESET", async () => {
   await expectAlike("LATENCY", "LATEST");
   await expectAlike("DEBUG", "SLEEP", 0.02); // the latency monitor is still disabled
   await expectAlike("LATENCY", "LATEST");

@@ -47,7 +47,11 @@ async function told(
     const answer = runs.reply("EVAL", script, 0);
     const text = async (line: string): Promise<string> =>
       (await looks.reply(...line.split(" "))).raw.toString();
-    await eventually(async () => (await text("GET a")).startsWith("-BUSY"), 10_000, "the script is told of");
+    await eventually(
+      async () => (await text("GET a")).startsWith("-BUSY"),
+      10_000,
+      "the server replies BUSY",
+    );
     const lines: string[] = [];
     for (const line of [...MEANWHILE, ...ends]) lines.push(`${line}: ${await text(line)}`);
     release(i);
@@ -62,12 +66,12 @@ test.each([
   "while true do pcall(function() while true do end end) end",
   "pcall(function() pcall(function() while true do end end) end)\nreturn 'never'",
   "local function f() while true do redis.call('get', 'a') end end f()",
-])("%s is killed", async (script) => {
+])("SCRIPT KILL stops %s", async (script) => {
   const [theirs, ours] = await told(script, ["SCRIPT KILL"]);
   expect(ours).toEqual(theirs!);
 });
 
-test("one that has written is not, and ends by itself", async () => {
+test("SCRIPT KILL does not stop a script that has written, and the script runs to completion", async () => {
   const witnesses = await Promise.all(
     pairs.map(async ({ looks, witness }) => {
       await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"); // lets the script call CLIENT LIST
@@ -82,7 +86,7 @@ test("one that has written is not, and ends by itself", async () => {
   expect(ours).toEqual(theirs!);
 });
 
-test("whoever sent it may leave: it goes on, and its result is nobody's", async () => {
+test("a script continues after its client disconnects, and its result is discarded", async () => {
   for (const { looks, witness } of pairs) {
     await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1");
     const [sender, other] = [await witness(), await witness()];
@@ -92,7 +96,7 @@ test("whoever sent it may leave: it goes on, and its result is nobody's", async 
     sender.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
       (await looks.reply("GET", "left")).raw.toString().startsWith("-BUSY");
-    await eventually(isBusy, 10_000, "the script is told of");
+    await eventually(isBusy, 10_000, "the server replies BUSY");
     sender.close();
     other.close();
     await eventually(async () => !(await isBusy()), 10_000, "the script has ended");
@@ -102,9 +106,9 @@ test("whoever sent it may leave: it goes on, and its result is nobody's", async 
 });
 
 test.each([
-  ["has written nothing", "while true do end"],
+  ["has not written", "while true do end"],
   ["has written", "redis.call('set', 'a', 1) while true do end"],
-])("SHUTDOWN NOSAVE ends the server while a script runs that %s", async (_, script) => {
+])("SHUTDOWN NOSAVE stops the server during a busy script that %s", async (_, script) => {
   const [theirs, ours] = await Promise.all(
     [startRedis, startSubject].map(async (start) => {
       const server = await start(scope, FLAGS);
@@ -115,7 +119,7 @@ test.each([
       await eventually(
         async () => (await text("GET a")).startsWith("-BUSY"),
         10_000,
-        "the script is told of",
+        "the server replies BUSY",
       );
       const heard: unknown[] = [];
       for (const words of ["", " SAVE", " NOW", " FORCE", " ABORT", " NOSAVE x"])
@@ -129,7 +133,7 @@ test.each([
   expect(ours).toEqual(theirs!);
 });
 
-test("a signal ends the server once a script that has written is done, and all of it is saved", async () => {
+test("SIGTERM waits for a script that has written to finish, and all its writes are saved", async () => {
   const flags = { ...FLAGS, save: "3600 1" };
   for (const start of [startRedis, startSubject]) {
     const server = await start(scope, flags);
@@ -141,7 +145,7 @@ test("a signal ends the server once a script that has written is done, and all o
     runs.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
       (await looks.reply("GET", "a")).raw.toString().startsWith("-BUSY");
-    await eventually(isBusy, 10_000, "the script is told of");
+    await eventually(isBusy, 10_000, "the server replies BUSY");
     server.child.kill("SIGTERM");
     for (let i = 0; i < 20; i++) expect(await isBusy()).toBe(true);
     witness.close();
@@ -154,12 +158,15 @@ test("a signal ends the server once a script that has written is done, and all o
 // An intended difference: redis-server keeps running these scripts until they are killed.
 test.each([
   ["within MULTI", "while true do end", true],
-  ["within what C code calls", "table.sort({1, 2}, function() while true do end end)", false],
-] as const)("where it cannot be suspended it ends by itself: %s", async (_, script, isQueued) => {
-  const { looks } = pairs[1]!;
-  if (isQueued) await looks.ok("MULTI");
-  const reply = await looks.reply("EVAL", script, 0);
-  const ended = isQueued ? await looks.reply("EXEC") : reply;
-  expect(ended.raw.toString()).toContain("-ERR Script ran for too long where it cannot be suspended");
-  expect(await looks.text("EVAL", "return 'well'", 0)).toBe("well");
-});
+  ["in a callback from C code", "table.sort({1, 2}, function() while true do end end)", false],
+] as const)(
+  "a script that times out where it cannot be suspended is aborted: %s",
+  async (_, script, isQueued) => {
+    const { looks } = pairs[1]!;
+    if (isQueued) await looks.ok("MULTI");
+    const reply = await looks.reply("EVAL", script, 0);
+    const ended = isQueued ? await looks.reply("EXEC") : reply;
+    expect(ended.raw.toString()).toContain("-ERR Script timed out at a point where it cannot be suspended");
+    expect(await looks.text("EVAL", "return 'well'", 0)).toBe("well");
+  },
+);

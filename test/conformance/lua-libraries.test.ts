@@ -29,7 +29,7 @@ async function differences(calls: readonly string[]): Promise<string[]> {
   );
 }
 
-test("random calls give and raise the same", async () => {
+test("random calls return the same results and raise the same errors as in Redis", async () => {
   await seeded(async (random) => {
     const expressions = new LuaExpressions(random);
     for (let done = 0; done < BATCHES; done++)
@@ -37,7 +37,7 @@ test("random calls give and raise the same", async () => {
   });
 });
 
-test("nesting and numbers of results end at the same limits", async () => {
+test("the limits on nesting depth and on the number of results are the same as in Redis", async () => {
   const calls = [
     "cjson.encode_max_depth(1000000), cjson.decode_max_depth(1000000)",
     ...[3990, 5000, 7990, 7997, 7998, 7999, 8000, 20000].flatMap((depth) => [
@@ -58,7 +58,7 @@ test("nesting and numbers of results end at the same limits", async () => {
   expect(await differences(calls)).toEqual([]);
 });
 
-test("what would fill all memory is an error", async () => {
+test("a call that would exhaust memory raises an error", async () => {
   const error = (before: string, call: string): Promise<string> =>
     subject.text("EVAL", `${before} return select(2, pcall(function() return ${call} end))`, 0);
   await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // otherwise a busy machine reaches the time limit first
