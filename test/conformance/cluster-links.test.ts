@@ -33,7 +33,7 @@ const overLimit = async (client: Client): Promise<number> =>
 
 test.each([
   ["redis-server", (flags: Flags) => startRedis(scope, flags)],
-  ["ours", (flags: Flags) => startSlotmesh(scope, flags)],
+  ["slotmesh", (flags: Flags) => startSlotmesh(scope, flags)],
 ])(
   "%s closes the link of a peer that does not read",
   async (_, start) => {
@@ -93,7 +93,7 @@ test("the send buffer limit is checked after each message that a transaction pub
 
 test.each([
   ["redis-server", (flags: Flags) => startRedis(scope, flags)],
-  ["ours", (flags: Flags) => startSlotmesh(scope, flags)],
+  ["slotmesh", (flags: Flags) => startSlotmesh(scope, flags)],
 ])(
   "%s reconnects links that DEBUG CLUSTERLINK KILL has closed",
   async (_, start) => {

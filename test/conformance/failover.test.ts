@@ -79,9 +79,9 @@ test("invalid FAILOVER requests are rejected with Redis's errors", async () => {
 });
 
 describe.each([
-  ["ours", ours, "ours", ours],
-  ["ours", ours, "redis-server", redis],
-  ["redis-server", redis, "ours", ours],
+  ["slotmesh", ours, "slotmesh", ours],
+  ["slotmesh", ours, "redis-server", redis],
+  ["redis-server", redis, "slotmesh", ours],
 ] as const)("%s master with a %s replica", (_, startMaster, __, startReplica) => {
   test("FAILOVER swaps the roles under load without losing an acknowledged write", async () => {
     const servers = await pair(startMaster, startReplica);

@@ -12,7 +12,7 @@ const SILENT: Readonly<Record<string, readonly (readonly (string | number)[])[]>
   nothing: [],
   "a request": [["PING"]],
   "a transaction": [["MULTI"]],
-  introduced: [["REPLCONF", "listening-port", 1]],
+  "sent REPLCONF": [["REPLCONF", "listening-port", 1]],
   "no longer subscribed": [
     ["SUBSCRIBE", "c"],
     ["UNSUBSCRIBE", "c"],
