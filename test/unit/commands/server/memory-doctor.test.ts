@@ -27,6 +27,6 @@ test("MEMORY DOCTOR reports unused engine memory and a high peak", () => {
   while (node.keys.release(10_000)) continue;
   for (let i = 0; i < 10; i++) peer.ask("SET", `k${i}`, "x".repeat(1_000_000));
   const findings = peer.ask("MEMORY", "DOCTOR");
-  expect(findings).toContain(" of the engine's memory hold nothing");
+  expect(findings).toContain(" of the engine's memory is unused");
   expect(findings).toMatch(/\* At its peak the server used 1\d\d\.\d MB, now 1\d\.\d MB/);
 });
