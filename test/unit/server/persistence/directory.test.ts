@@ -1,4 +1,4 @@
-// Where the file is kept, changed while the node runs, and when it is written by itself.
+// Tests changes to the RDB file's location at run time, and the timing of background saves.
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -26,7 +26,7 @@ test("CONFIG SET dir moves what is saved from now on", () => {
     );
     expect(peer.ask("CONFIG", "GET", "dir")).toEndWith(`${old}\r\n`);
   }
-  expect(set("dir", "new")).toBe(OK); // from where it is
+  expect(set("dir", "new")).toBe(OK); // Relative to the current dir.
   expect(peer.ask("CONFIG", "GET", "dir")).toEndWith(`${old}/new\r\n`);
   expect(set("dbfilename", "other.rdb")).toBe(OK);
   expect(peer.ask("SAVE")).toBe(OK);
@@ -60,7 +60,7 @@ test("a file without a name is never there, and cannot be written", () => {
 test("a clock that is set back keeps no save point waiting", () => {
   const node = bareNode(scope, { save: "60 1" });
   new Peer(node).submit("SET", "a", "1");
-  node.persistence.savedAtMs += 3_600_000; // it was an hour later then
+  node.persistence.savedAtMs += 3_600_000; // The clock was one hour ahead at the last save.
   node.persistence.savedAtClockMs -= 59_000;
   node.cron.run();
   expect(node.persistence.saves).toBe(0);

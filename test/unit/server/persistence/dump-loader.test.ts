@@ -1,4 +1,4 @@
-// Files at the edge of what can be loaded.
+// Tests edge cases of loading an RDB file.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { openDump } from "../../../../src/server/persistence/dump-loader.ts";

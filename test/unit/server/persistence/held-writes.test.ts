@@ -1,4 +1,5 @@
-// While a long value is being written out, whoever wants to change it waits, and nobody else does.
+// Tests that a command that modifies a large value is postponed until a running snapshot has written the
+// value. Other commands do not wait.
 import { copyFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
@@ -22,7 +23,7 @@ function start() {
   return { node, peer };
 }
 
-/** What a fresh node finds in the file. */
+/** Loads the RDB file into a new node and returns a client of that node. */
 function reloaded(path: string): Peer {
   const node = bareNode(scope);
   copyFileSync(path, `${node.directory}/dump.rdb`);
@@ -75,7 +76,7 @@ test("SORT reads a sorted set that is half written, and leaves it where it is", 
   while (pieces.every(({ length }) => length < 1000)) snapshot.step(() => false);
   expect(snapshot.isDone).toBe(false);
   expect(peer.ask("SORT_RO", "set", "ALPHA", "LIMIT", 0, 0)).toBe("*0\r\n");
-  // Were its memory free now, it would be written over.
+  // This allocation would overwrite the sorted set's memory if it had been freed.
   expect(peer.ask("SETRANGE", "other", 1_000_000, "x")).toBe(":1000001\r\n");
   peer.ask("DEL", "other");
   snapshot.complete();

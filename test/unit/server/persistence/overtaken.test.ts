@@ -1,4 +1,5 @@
-// Databases that are flushed or swapped while they are being written out: nobody waits until all of it is written.
+// Tests FLUSHALL, FLUSHDB and SWAPDB during a background save or a full sync. These commands must not block
+// until a large snapshot is complete.
 import { copyFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -23,7 +24,7 @@ function filled(count: number, directives = {}, isDurable = false): { node: Node
   return { node, peer };
 }
 
-/** How many keys of each database the file of a node holds. */
+/** Returns the number of keys in databases 0 and 1 of the node's RDB file. */
 function saved(node: Node): readonly number[] {
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
@@ -44,7 +45,7 @@ test("FLUSHALL of many keys closes replicas amid their copy, and gives up a save
 
 test("FLUSHALL of few keys lets a copy be completed first", () => {
   const { node, peer } = filled(500);
-  node.snapshots.flushBudgetUs = 10_000_000; // whatever else this machine does
+  node.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
   const replica = new Peer(node);
   replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");

@@ -1,4 +1,4 @@
-// DEBUG RELOAD with its options, and files it refuses.
+// Tests the options of DEBUG RELOAD, and invalid RDB files.
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../../support/cleanup.ts";

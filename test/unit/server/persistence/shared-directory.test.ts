@@ -41,7 +41,7 @@ describe.each([
   ["SAVE only", { save: "" }],
   ["an AOF", { save: "", appendonly: "yes" }],
 ])("with %s", (_, directives) => {
-  /** A directory in which two nodes ran at the same time. */
+  /** Returns a directory in which two nodes have run at the same time. */
   function usedByTwo(): string {
     const dir = tempDir(scope);
     const [a, b] = [start(dir, "a.conf", directives), start(dir, "b.conf", directives)];

@@ -1,11 +1,12 @@
-// Long work rests between two of its steps while clients ask for something, and not too often; no answer waits for a step.
+// Tests StepPacer, which schedules the steps of a long background task. It pauses between steps while clients
+// are active, limits how often it pauses, and sends pending replies before each step.
 import { expect, test } from "bun:test";
 import { untilSoon } from "../../../../src/io/clock.ts";
 import { type Outlet, writeBatch } from "../../../../src/io/write-batch.ts";
 import { Stats } from "../../../../src/server/node/stats.ts";
 import { StepPacer } from "../../../../src/server/persistence/step-pacer.ts";
 
-/** Whether the work rests before its next step, which is awaited. */
+/** Waits for the next step, and returns true if the pacer paused before it. */
 async function rests(pacer: StepPacer, meanwhile: () => void = () => {}): Promise<boolean> {
   const next = Promise.withResolvers<void>();
   let hasBegun = false;

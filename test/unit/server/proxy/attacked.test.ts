@@ -1,4 +1,5 @@
-// Clients and shards that send anything at all: the proxy goes on, and serves those who make sense.
+// Fuzzes the proxy with random input from clients and random replies from shards. The proxy must keep serving
+// a well-behaved client.
 import { expect, test } from "bun:test";
 import { Proxy } from "../../../../src/server/proxy/proxy.ts";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
@@ -24,7 +25,10 @@ const REPLIES = [
   "-MOVED 1 127.0.0.1:1\r\n",
 ];
 
-/** Answers as often as it is asked, now and then with noise, in pieces, or not at all. */
+/**
+ * Starts a fake shard that answers each request with a random reply, and occasionally sends random bytes or
+ * disconnects.
+ */
 function startMadShard(port: number, random: Random): void {
   const server = Bun.listen({
     hostname: "127.0.0.1",

@@ -1,4 +1,4 @@
-// What clients of a proxy notice when its configuration or its shards change: as little as can be.
+// Tests that configuration reloads and shard changes disturb the proxy's clients as little as possible.
 import type { Socket } from "bun";
 import { expect, test } from "bun:test";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
@@ -14,7 +14,7 @@ import { tempDir } from "../../../support/temp.ts";
 const scope = fileScope();
 const log = (): Log => new Log(`${tempDir(scope)}/log`, Date.now);
 
-/** A proxy before one shard, and what changes its pool. */
+/** Starts one shard and a proxy, and returns a function that applies pool settings to the proxy. */
 async function startPool(): Promise<(settings: string) => Promise<void>> {
   const [port = 0] = await freePorts(1);
   await startShard(scope, port, 7);

@@ -1,4 +1,4 @@
-// The connection by which a proxy hears what a shard publishes, when the shard's master changes.
+// Tests SubscriberLink, the proxy's Pub/Sub connection to a shard, when the shard's master changes.
 import { expect, test } from "bun:test";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
 import { SubscriberLink } from "../../../../src/server/proxy/shards/subscriber-link.ts";

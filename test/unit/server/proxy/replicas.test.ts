@@ -1,4 +1,4 @@
-// Reads that go to the replicas of a cluster: whatever is wrong with one of them, its master answers.
+// Tests `read_from: replica`: the proxy falls back to the master if the replica cannot serve a read.
 import { expect, test } from "bun:test";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
 import { Log } from "../../../../src/server/node/log.ts";
@@ -10,7 +10,7 @@ import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 
-/** @param answer to each request, which is given by its first word; undefined = the connection ends instead */
+/** Starts a fake node. `answer` maps a command name to its reply, or to undefined to close the connection. */
 function startNode(port: number, answer: (name: string) => string | undefined): void {
   const server = Bun.listen({
     hostname: "127.0.0.1",
@@ -54,7 +54,7 @@ test.each([
   const client = await Client.open(port);
   scope.defer(() => client.close());
   expect(await client.ask("GET", "key")).toBe(expected);
-  // What may have happened is not asked for again.
+  // A write that may have been executed is not retried.
   expect(await client.ask("SET", "key", 1)).toMatch(/^-ERR shard .* the connection was lost/);
   expect(writes).toEqual(["SET"]);
 });

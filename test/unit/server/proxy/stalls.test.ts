@@ -1,4 +1,5 @@
-// A proxy that stands still for a while: what it missed meanwhile lies in its sockets.
+// Tests a proxy whose event loop stalls: replies that arrived in the meantime are still in its sockets and
+// must not count as timeouts.
 import { expect, test } from "bun:test";
 import { blockMs } from "../../../../src/io/clock.ts";
 import { encodeRequest } from "../../../../src/resp/encode.ts";
@@ -41,7 +42,7 @@ test("shards that answered in time are not taken for silent, and keep their keys
   await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, 5000, "the request is on its way");
   server.child.kill("SIGCONT");
   blockMs(TIMEOUT_MS * 2);
-  Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // which is answered behind it
+  Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // The server replies to this after the proxy's PING.
   expect(await answer).toBe("+PONG\r\n");
   expect(shard!.ejectionCount).toBe(0);
 });

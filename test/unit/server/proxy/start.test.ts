@@ -1,4 +1,4 @@
-// When a proxy begins to serve: not before it knows where the keys are.
+// Tests that a proxy in front of a cluster serves requests only once it has the slot map.
 import { expect, test } from "bun:test";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
 import { Log } from "../../../../src/server/node/log.ts";
@@ -10,10 +10,13 @@ import { freePorts } from "../../../support/ports.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
-/** Longer than anything else the start waits for. */
+/** Delay of the CLUSTER SLOTS reply. Longer than any other wait during startup. */
 const SLOW_MS = 700;
 
-/** The one node of a cluster, which takes its time to say who has which slots. Whatever else it is asked, it says `value`. */
+/**
+ * Starts a fake single-node cluster that delays its CLUSTER SLOTS reply and answers all other requests with
+ * `value`.
+ */
 function startSlowNode(port: number): void {
   const slots = `*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:${port}\r\n`;
   const startedAtMs = performance.now();

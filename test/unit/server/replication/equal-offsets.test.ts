@@ -1,4 +1,5 @@
-// A node without its master's data may have the same offset, or the same replication id, as the master.
+// Tests cases in which a node lacks its master's data but could have the same replication offset or
+// replication ID.
 import { expect, test } from "bun:test";
 import { ClusterEffects } from "../../../../src/server/cluster/effects.ts";
 import { fileScope } from "../../../support/cleanup.ts";

@@ -1,4 +1,5 @@
-// An idle master looks at its replicas less often, and still does: they would take its silence for a broken link.
+// Tests that an idle master, which runs its cron less often, still pings its replicas. Otherwise they would
+// time out the link.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";

@@ -1,5 +1,6 @@
-// A node follows a master that lies, by seed: in its greeting, in its answers, in its copy, in its stream. Whatever it was
-// told, the node lives, follows an honest master next and then holds what that has and nothing else.
+// Fuzzes a replica with a seeded fake master that sends invalid data in the handshake, the PSYNC reply, the
+// RDB transfer or the replication stream. The replica must survive, sync from a correct master next, and then
+// contain exactly that master's data.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -16,11 +17,14 @@ import { expectServes } from "../../../support/serves.ts";
 const scope = fileScope();
 const ID = "7".repeat(40);
 const MARK = "m".repeat(40);
-/** Of eight masters each. */
+/** Each round runs eight fake masters concurrently. */
 const ROUNDS = 5;
 const latin = (text: string): Buffer => Buffer.from(text, "latin1");
 
-/** A file with a value of every kind, small and large, without a checksum: what is changed in it is seen. */
+/**
+ * An RDB file with small and large values of several types. It has no checksum, so that corruption reaches
+ * the parser.
+ */
 const FILE = ((): Buffer => {
   const node = bareNode(scope);
   const peer = new Peer(node);
@@ -46,11 +50,11 @@ const HONEST = latin(`REDIS0010\xfe\0\0\x03old\x01o\xff\0\0\0\0\0\0\0\0`);
 type Step = "greeting" | "psync";
 interface Lie {
   readonly step: Step;
-  /** What is sent in place of an answer, or behind one. */
+  /** The bytes that the fake master sends instead of the expected reply, or after it. */
   readonly pieces: readonly Uint8Array[];
 }
 
-/** What is no line, no number, no answer. */
+/** Returns bytes that are not a valid handshake or PSYNC reply. */
 function rubbish(random: Random): Uint8Array {
   return random.pick<() => Uint8Array>([
     () => random.bytes(random.between(1, 300)),
@@ -95,7 +99,7 @@ function answer(random: Random): Uint8Array {
   );
 }
 
-/** The copy's head, right or wrong. */
+/** Returns a valid or invalid header line for the RDB transfer. */
 function head(random: Random, size: number): string {
   return random.weighted<string>([
     [6, () => `$${size}\r\n`],
@@ -108,7 +112,7 @@ function head(random: Random, size: number): string {
   ]);
 }
 
-/** A few bytes of it are others, some are missing, or lengths are claimed that are absurd. */
+/** Corrupts RDB data by changing or removing bytes, inserting extreme values, or truncating it. */
 function damaged(random: Random, whole: Uint8Array): Uint8Array {
   let bytes = Buffer.from(whole);
   const absurd = [
@@ -257,14 +261,14 @@ function draw(random: Random): Lie {
   ]);
 }
 
-/** Sends all of it, cut anywhere, and leaves. */
+/** Sends the invalid data in chunks of a random size, then closes the connection. */
 function tell(socket: Socket, lie: Lie, random: Random): void {
   const all = Buffer.concat(lie.pieces);
   const size = random.pick([1, 7, 1000, all.length + 1]);
   let at = 0;
   const next = (): void => {
     if (socket.destroyed) return;
-    // Byte by byte as far as a beginning goes; the rest in larger pieces.
+    // Small chunks only for the first 500 bytes, and larger ones after that.
     const to = at + (at > 500 ? Math.max(size, 5000) : size);
     socket.write(all.subarray(at, to));
     at = to;
@@ -285,7 +289,7 @@ async function follow(random: Random): Promise<void> {
     scope,
     (socket) => {
       if (liar === undefined) return lies(socket);
-      if (socket === liar) return; // says nothing more
+      if (socket === liar) return; // The faulty connection sends nothing more.
       socket.write(Buffer.concat([latin(`+FULLRESYNC ${ID} 100\r\n$${HONEST.length}\r\n`), HONEST]));
       socket.write(encodeRequest(["SET", "new", "n"]));
     },
@@ -331,7 +335,7 @@ function keysOf(node: Node): string[] {
 test("a node outlives the lies of a master", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < ROUNDS; round++) {
-      // Each has a seed of its own: who comes when does not change what it is told.
+      // Each run has its own generator, so that scheduling does not change its data.
       const each = Array.from({ length: 8 }, () => new Random(random.below(2 ** 31)));
       await Promise.all(each.map((own) => follow(own)));
     }

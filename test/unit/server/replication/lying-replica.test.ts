@@ -1,6 +1,6 @@
-// Replicas that lie, by seed: in what they say of themselves, in what they ask for and acknowledge, in what they read.
-// Whatever they do, the master serves others between any two of their requests, keeps nothing for those that are gone,
-// and an honest replica has all of it next.
+// Fuzzes a master with seeded fake replicas that send invalid REPLCONF, PSYNC and other requests, or stop
+// reading. The master must keep serving other clients, free everything when the replicas disconnect, and then
+// give a correct replica a complete sync.
 import { afterEach, expect, setSystemTime, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -101,14 +101,14 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
   ]);
 }
 
-/** An honest replica's copy and stream. */
+/** Connects a correct replica and checks its full sync and its replication stream. */
 async function follow(node: Node): Promise<void> {
   const replica = new Peer(node);
   for (const name of ["eof", "psync2"]) replica.ask("REPLCONF", "capa", name);
   replica.submit("PSYNC", "?", -1);
   let sent = "";
   let mark: string | undefined;
-  // Turns, not time: as many as the whole of it may take.
+  // The limit is in event-loop iterations, not in time.
   for (let i = 0; i < 5000 && (mark === undefined || !sent.endsWith(mark)); i++) {
     await turn();
     sent += replica.takeOutput();
@@ -159,7 +159,7 @@ test("a master outlives the lies of replicas", async () => {
       setSystemTime();
       node.config.set([["repl-diskless-sync-delay", "0"]]);
       await follow(node);
-      // Nobody reads the log but the window kept for those who come back.
+      // No reader is left, so only repl-backlog-size bytes remain for partial resyncs.
       expect(node.backlog.end - node.backlog.start).toBeLessThanOrEqual(1 << 20);
       expectServes(scope, node);
       node.stop();

@@ -1,4 +1,5 @@
-// min-replicas-to-write refuses writes when a replica leaves, not at the next tick.
+// Tests that min-replicas-to-write rejects writes as soon as a replica disconnects, without waiting for the
+// next cron tick.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

@@ -1,5 +1,6 @@
-// What a node logs makes another node the same: requests cut anywhere, inline or not, held by pauses and WAIT, clients
-// that are killed, leave or do not read, keys that expire at any moment. By seed.
+// Seeded test that replaying a node's replication stream produces the same data on another node. The workload
+// includes fragmented and inline requests, CLIENT PAUSE, WAIT, clients that are killed, disconnect or stop
+// reading, and expiring keys.
 import { expect, test } from "bun:test";
 import { STATE_KEEP_EXPIRED } from "../../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH } from "../../../../src/engine/keys.ts";
@@ -13,7 +14,10 @@ const scope = fileScope();
 const STEPS = 250;
 const KEYS = 30;
 const DATABASES = 3;
-/** As a replica while it applies its master's stream: what has expired is as alive as any. */
+/**
+ * Value of STATE_KEEP_EXPIRED that treats expired keys as live, as a replica does while it applies its
+ * master's stream.
+ */
 const IGNORE = 2;
 
 function command(random: Random): string[] {
@@ -50,7 +54,7 @@ function batch(random: Random): Buffer {
   return Buffer.concat(requests);
 }
 
-/** Every key with its value and expiry; looking changes nothing. */
+/** Lists every key with its expiry time and value, without expiring or touching any key. */
 function contents(node: Node): string[] {
   const { memory, keys } = node;
   const keep = memory.getU32(STATE_KEEP_EXPIRED);
@@ -70,7 +74,7 @@ function contents(node: Node): string[] {
   return found;
 }
 
-/** A node that applies what another logs; call what is returned to bring it up to date. */
+/** Creates a simulated replica of `node`. `update` applies the pending replication stream to it. */
 function mirror(node: Node): { copy: Node; update: () => void } {
   const copy = bareNode(scope);
   const stream = new Peer(copy);

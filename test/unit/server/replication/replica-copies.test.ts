@@ -1,5 +1,6 @@
-// Copies for replicas: made once for all who ask in time, kept once until all have taken them, and never more work in
-// one turn than others can wait for, whoever asks and whoever does not read.
+// Tests how a master schedules full syncs. Replicas that ask in time share one snapshot, whose bytes are
+// buffered once until all have read them. The work per event-loop iteration is bounded, even if many replicas
+// connect or some stop reading.
 import { afterEach, expect, setSystemTime, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
@@ -16,10 +17,10 @@ const scope = fileScope();
 afterEach(() => setSystemTime());
 
 const VALUE_BYTES = 100_000;
-/** Bytes that do not shrink. */
+/** Incompressible bytes. */
 const value = new Random(1).bytes(VALUE_BYTES);
 
-/** How many bytes of values were written out, by node; and how many values that makes. */
+/** Bytes serialised by each node's snapshots. `serializedValueCount` converts them to a number of values. */
 const written = new WeakMap<Node, number>();
 const piecesOf = (node: Node): number => Math.floor((written.get(node) ?? 0) / VALUE_BYTES);
 
@@ -60,12 +61,15 @@ function replica(node: Node, { reads = true, capabilities = ["eof", "psync2"], r
   return peer;
 }
 
-/** Bytes of the answers to its capabilities. */
+/** Total size of the two +OK replies to REPLCONF capa. */
 const OKS = 10;
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** Turns until nothing happens any more; what all these were sent in the fullest of them. */
+/**
+ * Runs the event loop until the transfers stop making progress. Returns the most bytes sent to `peers` in one
+ * iteration.
+ */
 async function quiet(node: Node, peers: readonly Peer[]): Promise<number> {
   const sent = (): number => peers.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
   let [before, madeBefore, most, calm] = [sent(), piecesOf(node), 0, 0];
@@ -83,13 +87,16 @@ async function quiet(node: Node, peers: readonly Peer[]): Promise<number> {
   return most;
 }
 
-/** The moment goes on, and the node with it. */
+/** Advances the system clock and runs the master's replication tick. */
 function later(node: Node, ms: number): void {
   setSystemTime(Date.now() + ms);
   node.replication.master.tick(true);
 }
 
-/** What a replica was sent: the line that answers, how many keys the copy holds, and what follows it. */
+/**
+ * Parses what a replica received into the PSYNC reply line, the number of keys in the RDB data, and the
+ * stream after it.
+ */
 function read(node: Node, sent: string): { line: string; keys: number; rest: string } {
   const head = /^\n*(\+[^\r]*\r\n)?\n*\$(EOF:(.{40})|(\d+))\r\n/.exec(sent);
   if (head === null) throw new Error(`no copy: ${sent.slice(0, 100)}`);
@@ -114,9 +121,9 @@ test("twenty that ask and do not read cost a window, and no turn more than its s
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (2 << 20));
   for (const { queuedBytes } of peers) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
-  // As much was serialised as the window holds, once: a quarter of the values.
+  // The master has serialised one window, once: about a quarter of the values.
   expect(piecesOf(node)).toBeLessThan(300);
-  // What holds up others for a minute is closed.
+  // A replica that makes no progress for a minute is disconnected.
   later(node, 1);
   later(node, 62_000);
   expect(peers.every(({ isClosed }) => isClosed)).toBe(true);
@@ -129,7 +136,7 @@ test("who reads is not held up by those who do not, and all read the same", asyn
   const stuck = Array.from({ length: 5 }, () => replica(node, { reads: false }));
   const readers = Array.from({ length: 3 }, () => replica(node));
   await quiet(node, [...stuck, ...readers]);
-  later(node, 0); // looks at who takes nothing
+  later(node, 0); // This tick notices the stalled replicas.
   later(node, 2000);
   const most = await quiet(node, readers);
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
@@ -138,7 +145,7 @@ test("who reads is not held up by those who do not, and all read the same", asyn
   expect(read(node, sent[0] as string).keys).toBe(240);
   expect(read(node, sent[0] as string).line).toMatch(/^\+FULLRESYNC [0-9a-f]{40} \d+$/);
   expect(new Set(sent).size).toBe(1);
-  expect(node.replication.master.fullSyncBytes).toBeLessThan(26 << 20); // once, for those who lag
+  expect(node.replication.master.fullSyncBytes).toBeLessThan(26 << 20); // One shared buffer for all stalled replicas.
 }, 60_000);
 
 test("one that lags beyond the limit of replicas is closed, and the memory given back", async () => {
@@ -160,7 +167,7 @@ test("who comes when the beginning is gone has the next copy, with what was writ
   const first = replica(node, { reads: false });
   await quiet(node, [first]);
   first.reads = true;
-  const late = replica(node); // the window is full
+  const late = replica(node); // The buffer window is full.
   new Peer(node).ask("SET", "meanwhile", "1");
   await quiet(node, [first, late]);
   expect(late.sentBytes).toBe(OKS);
@@ -169,14 +176,14 @@ test("who comes when the beginning is gone has the next copy, with what was writ
   await quiet(node, [first, late]);
   expect(read(node, first.takeOutput()).keys).toBe(240);
   expect(read(node, late.takeOutput()).keys).toBe(241);
-  expect(piecesOf(node)).toBe(480); // and one that is small
+  expect(piecesOf(node)).toBe(480); // The small value is not counted.
 }, 60_000);
 
 test("who takes a copy steadily is not pushed beyond its limit for those who wait: they get one beside it", async () => {
   const node = filled(40, { "client-output-buffer-limit": "replica 20mb 0 0" });
   const steady = replica(node, { reads: false });
   await quiet(node, [steady]);
-  const late = replica(node); // the window is full
+  const late = replica(node); // The buffer window is full.
   for (let i = 0; i < 70; i++) {
     for (let n = 0; n < 4; n++) steady.drain();
     later(node, 100);
@@ -195,7 +202,7 @@ test("a copy does not begin within a transaction, which has changed what it has 
   first.reads = false;
   first.submit("PSYNC", "?", -1);
   await quiet(node, [first]);
-  const late = replica(node); // waits for the first one's end
+  const late = replica(node); // Waits for the first full sync to end.
   const writer = new Peer(node);
   for (const words of [["MULTI"], ["INCR", "a"], ["CLIENT", "KILL", "ID", id], ["INCR", "b"]])
     writer.ask(...words);
@@ -284,14 +291,14 @@ test("a copy waits for more replicas as long as it is told to", async () => {
   await turn();
   later(node, 3000);
   await turn();
-  // Signs of life, and nothing else.
+  // Only keepalive newlines so far.
   expect([first.takeOutput(), second.takeOutput()]).toEqual(["\n", "\n"]);
   expect(new Peer(node).ask("INFO", "replication")).toContain("state=wait_bgsave");
   later(node, 2500);
   await quiet(node, [first, second]);
   for (const peer of [first, second]) expect(read(node, peer.takeOutput()).line).toStartWith("+FULLRESYNC");
   expect(piecesOf(node)).toBe(10);
-  // So many that it need not wait.
+  // Three replicas reach the maximum, so there is no delay.
   const three = Array.from({ length: 3 }, () => replica(node));
   await quiet(node, three);
   for (const peer of three) expect(read(node, peer.takeOutput()).keys).toBe(10);
@@ -331,5 +338,5 @@ test("a copy nobody wants any more ends, and so does a wait for one", async () =
   expect(read(node, late.takeOutput()).keys).toBe(240);
   late.close();
   expect(node.replication.master.fullSyncBytes).toBe(0);
-  expect(node.gates.closed & 256).toBe(0); // writes pass no snapshot
+  expect(node.gates.closed & 256).toBe(0); // The snapshot gate no longer applies to writes.
 }, 60_000);

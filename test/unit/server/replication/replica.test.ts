@@ -1,4 +1,4 @@
-// A node that follows a master which does not behave: what it then holds, says of itself, and keeps.
+// Tests a replica whose master misbehaves: the replica's data, its election offset and its files.
 import { readFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import { STATE_MEMORY_LIMIT } from "../../../../assembly/abi.ts";
@@ -14,7 +14,7 @@ const ID = "5".repeat(40);
 const copy = (entries: string): Buffer =>
   Buffer.concat([Buffer.from(`REDIS0010\xfe\0${entries}\xff`, "latin1"), Buffer.alloc(8)]);
 const GOOD = copy("\0\x03old\x01o");
-/** A value of 2 MiB. */
+/** RDB data with one 2 MiB value. */
 const LARGE = copy(`\0\x03old\x80\0\x20\0\0${"o".repeat(2 << 20)}`);
 const headed = (rdb: Buffer): Buffer =>
   Buffer.concat([Buffer.from(`+FULLRESYNC ${ID} 100\r\n$${rdb.length}\r\n`), rdb]);
@@ -27,7 +27,7 @@ test.each([
 ])("nothing of a %s copy that broke off counts in an election", async (_size, whole) => {
   const turns: (() => void)[] = [];
   const master = await startFakeMaster(scope, (socket, turn) => {
-    if (turn === 0) socket.write(headed(whole).subarray(0, -10)); // stays open: the copy goes on for ever
+    if (turn === 0) socket.write(headed(whole).subarray(0, -10)); // The connection stays open, so the transfer never ends.
     turns.push(() => socket.destroy());
   });
   const node = bareNode(scope);
@@ -35,7 +35,7 @@ test.each([
     whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
   node.replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => stillToCome() === 10, 5000, "the copy has come but for its end");
-  // A small one is put in place in one go: until then nobody finds the node loading.
+  // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
   expect(node.replication.isLoading).toBe(whole === LARGE);
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
@@ -54,7 +54,7 @@ test("a copy of one master's data counts for nothing in an election for another"
   await eventually(() => isOnline(node), 5000, "the copy is in place");
   expect(node.replication.electionOffset).toBe(100);
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
-  expect(node.replication.electionOffset).toBe(100); // it is followed already
+  expect(node.replication.electionOffset).toBe(100); // Unchanged: the master is the same.
   node.cluster!.bus.perform([{ ...follow, port: second.port }]);
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
@@ -129,7 +129,7 @@ test("what memory has no room for breaks the link: data that differ must not be 
   expect(node.replication.electionOffset).toBe(0);
 });
 
-/** A copy that says something of itself before it holds a key. */
+/** Builds RDB data with one AUX field and one key. */
 const about = (name: string, value: string): Buffer => {
   const text = (part: string): string => String.fromCharCode(part.length) + part;
   const head = `REDIS0010\xfa${text(name)}${text(value)}\xfe\0\0\x03old\x01o\xff`;
@@ -185,7 +185,7 @@ test.each([
   const peer = new Peer(node);
   await eventually(() => peer.ask("GET", "new") === "$1\r\nn\r\n", 5000, "the second stream is followed");
   expect(master.psyncRequests.slice(1)).toEqual(["PSYNC ? -1"]);
-  expect(kept).toBe("$-1\r\n"); // nothing behind the fault was run
+  expect(kept).toBe("$-1\r\n"); // Nothing after the invalid command was executed.
 });
 
 test("a transaction in fifty thousand pieces counts once its end is here", async () => {

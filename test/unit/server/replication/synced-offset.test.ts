@@ -21,7 +21,7 @@ test("under writes without end a replica has on disk what it had applied when th
   expect(synced.value).toBe(1000);
   aof.syncedTo = 50;
   expect(synced.value).toBe(1100);
-  backlog.end = 1300; // a PING is in no file
+  backlog.end = 1300; // A PING advances the offset but is not written to the AOF.
   aof.syncedTo = 90;
   expect(synced.value).toBe(1300);
   applied(7, 95);

@@ -1,4 +1,5 @@
-// `databases` says how many there are, to every command that names one: what another cannot select must not be filled.
+// Tests that the `databases` directive limits every command that takes a database index, so that no key ends
+// up in a database that cannot be selected.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

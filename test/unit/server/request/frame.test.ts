@@ -1,4 +1,5 @@
-// Whoever waits for changes hears of them when the frame they were made in ends, and never of work done halfway.
+// Tests execution frames, which group the changes of one unit of work. Clients and replicas are notified when
+// the outermost frame ends, so they never see partial work.
 import { expect, spyOn, test } from "bun:test";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -7,7 +8,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-/** A node whose keys are cached by a client, and a reader of its log. */
+/** Creates a node with one key, a BCAST tracking client and a backlog reader. */
 function watched() {
   const node = bareNode(scope);
   new Peer(node).ask("SET", "key", "value");
@@ -18,7 +19,7 @@ function watched() {
   return { node, caching, logged: () => Buffer.from(node.backlog.peek(reader)).toString("latin1") };
 }
 
-/** What a node does by itself to a key. */
+/** Deletes the key as a background task would, outside any command. */
 function deleteKey({ keys, memory, changes, feed }: Node): void {
   memory.database = 0;
   const key = Buffer.from("key");

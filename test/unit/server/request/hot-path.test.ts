@@ -1,5 +1,5 @@
-// The path every request takes, where connections and memory end in its middle: what was run is logged as it was run,
-// and what cannot be answered is refused.
+// Tests the request loop when a connection closes or memory runs out in the middle of a pipeline. Executed
+// commands must be propagated intact, and a command whose reply does not fit must get an error.
 import { describe, expect, test } from "bun:test";
 import { STATE_MEMORY_LIMIT } from "../../../../assembly/abi.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -10,7 +10,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 const scope = fileScope();
 const PAGE = 65536;
 
-/** Gives what the node logs from now on. */
+/** Returns a function that reads what the node has propagated since the previous read. */
 function logOf(node: Node): () => string {
   node.backlog.window = 1 << 24;
   const reader = node.backlog.open("test");
@@ -25,7 +25,7 @@ function logOf(node: Node): () => string {
   };
 }
 
-/** Lets the node's memory grow by so many pages more, and then fills it. */
+/** Limits the engine's memory to `pages` more WebAssembly pages, then fills it until SET replies OOM. */
 function fill(node: Node, peer: Peer, pages: number): void {
   node.memory.setF64(STATE_MEMORY_LIMIT, node.memory.bytes.length + pages * PAGE);
   for (const size of [30_000, 1000, 1]) {
@@ -47,7 +47,7 @@ describe("a connection that ends amid its own requests", () => {
     peer.reads = false;
     const gets = Array.from({ length: 10 }, () => encodeRequest(["GET", "big"]));
     const batch = Buffer.concat([set, set, ...gets]);
-    peer.chunk(batch.subarray(0, 10)); // an incomplete request gives the client a block of its own
+    peer.chunk(batch.subarray(0, 10)); // An incomplete request gives the client its own query buffer.
     peer.chunk(batch.subarray(10));
     expect(peer.isClosed).toBe(true);
     expect(logged()).toBe(`${encodeRequest(["SELECT", 0])}${set}${set}`);

@@ -1,4 +1,5 @@
-// Transactions seen from inside: what they cost while they wait, and what the log and replicas make of them.
+// Tests transaction internals: the memory used by queued commands, and how transactions are propagated and
+// replicated.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -24,11 +25,11 @@ test("what waits for EXEC takes the bytes of its requests, and gives them back",
   expect(client?.queuedBytes).toBeWithin(batch.length * 100, batch.length * 100 * 1.05);
   expect(node.memory.usedBytes - before).toBeLessThan(batch.length * 100 * 1.1);
   expect(peer.ask("EXEC")).toStartWith("*100000\r\n:1\r\n:2\r\n");
-  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // what the replies took stays ready
+  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The reply arena keeps its capacity.
   peer.ask("MULTI");
   peer.chunk(batch);
   peer.close();
-  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // what the replies took stays ready
+  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The reply arena keeps its capacity.
 });
 
 test("requests that wait for EXEC count against client-query-buffer-limit", () => {

@@ -1,4 +1,5 @@
-// Many subscribers, and such as do not read: what a publication costs, and what it leaves behind.
+// Tests Pub/Sub delivery with many subscribers and with subscribers that stop reading: write batching, buffer
+// limits and cleanup.
 import { describe, expect, test } from "bun:test";
 import { nowMs } from "../../../../src/io/clock.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -23,7 +24,7 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
   expect(publisher.chunk(Buffer.concat(batch))).toBe(":10000\r\n".repeat(20));
   const text = Array.from({ length: 20 }, (_, n) => message("news", `message ${n}`)).join("");
   for (const [i, peer] of subscribers.entries()) {
-    expect(peer.sendCount).toBe(i % 2 === 1 ? 3 : 2); // HELLO, the confirmation, and all of the messages
+    expect(peer.sendCount).toBe(i % 2 === 1 ? 3 : 2); // HELLO (RESP3 only), the subscribe confirmation, and one write for all messages.
     expect(peer.takeOutput()).toBe(i % 2 === 1 ? text.replaceAll("*3", ">3") : text);
   }
 });
@@ -36,7 +37,7 @@ test("keys that die in one slice of the sweep are told in one write", async () =
   const before = listener.sendCount;
   await eventually(() => nowMs() > node.memory.nowMs + 2, 5000, "their time has come");
   const sweep = (): boolean => {
-    node.cron.run(); // on a busy machine one turn's time may be over before all have gone
+    node.cron.run(); // On a busy machine, one run may use up its time before all keys are expired.
     return node.keys.size(0) === 0;
   };
   await eventually(sweep, 5000, "all are gone");

@@ -1,4 +1,4 @@
-// What is pushed to whom, in which order, and in how many writes.
+// Tests the delivery of push messages: their order relative to replies, and the number of socket writes.
 import { describe, expect, test } from "bun:test";
 import type { ClientConnection } from "../../../../src/server/client/client.ts";
 import { Pushes } from "../../../../src/server/subscribe/pushes.ts";
@@ -8,7 +8,7 @@ import { seeded } from "../../../support/random.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
 
-/** Just what Pushes asks of a client, and what was sent to it. */
+/** A fake client with only the members that Pushes uses. Records what is sent to it. */
 class Recipient {
   isRunning = false;
   isFinishing = false;

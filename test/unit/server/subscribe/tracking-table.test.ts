@@ -1,4 +1,5 @@
-// What is remembered of clients' caches, against a plain model; and who is told by prefix.
+// Tests the data structures of client-side caching: the tracking table against a model, and BCAST prefix
+// matching.
 import { expect, test } from "bun:test";
 import { Broadcasts } from "../../../../src/server/subscribe/broadcasts.ts";
 import { TrackingTable } from "../../../../src/server/subscribe/tracking-table.ts";

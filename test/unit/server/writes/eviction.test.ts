@@ -16,10 +16,10 @@ const KEYS = 4000;
 interface Bench {
   readonly node: Node;
   readonly peer: Peer;
-  /** Sets keys in one chunk each thousand; returns how many were refused. */
+  /** Sets `count` keys with the given prefix, and returns how many writes were rejected. */
   fill(prefix: string, count: number, ...options: readonly string[]): number;
   held(prefix: string, count: number): number;
-  /** Gives as much memory as is in use. */
+  /** Sets maxmemory to the current memory usage. */
   close(): void;
 }
 
@@ -45,7 +45,7 @@ function start(policy: string, directives: Readonly<Record<string, string>> = {}
 test.each(["noeviction", "allkeys-lru"])(
   "with %s a limit below an empty node's memory refuses the first write after FLUSHALL",
   (policy) => {
-    // With no tenacity a request does not wait until the flushed keys are freed.
+    // With a tenacity of 0, a request does not wait until the flushed keys are freed.
     const firstWrite = (limitOf: (emptyBytes: number) => number): string => {
       const { node, peer, fill } = start(policy, { "maxmemory-eviction-tenacity": "0" });
       const limit = limitOf(node.memory.usedBytes);
@@ -69,7 +69,7 @@ test("without a policy writes that take memory are refused, and others are not",
   expect(bench.peer.ask("GET", "k1")).toContain(VALUE);
   expect(bench.peer.ask("DEL", "k1", "k2", "k3")).toBe(":3\r\n");
   expect(bench.peer.ask("SET", "k1", VALUE)).toBe("+OK\r\n");
-  // What a flush has dropped is no reason to refuse, though its memory is still to be given back.
+  // Flushed keys that have not been freed yet do not cause OOM errors.
   bench.fill("k", 100);
   expect(bench.peer.ask("FLUSHALL")).toBe("+OK\r\n");
   expect(bench.fill("n", 50)).toBe(0);
@@ -96,7 +96,7 @@ describe.each([
     const expiry = policy.startsWith("volatile") ? ["EX", "10000"] : [];
     bench.fill("hot", KEYS / 10, ...expiry);
     bench.fill("cold", KEYS, ...expiry);
-    // A later second than that of the keys' making.
+    // Advance the access clock past the keys' creation time.
     node.memory.nowMs += 5000;
     node.eviction.tick();
     for (let again = 0; again < 30; again++) {
@@ -111,7 +111,7 @@ describe.each([
   });
 });
 
-/** A key brought into linear memory. */
+/** Copies a key into the engine's memory and returns its pointer and length. */
 function at(node: Node, key: string): [number, number] {
   const bytes = bytesOf(key);
   node.memory.bytes.set(bytes, node.requests.ptr);
@@ -211,7 +211,7 @@ test("OBJECT tells uses under an LFU policy and idle time under others", () => {
   expect(bench.peer.ask("OBJECT", "FREQ", "none")).toBe("$-1\r\n");
   for (let i = 0; i < 300; i++) bench.peer.ask("GET", "k");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":255\r\n");
-  // Three minutes later it has fallen by three, and slower where it is told to.
+  // The counter decays by one per lfu-decay-time minutes.
   bench.node.memory.nowMs += 180_000;
   bench.node.eviction.tick();
   const fallen = (): number => bench.node.keys.frequency(bytesOf("k"))!;
@@ -234,7 +234,7 @@ test("the count of uses grows as their logarithm", () => {
       bench.peer.chunk(Buffer.concat(Array.from({ length: 100 }, () => encodeRequest(["GET", `k${i}`]))));
     return bench.node.keys.frequency(bytesOf(`k${i}`))!;
   });
-  // Redis's own table has 18 for 1000 uses at factor 10.
+  // The table in Redis's documentation gives 18 for 1000 accesses at factor 10.
   const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;
   expect(mean).toBeGreaterThan(16);
   expect(mean).toBeLessThan(22);

@@ -1,4 +1,5 @@
-// RESTOREs in a pipeline, some run by the engine and some left to their handler: how they are counted, and who is told.
+// Tests statistics and notifications of RESTORE. The engine executes some RESTORE commands directly and
+// leaves the others to the TypeScript handler.
 import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { fileScope } from "../../../support/cleanup.ts";

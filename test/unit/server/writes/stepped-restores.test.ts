@@ -1,4 +1,5 @@
-// RESTOREs of big values, which are read in steps: what others see meanwhile, and what is asked again at the end.
+// Tests RESTORE of large values, which is parsed incrementally: what other clients see in the meantime, and
+// which conditions are checked again at the end.
 import { describe, expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -8,13 +9,13 @@ import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 
-/** One turn of the event loop: one step. */
+/** Waits one event-loop iteration, in which one step runs. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const OUT = "+OK\r\n";
 const MEMBERS = 30_000;
 
-/** The payload of a hash that takes many steps. */
+/** Returns the DUMP payload of a hash that takes many steps to restore. */
 function payloadOf(node: Node, peer: Peer): Buffer {
   const fields = Array.from({ length: MEMBERS }, (_, i) => [`field ${i}`, `${i * 7919} value`]).flat();
   for (let at = 0; at < fields.length; at += 4000) peer.ask("HSET", "big", ...fields.slice(at, at + 4000));
@@ -39,14 +40,17 @@ function bench(directives: Readonly<Record<string, string>> = {}): Bench {
   return { node, sender, other, payload: payloadOf(node, other) };
 }
 
-/** Sends bytes as a socket delivers them. */
+/** Sends bytes in 64 KiB chunks, as a socket delivers them, and returns the replies so far. */
 function send(peer: Peer, bytes: Uint8Array): string {
   let answers = "";
   for (let at = 0; at < bytes.length; at += 65_536) answers += peer.chunk(bytes.subarray(at, at + 65_536));
   return answers;
 }
 
-/** Turns until it has been answered; the other client is served in each. @returns the answers, and how many turns */
+/**
+ * Runs the event loop until the sender has a reply, checking in each iteration that the other client is
+ * served. Returns the replies and the number of iterations.
+ */
 async function answered({ sender, other }: Bench, replies: string): Promise<[string, number]> {
   let answers = replies;
   for (let turns = 0; turns < 5000; turns++) {

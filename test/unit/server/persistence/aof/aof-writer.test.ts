@@ -1,5 +1,6 @@
-// When what is logged is written and synced, when replies go out, and what follows from a disk that fails. The test is the
-// disk and the clock.
+// Tests AofWriter with a fake disk and a virtual clock: when it writes and fsyncs under each appendfsync
+// policy, when replies are sent, and how it handles disk errors. A title prefix such as "always:" names the
+// policy.
 import { expect, test } from "bun:test";
 import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
@@ -23,16 +24,16 @@ const scope = fileScope();
 const turnOver = (): Promise<void> => new Promise(soon);
 const FULL = "No space left on device";
 
-/** A file on a disk that the test has in its hand. */
+/** An AOF file whose write errors and fsync completions the test controls. */
 class TestFile extends AppendFile {
   isFull = false;
   appends = 0;
   syncsNow = 0;
-  /** Syncs that everybody waited for, as far as they did not take too long. */
+  /** Number of blocking fsyncs with a time limit (`syncWithin` calls). */
   syncsWithin = 0;
-  /** No sync ends before the test says so. */
+  /** If true, an fsync with a time limit exceeds it and completes only when the test calls `synced`. */
   isStalling = false;
-  /** What happens while everybody waits for a sync. */
+  /** Called during a blocking fsync. */
   whileHeld = (): void => {};
   readonly syncs: ((problem?: DiskError) => void)[] = [];
 
@@ -73,7 +74,7 @@ class TestFile extends AppendFile {
     });
   }
 
-  /** The disk has done the sync that was asked for first. */
+  /** Completes the oldest pending background fsync, optionally with an error. */
   synced(problem?: DiskError): void {
     this.syncs.shift()!(problem);
   }
@@ -94,7 +95,7 @@ class World implements AofWriterHost {
   readonly mutations = new MutationLog();
   output: OutputBuffer = writeBatch;
   faults = 0;
-  /** Where the log was on disk up to, each time that was told. */
+  /** The writer's synced offset at each `synced` callback. */
   readonly syncedTo: number[] = [];
   syncsBegun = 0;
   basesNeeded = 0;
@@ -163,7 +164,7 @@ test("always: a turn's writes share one write and one sync, and no reply passes 
   world.answer(a, "a2");
   await turnOver();
   expect([world.file.appends, world.file.syncs.length]).toEqual([1, 1]);
-  world.ms += 5; // nobody waits for so slow a disk
+  world.ms += 5; // Slow enough that the next fsync also runs in the background.
   world.file.synced();
   expect([a.seen, b.seen]).toEqual(["a1", "b1"]);
   world.ms += 5;
@@ -205,7 +206,7 @@ test("always: who was answered last may share the next sync, which waits for the
   world.ms += 8;
   await eventually(() => world.file.syncs.length === 1, 5000, "b is waited for no longer");
   sync();
-  ask(a); // b is not expected any more
+  ask(a); // Client b is no longer expected.
   await turnOver();
   expect(world.file.syncs.length).toBe(1);
 });
@@ -226,11 +227,11 @@ test("always: the event loop waits for a quick disk, and after a slow sync it do
     return "in the background";
   };
   expect([await ask(), await ask(), await ask()]).toEqual(["in the background", "held", "held"]);
-  world.isSaving = true; // the disk has more to do than before
+  world.isSaving = true; // A background save adds disk load.
   expect(await ask()).toBe("in the background");
   world.isSaving = false;
   file.whileHeld = () => (world.ms += 10);
-  expect(await ask()).toBe("held"); // one among quick ones
+  expect(await ask()).toBe("held"); // One moderately slow fsync among fast ones.
   file.whileHeld = () => {};
   expect(await ask()).toBe("held");
   file.whileHeld = () => (world.ms += 50);
@@ -256,7 +257,7 @@ test("always: while a disk that was quick stalls the event loop goes on, and wha
   await ask();
   expect([file.syncsWithin, a.seen]).toEqual([1, "+"]);
   const told = Buffer.from("PONG");
-  if (!writeBatch.take(peer, told, 0, told.length)) peer.write(told, 0, told.length); // the cluster's bus has no part in it
+  if (!writeBatch.take(peer, told, 0, told.length)) peer.write(told, 0, told.length); // Cluster bus output does not wait for the fsync.
   world.answer(b, "read");
   await ask();
   expect([peer.seen, a.seen, b.seen, file.appends]).toEqual(["PONG", "+", "", 2]);
@@ -265,7 +266,7 @@ test("always: while a disk that was quick stalls the event loop goes on, and wha
   expect([a.seen, b.seen]).toEqual(["++", ""]);
   world.ms += 10;
   await turnOver();
-  expect([file.syncsWithin, file.syncs.length]).toEqual([1, 1]); // nobody waits for the next
+  expect([file.syncsWithin, file.syncs.length]).toEqual([1, 1]); // The next fsync runs in the background.
   file.synced();
   expect([a.seen, b.seen]).toEqual(["+++", "read"]);
 });
@@ -358,7 +359,7 @@ test("always: a disk that fails those who hold everybody for it ends the node as
     world.set("1");
     world.answer(client, "OK");
     await turnOver();
-    // The system tells of it once: the next sync would pass.
+    // The kernel reports an fsync error only once, so a retry would succeed.
     world.file.whileHeld = () => {
       world.file.whileHeld = () => {};
       throw new DiskError("file", "Input/output error");
@@ -473,10 +474,10 @@ test("another file takes over where one ends, and one that is full gives nothing
   expect([world.file.appends, next.appends]).toEqual([1, 0]);
   world.set("2");
   await turnOver();
-  expect([world.file.appends, next.appends]).toEqual([1, 0]); // the disk must not have it before what it follows
+  expect([world.file.appends, next.appends]).toEqual([1, 0]); // The new file is not written until the old one is synced.
   world.file.synced();
   expect([world.file.appends, next.appends]).toEqual([1, 1]);
-  expect(world.file.sizeBytes).toBe(next.sizeBytes); // both begin with SELECT
+  expect(world.file.sizeBytes).toBe(next.sizeBytes); // Both files begin with SELECT.
 });
 
 test("the log is on disk as far as a sync that began behind it has ended", async () => {
@@ -488,7 +489,7 @@ test("the log is on disk as far as a sync that began behind it has ended", async
   expect(writer.syncedTo).toBe(0);
   world.ms += 1000;
   writer.tick();
-  world.set("2"); // too late for the sync that has begun
+  world.set("2"); // Not covered by the fsync in progress.
   file.synced();
   expect([world.syncedTo, world.syncsBegun]).toEqual([[first], 1]);
   world.ms += 1000;
@@ -507,7 +508,7 @@ test("what a former file lacks on disk counts until that is synced, or in a new 
     const middle = stream.end;
     world.set("2");
     await turnOver();
-    world.ms += 2000; // longer nothing waits for the former file
+    world.ms += 2000; // After two seconds, writes stop waiting for the previous file's fsync.
     writer.tick();
     next.synced();
     expect(writer.syncedTo).toBe(0);
@@ -545,7 +546,7 @@ test("replies are held no longer once the policy is another", async () => {
   world.answer(client, "OK");
   world.writer.policy = "no";
   expect([client.seen, world.output]).toEqual(["OKOK", writeBatch]);
-  expect([world.stream.length, world.file.syncsNow]).toEqual([0, 1]); // before they were sent
+  expect([world.stream.length, world.file.syncsNow]).toEqual([0, 1]); // The data was written and synced before the replies were sent.
   world.file.synced();
   await turnOver();
   expect(client.seen).toBe("OKOK");

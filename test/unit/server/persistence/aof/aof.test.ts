@@ -1,5 +1,5 @@
-// The files of one node's append-only file through their life: rewrites asked for, due and failed, data that are replaced,
-// a node that ends before its first base is there, and files that hold anything.
+// Tests the life cycle of a node's multi-part AOF: manual, automatic and failed rewrites, replacement of the
+// dataset, shutdown before the first base file exists, and corrupt files.
 import {
   cpSync,
   mkdirSync,
@@ -24,7 +24,7 @@ import { run } from "../../../../support/process.ts";
 const scope = fileScope();
 const ON = { appendonly: "yes", save: "" };
 
-/** A node that goes on in the files of another, or begins its own. */
+/** Starts a node with AOF enabled, on a copy of the AOF files of `from` if given. */
 function startedNode(directives = {}, from?: Node): Node {
   const node = bareNode(scope, { ...ON, ...directives });
   if (from !== undefined) {

@@ -1,5 +1,5 @@
-// A crash at any moment while the append-only file is turned on, rewritten, turned off and on again: the next start has all
-// that was on disk by then, and no change without those before it.
+// Simulates a crash at every moment while the AOF is enabled, rewritten, disabled and enabled again. The next
+// start must load every write that was durable, and must never load a write without the writes before it.
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,15 +13,18 @@ import { seeded } from "../../../../support/random.ts";
 const scope = fileScope();
 const ON = { appendonly: "yes", appendfsync: "always", save: "" };
 
-/** Writes keys one after the other to a node whose directory is looked at after each change. */
+/**
+ * Runs a sequence of steps on a node, and captures the state that a crash would leave after each change to
+ * its directory.
+ */
 class Story {
   readonly node: Node;
   readonly #writer: Peer;
-  /** Each with the number of keys that must be there after it. */
+  /** Captured crashes, each with the number of keys that must survive it. */
   readonly crashes: (Crash & { readonly promised: number })[] = [];
-  /** Where the log ended behind each key. */
+  /** The AOF offset after each key's write. */
   readonly #ends: number[] = [];
-  /** Keys on disk for sure, but for those in an append-only file that is on. */
+  /** Number of keys made durable by SAVE, by disabling the AOF or by a shutdown. */
   #saved = 0;
 
   readonly #isStrict: boolean;
@@ -38,7 +41,7 @@ class Story {
     return Math.max(this.#saved, this.#ends.filter((end) => end <= syncedTo).length);
   }
 
-  /** What was written so far is on disk from here on, whatever comes. */
+  /** Records that all keys written so far must survive any later crash. */
   #allSaved(): void {
     this.#saved = this.#ends.length;
   }
@@ -56,7 +59,7 @@ class Story {
       this.node.aof.begin();
     },
     write: async (): Promise<void> => {
-      // Writes are postponed until then.
+      // Writes are postponed until the base file exists.
       if (this.node.aof.lacksBase) await this.steps.done();
       for (let i = 0; i < 3; i++) {
         this.#writer.submit("SET", `key:${this.#ends.length}`, "value");
@@ -94,10 +97,11 @@ class Story {
     },
   };
 
-  /** Does what the words say, and starts a node with what each crash would have left. */
+  /** Runs the space-separated steps, then starts a node from each captured crash and checks its keys. */
   async play(words: string): Promise<void> {
     const crashed = (crash: Crash): void => {
-      // With `everysec` power that fails may cost a second's writes, also those that a dump holds too.
+      // With `everysec`, a power failure may lose a second of writes, even writes that are also in an RDB
+      // file.
       const isSure = crash.cause === "kill" || this.#isStrict;
       this.crashes.push({ ...crash, promised: isSure ? this.#promised : 0 });
     };

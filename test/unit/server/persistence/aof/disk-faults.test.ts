@@ -1,4 +1,5 @@
-// The names of the AOF's files stay consistent with its manifest when syncs fail or the process is killed.
+// Tests that the files in the AOF directory stay consistent with the manifest when an fsync fails or the
+// process is killed.
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

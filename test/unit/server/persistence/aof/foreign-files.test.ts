@@ -1,4 +1,5 @@
-// Append-only files of other servers and versions: what loads, and what a refusal says and leaves behind.
+// Tests AOF files written by other servers and versions: which files load, what the errors report, and that
+// rejected files stay unchanged.
 import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +11,7 @@ import { encodeRequest } from "../../../../support/resp.ts";
 const scope = fileScope();
 const SCRIPT = "return redis.call('incr', KEYS[1])";
 const SHA = new Bun.CryptoHasher("sha1").update(SCRIPT).digest("hex");
-/** The head of an RDB of Valkey 9, one AUX field, and an end without a checksum. */
+/** A Valkey 9 RDB file: the header, one AUX field and the end marker, without a checksum. */
 const VALKEY_RDB = Buffer.from(`VALKEY080\xfa\x0avalkey-ver\x059.1.0\xff${"\0".repeat(8)}`, "latin1");
 
 const aofOf = (...requests: readonly (readonly string[])[]): Buffer =>

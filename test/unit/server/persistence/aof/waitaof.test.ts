@@ -1,4 +1,5 @@
-// WAITAOF on one node: what it refuses, when it waits, and what ends that. Replicas are clients that say what they have.
+// Tests WAITAOF on one node: argument errors, blocking and unblocking. Replicas are simulated by clients that
+// send REPLCONF ACK.
 import { expect, test } from "bun:test";
 import type { Node } from "../../../../../src/server/node/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
@@ -9,7 +10,7 @@ const scope = fileScope();
 const WITHOUT_FILE = "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.\r\n";
 const found = (local: number, replicas: number): string => `*2\r\n:${local}\r\n:${replicas}\r\n`;
 
-/** A node with an append-only file that only a rewrite syncs. */
+/** Creates a node with `appendfsync no`, so that only a rewrite syncs the AOF. */
 function nodeWithFile(): Node {
   const node = bareNode(scope, { appendonly: "yes", appendfsync: "no", save: "" });
   node.aof.begin();
