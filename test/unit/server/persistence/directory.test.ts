@@ -9,7 +9,7 @@ import { bareNode, loadDump, Peer } from "../../../support/node.ts";
 const scope = fileScope();
 const OK = "+OK\r\n";
 
-test("CONFIG SET dir moves what is saved from now on", () => {
+test("CONFIG SET dir changes the directory of later saves", () => {
   const node = bareNode(scope, { "enable-protected-configs": "yes" });
   const peer = new Peer(node);
   const old = node.persistence.directory;
@@ -36,18 +36,18 @@ test("CONFIG SET dir moves what is saved from now on", () => {
   expect(peer.ask("CONFIG", "GET", "dir")).toEndWith(`${old}\r\n`);
 });
 
-test("a directory that a node has left is another's to use", () => {
+test("another node can use a directory after the first node has changed its dir", () => {
   const directives = { "enable-protected-configs": "yes", save: "3600 1" };
   const node = bareNode(scope, directives, true);
   const old = node.directory;
   expect(new Peer(node).ask("SAVE")).toBe(OK);
   const next = bareNode(scope, { ...directives, dir: old }, true);
-  expect(() => loadDump(next)).toThrow("another node uses it");
+  expect(() => loadDump(next)).toThrow("the file is in use by another node");
   expect(new Peer(node).ask("CONFIG", "SET", "dir", tempDir(scope))).toBe(OK);
   loadDump(next);
 });
 
-test("a file without a name is never there, and cannot be written", () => {
+test("with an empty dbfilename, nothing is loaded and SAVE fails", () => {
   const node = bareNode(scope, { dbfilename: "", save: "3600 1" }, true);
   loadDump(node);
   const peer = new Peer(node);
@@ -57,7 +57,7 @@ test("a file without a name is never there, and cannot be written", () => {
   expect(readdirSync(node.directory)).toEqual(["node.log"]);
 });
 
-test("a clock that is set back keeps no save point waiting", () => {
+test("setting the system clock back does not delay a save point", () => {
   const node = bareNode(scope, { save: "60 1" });
   new Peer(node).submit("SET", "a", "1");
   node.persistence.savedAtMs += 3_600_000; // The clock was one hour ahead at the last save.
@@ -69,7 +69,7 @@ test("a clock that is set back keeps no save point waiting", () => {
   expect(node.persistence.saves).toBe(1);
 });
 
-test("rdb-key-save-delay has a save in the background take longer, for tests of what happens meanwhile", async () => {
+test("rdb-key-save-delay slows down a background save", async () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   peer.chunk("SET a 1\r\nSET b 1\r\nCONFIG SET rdb-key-save-delay 1000000000\r\nBGSAVE\r\n");

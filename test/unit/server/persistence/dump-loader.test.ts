@@ -31,7 +31,7 @@ const LIST = [1, ...text("key"), 1, ...text("element")];
 test.each([
   ["a string", STRING],
   ["a list", LIST],
-])("a key that has expired tells its database: %s", (_, key) => {
+])("an expired key is reported with its database number: %s", (_, key) => {
   const told: number[] = [];
   expect(load([254, 15, ...EXPIRED, ...key], (database) => told.push(database))).toEqual({
     keys: 0,
@@ -43,7 +43,7 @@ test.each([
 test.each([
   ["a string", STRING],
   ["a list", LIST],
-])("a database that is not there is refused, though its key has expired: %s", (_, key) => {
+])("an out-of-range database is rejected even if its key has expired: %s", (_, key) => {
   const told: number[] = [];
   expect(() => load([254, 16, ...EXPIRED, ...key], (database) => told.push(database))).toThrow(StartError);
   expect(told).toEqual([]);

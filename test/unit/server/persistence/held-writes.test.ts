@@ -38,11 +38,11 @@ const WRITES = [
     [["MULTI"], ["INCR", "small"], ["HDEL", "big", "field 7"], ["EXEC"]],
     "*2\r\n:2\r\n:1\r\n",
   ],
-  ["a command of several keys", [["DEL", "small", "big"]], ":2\r\n"],
+  ["a multi-key command", [["DEL", "small", "big"]], ":2\r\n"],
 ] as const;
 
 test.each(WRITES)(
-  "%s waits, others are served, and the file holds what was there",
+  "%s waits for the snapshot, other clients are served, and the file contains the old value",
   async (_, requests, answer) => {
     const { node, peer } = start();
     const other = new Peer(node);
@@ -53,7 +53,7 @@ test.each(WRITES)(
     expect(other.ask("SET", "another", "x")).toBe("+OK\r\n");
     expect(other.ask("INCR", "small")).toBe(":2\r\n");
     other.ask("DECR", "small");
-    await eventually(() => peer.peek().endsWith(answer), 5000, "it is answered");
+    await eventually(() => peer.peek().endsWith(answer), 5000, "the write gets its reply");
     await eventually(() => !node.persistence.isSaving, 5000, "the file is written");
     expect(node.persistence.lastSucceeded).toBe(true);
     const loaded = reloaded(node.persistence.path);
@@ -63,7 +63,7 @@ test.each(WRITES)(
   },
 );
 
-test("SORT reads a sorted set that is half written, and leaves it where it is", () => {
+test("SORT_RO does not free or move a sorted set that a snapshot has partly written", () => {
   const node = bareNode(scope, { "zset-max-listpack-value": "100000", rdbcompression: "no" });
   const peer = new Peer(node);
   const members = Array.from({ length: 20 }, (_, i) => [i, `${i} `.padEnd(50_000, "abcdefghij")]).flat();
@@ -86,7 +86,7 @@ test("SORT reads a sorted set that is half written, and leaves it where it is", 
   expect(next.rdb.digest()).toEqual(digest);
 });
 
-test("who waits for a key that is to go into a long value gets it when that is written", async () => {
+test("a BLMOVE into a large list is served after the snapshot has written the list", async () => {
   const { node, peer } = start();
   const long = Array.from({ length: 30_000 }, (_, i) => `element ${i}`);
   for (let from = 0; from < long.length; from += 5000)
@@ -96,11 +96,11 @@ test("who waits for a key that is to go into a long value gets it when that is w
   peer.ask("BGSAVE");
   expect(peer.ask("RPUSH", "{big}source", "it")).toBe(":1\r\n");
   expect(waiting.peek()).toBe("");
-  await eventually(() => waiting.peek() === "$2\r\nit\r\n", 5000, "it is served");
+  await eventually(() => waiting.peek() === "$2\r\nit\r\n", 5000, "the BLMOVE is served");
   expect(peer.ask("LINDEX", "{big}list", 0)).toBe("$2\r\nit\r\n");
 });
 
-test("the stream of a master cannot wait: what it changes is written at once", async () => {
+test("a write from the master is not postponed: the snapshot writes the value immediately", async () => {
   const { node, peer } = start();
   const stream = new Peer(node);
   for (const client of node.clients.all())

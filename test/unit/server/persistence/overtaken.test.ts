@@ -32,7 +32,7 @@ function saved(node: Node): readonly number[] {
   return [0, 1].map((database) => next.keys.size(database));
 }
 
-test("FLUSHALL of many keys closes replicas amid their copy, and gives up a save without calling it failed", () => {
+test("FLUSHALL of many keys disconnects replicas in a full sync, and aborts BGSAVE without marking it as failed", () => {
   const { node, peer } = filled(200_000);
   const replica = new Peer(node);
   expect(replica.chunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n")).toContain("+FULLRESYNC");
@@ -43,7 +43,7 @@ test("FLUSHALL of many keys closes replicas amid their copy, and gives up a save
   expect(peer.ask("SET", "a", "b")).toBe("+OK\r\n");
 });
 
-test("FLUSHALL of few keys lets a copy be completed first", () => {
+test("FLUSHALL of few keys completes the full sync's snapshot first", () => {
   const { node, peer } = filled(500);
   node.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
   const replica = new Peer(node);
@@ -52,7 +52,7 @@ test("FLUSHALL of few keys lets a copy be completed first", () => {
   expect(replica.isClosed).toBe(false);
 });
 
-test("a replica that must be told the size of its copy gets all of it, though FLUSHALL had it completed", async () => {
+test("a replica that needs the RDB size in advance gets the whole file after FLUSHALL completes the snapshot", async () => {
   const { node, peer } = filled(5000);
   for (let i = 0; i < 50; i++) peer.ask("SET", `long:${i}`, "x".repeat(60_000));
   peer.ask("CONFIG", "SET", "rdbcompression", "no");
@@ -72,14 +72,14 @@ test("a replica that must be told the size of its copy gets all of it, though FL
 test.each([
   ["3600 1", 0],
   ["", 500],
-])("FLUSHALL deletes on disk what redis-server's would, with save points '%s'", (save, left) => {
+])("FLUSHALL affects the RDB file as in redis-server, with save points '%s'", (save, left) => {
   const { node, peer } = filled(500, { save });
   expect(peer.ask("SAVE")).toBe("+OK\r\n");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   expect(saved(node)).toEqual([left, 0]);
 });
 
-test("SWAPDB disturbs neither a save nor a copy", async () => {
+test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
   const { node, peer } = filled(50_000);
   peer.ask("SELECT", 1);
   peer.ask("SET", "here", "1");
@@ -94,7 +94,7 @@ test("SWAPDB disturbs neither a save nor a copy", async () => {
   expect(saved(node)).toEqual([50_000, 1]);
 });
 
-test("FLUSHDB of many keys has the save made anew", async () => {
+test("FLUSHDB of many keys restarts BGSAVE", async () => {
   const { node, peer } = filled(200_000);
   peer.ask("SELECT", 1);
   peer.ask("SET", "here", "1");
@@ -108,7 +108,7 @@ test("FLUSHDB of many keys has the save made anew", async () => {
 });
 
 test.each(["FLUSHDB", "FLUSHALL"])(
-  "%s of many keys has the file of a master's copy made anew",
+  "%s of many keys restarts the save that follows a full sync",
   async (how) => {
     const { node, peer } = filled(200_000, { save: "" }, true);
     node.persistence.persistFullSync(false);
@@ -120,7 +120,7 @@ test.each(["FLUSHDB", "FLUSHALL"])(
   },
 );
 
-test("a database that is flushed and filled over and over does not keep a save from its end", async () => {
+test("BGSAVE eventually completes although a database is flushed and refilled repeatedly", async () => {
   const { node, peer } = filled(0);
   let tries = 0;
   do {

@@ -16,7 +16,7 @@ function withKey(): { peer: Peer; path: string; node: ReturnType<typeof bareNode
   return { peer, path: node.persistence.path, node };
 }
 
-test("the data of the file take the place of those in memory, or join them", () => {
+test("DEBUG RELOAD replaces the dataset, or merges the file into it with MERGE NOFLUSH", () => {
   const { peer } = withKey();
   expect(peer.ask("DEBUG", "RELOAD")).toBe(OK);
   expect(peer.ask("GET", "key")).toContain("value");
@@ -32,7 +32,7 @@ test("the data of the file take the place of those in memory, or join them", () 
   expect(peer.ask("DEBUG", "RELOAD", "AGAIN")).toStartWith("-ERR DEBUG RELOAD only supports");
 });
 
-test("a file that is damaged or gone costs no data", () => {
+test("DEBUG RELOAD keeps the dataset if the file is missing or corrupt", () => {
   const { peer, path } = withKey();
   expect(peer.ask("DEBUG", "RELOAD", "NOSAVE")).toBe(FAILED);
   expect(peer.ask("SAVE")).toBe(OK);
@@ -41,10 +41,10 @@ test("a file that is damaged or gone costs no data", () => {
   expect(peer.ask("GET", "key")).toContain("value");
 });
 
-test("a file that holds a key twice stops the start", () => {
+test("an RDB file with a duplicate key fails the startup", () => {
   const { node, path } = withKey();
   node.keys.flushAll();
   const key = [0, ...text("key"), ...text("value")];
   writeFileSync(path, Uint8Array.from([...Buffer.from("REDIS0003"), ...key, ...key, 255]));
-  expect(() => loadDump(node)).toThrow(/cannot load .*: it holds a key twice/);
+  expect(() => loadDump(node)).toThrow(/cannot load .*: the file contains a duplicated key/);
 });

@@ -21,7 +21,7 @@ async function rests(pacer: StepPacer, meanwhile: () => void = () => {}): Promis
   return hasRested;
 }
 
-test("it rests when clients have sent something", async () => {
+test("the pacer pauses when clients have sent data", async () => {
   const stats = new Stats(0);
   const pacer = new StepPacer(stats, 0);
   const ask = (): void => void stats.totals.inputBytes++;
@@ -29,7 +29,7 @@ test("it rests when clients have sent something", async () => {
   expect(found).toEqual([false, true, false, true]);
 });
 
-test("however much clients ask, it goes on for a while between two rests", async () => {
+test("the pacer runs for a minimum time between pauses, even if clients are always active", async () => {
   const stats = new Stats(0);
   const pacer = new StepPacer(stats, Infinity);
   const ask = (): void => void stats.totals.inputBytes++;
@@ -40,7 +40,7 @@ test("however much clients ask, it goes on for a while between two rests", async
   ]);
 });
 
-test("what clients were answered since the last step goes out before the next", async () => {
+test("pending replies are sent before the next step", async () => {
   const written: string[] = [];
   const client: Outlet = {
     write: (bytes, from, to) => void written.push(Buffer.from(bytes.subarray(from, to)).toString()),

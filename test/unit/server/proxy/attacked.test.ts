@@ -89,7 +89,7 @@ function stream(random: Random): Buffer {
   return random.chance(0.2) ? bytes.subarray(0, random.below(bytes.length)) : bytes;
 }
 
-test("noise from both sides", async () => {
+test("the proxy survives random input from clients and shards", async () => {
   await seeded(async (random) => {
     const [port = 0, ...shards] = await freePorts(4);
     for (const shard of shards) startMadShard(shard, random);

@@ -30,7 +30,7 @@ async function connect(port: number): Promise<Client> {
   return client;
 }
 
-test("clients stay when the pool listens elsewhere, and so does its port of statistics", async () => {
+test("changing the listen address keeps existing clients and the statistics port", async () => {
   const [port = 0, next = 0, statsPort = 0] = await freePorts(3);
   const change = await startPool();
   await change(`  listen: 127.0.0.1:${port}\n  stats_port: ${statsPort}\n`);
@@ -44,7 +44,7 @@ test("clients stay when the pool listens elsewhere, and so does its port of stat
   expect(numbers).toMatchObject({ curr_connections: 2 });
 });
 
-test("a client that never said the password is served once none is asked for", async () => {
+test("an unauthenticated client is served once the password is removed", async () => {
   const [port = 0] = await freePorts(1);
   const change = await startPool();
   await change(`  listen: 127.0.0.1:${port}\n  redis_auth: secret\n`);
@@ -54,7 +54,7 @@ test("a client that never said the password is served once none is asked for", a
   expect(await client.ask("GET", "key")).toBe("7");
 });
 
-test("masters are where they were when the file changes and no sentinel answers", async () => {
+test("known master addresses survive a reload while no sentinel is reachable", async () => {
   const [port = 0, sentinel = 0, master = 0] = await freePorts(3);
   await startShard(scope, master, 7);
   const place = `*2\r\n$9\r\n127.0.0.1\r\n$${String(master).length}\r\n${master}\r\n`;
@@ -84,7 +84,7 @@ test("masters are where they were when the file changes and no sentinel answers"
   expect(await client.ask("GET", "key")).toBe("7");
 });
 
-test("an ejected shard has its keys again as soon as sentinels have replaced its master", () => {
+test("an ejected shard gets its keys back as soon as Sentinel has replaced its master", () => {
   const [settings] = readSettings(
     `a:
   listen: 127.0.0.1:1

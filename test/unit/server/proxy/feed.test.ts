@@ -9,7 +9,7 @@ import { freePorts } from "../../../support/ports.ts";
 
 const scope = fileScope();
 
-test("a master that was replaced while it was being connected to is not listened to", async () => {
+test("the link does not subscribe to a master that was replaced while the link was connecting", async () => {
   const ports = await freePorts(2);
   const heard = ports.map(() => "");
   for (const [i, port] of ports.entries()) {
@@ -28,6 +28,6 @@ test("a master that was replaced while it was being connected to is not listened
   scope.defer(() => feed.close());
   feed.subscribe("channel", "news");
   shard.switchMaster(second!);
-  await eventually(() => heard[1]!.includes("news"), 5000, "the new master is asked for the channel");
+  await eventually(() => heard[1]!.includes("news"), 5000, "the new master receives the subscription");
   expect(heard[0]).toBe("");
 });

@@ -30,11 +30,11 @@ function startNode(port: number, answer: (name: string) => string | undefined): 
 
 test.each([
   ["answers", "+replica\r\n", "replica"],
-  ["is gone", undefined, "master"],
-  ["loads its data", "-LOADING Redis is loading the dataset in memory\r\n", "master"],
+  ["is down", undefined, "master"],
+  ["is loading its data", "-LOADING Redis is loading the dataset in memory\r\n", "master"],
   ["has lost its master", "-MASTERDOWN Link with MASTER is down\r\n", "master"],
-  ["breaks off", "", "master"],
-])("a replica that %s", async (_, said, expected) => {
+  ["closes the connection", "", "master"],
+])("a read succeeds with a replica that %s", async (_, said, expected) => {
   const [port = 0, master = 0, replica = 0] = await freePorts(3);
   const place = (node: number): string => `*2\r\n$9\r\n127.0.0.1\r\n:${node}\r\n`;
   const slots = `*1\r\n*4\r\n:0\r\n:16383\r\n${place(master)}${place(replica)}`;

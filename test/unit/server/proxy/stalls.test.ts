@@ -14,7 +14,7 @@ import { tempDir } from "../../../support/temp.ts";
 const scope = fileScope();
 const TIMEOUT_MS = 200;
 
-test("shards that answered in time are not taken for silent, and keep their keys", async () => {
+test("a shard that replied during a stall of the proxy does not time out and is not ejected", async () => {
   const server = await startRedis(scope);
   const [settings] = readSettings(
     `a:
@@ -39,7 +39,7 @@ test("shards that answered in time are not taken for silent, and keep their keys
   expect(await ask()).toBe("+PONG\r\n");
   server.child.kill("SIGSTOP");
   const answer = ask();
-  await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, 5000, "the request is on its way");
+  await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, 5000, "the request is sent");
   server.child.kill("SIGCONT");
   blockMs(TIMEOUT_MS * 2);
   Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // The server replies to this after the proxy's PING.

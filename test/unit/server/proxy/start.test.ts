@@ -39,7 +39,7 @@ function startSlowNode(port: number): void {
   scope.defer(() => server.stop(true));
 }
 
-test("the first client of a slow cluster is answered, and so is one while another cluster takes its place", async () => {
+test("requests succeed despite a slow CLUSTER SLOTS reply, at startup and when a reload switches clusters", async () => {
   const [port = 0, ...nodes] = await freePorts(3);
   const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));
   scope.defer(() => proxy.stop());

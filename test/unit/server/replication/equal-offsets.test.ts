@@ -18,7 +18,7 @@ test("a master that never had a replica does not pause for a manual failover at 
   expect(offsets).toEqual(["*1\r\n$4\r\nPING\r\n".length]);
 });
 
-test("a replica that lost its data in an interrupted full sync refuses PSYNC FAILOVER", async () => {
+test("a replica that lost its data in an interrupted full sync rejects PSYNC FAILOVER", async () => {
   const replId = "a".repeat(40);
   const master = await startFakeMaster(scope, (socket, turn) => {
     if (turn === 0) socket.write(`+FULLRESYNC ${replId} 100\r\n$14\r\nREDIS0010\x01\x02\x03\x04\x05`);

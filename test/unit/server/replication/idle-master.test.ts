@@ -9,7 +9,7 @@ const scope = fileScope();
 const LIMIT_MS = 20_000;
 
 test(
-  "an idle master goes on sending PINGs to its replica",
+  "an idle master keeps sending PINGs to its replica",
   async () => {
     const node = bareNode(scope, { "repl-ping-replica-period": "1" });
     const { cron, replication, backlog } = node;

@@ -303,13 +303,13 @@ async function follow(random: Random): Promise<void> {
   );
   const node = bareNode(scope);
   node.onShutdown = () => {
-    throw new Error("the master ended the node");
+    throw new Error("the master shut down the replica");
   };
   const peer = new Peer(node);
   if (random.chance(0.5)) peer.ask("SET", "mine", "before");
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
-  const what = `the honest master is followed after ${lie.step}: ${JSON.stringify(Buffer.concat(lie.pieces).subarray(0, 300).toString("latin1"))}`;
+  const what = `the replica syncs from the correct master after invalid data in ${lie.step}: ${JSON.stringify(Buffer.concat(lie.pieces).subarray(0, 300).toString("latin1"))}`;
   await eventually(() => liar !== undefined && peer.ask("GET", "new") === "$1\r\nn\r\n", 15_000, what);
   expect(keysOf(node)).toEqual(["new", "old"]);
   expect(new Set([...node.clients.all()].map(({ kind }) => kind))).toEqual(new Set(["normal", "master"]));
@@ -332,7 +332,7 @@ function keysOf(node: Node): string[] {
   return found.toSorted();
 }
 
-test("a node outlives the lies of a master", async () => {
+test("a replica survives invalid data from its master", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < ROUNDS; round++) {
       // Each run has its own generator, so that scheduling does not change its data.

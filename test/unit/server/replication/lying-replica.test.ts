@@ -132,7 +132,7 @@ async function follow(node: Node): Promise<void> {
   writer.close();
 }
 
-test("a master outlives the lies of replicas", async () => {
+test("a master survives invalid requests from replicas", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < 5; round++) {
       const delays = { "repl-diskless-sync-delay": "1", "repl-diskless-sync-max-replicas": "4" };

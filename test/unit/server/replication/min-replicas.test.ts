@@ -6,7 +6,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-test("no write is taken once the last replica has left", () => {
+test("writes are rejected as soon as the last replica disconnects", () => {
   const node = bareNode(scope);
   const [client, replica] = [new Peer(node), new Peer(node)];
   const { history } = node.replication;

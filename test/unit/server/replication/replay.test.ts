@@ -87,47 +87,50 @@ function mirror(node: Node): { copy: Node; update: () => void } {
   Object.defineProperty(copy, "keepsExpired", { get: () => true });
   node.backlog.window = 1 << 24;
   const reader = node.backlog.open("mirror");
-  if (reader === undefined) throw new Error("the log cannot be read");
+  if (reader === undefined) throw new Error("cannot open a backlog reader");
   const update = (): void => {
     node.changes.flush();
     for (let run = node.backlog.peek(reader); run.length > 0; run = node.backlog.peek(reader)) {
       stream.chunk(Buffer.from(run));
       node.backlog.advance(reader, run.length);
     }
-    if (stream.isClosed) throw new Error("the log is no RESP");
+    if (stream.isClosed) throw new Error("the replication stream is not valid RESP");
   };
   return { copy, update };
 }
 
 const first = pickSeed();
 
-test.each([first, first + 1, first + 2])("seed %d", async (seed) => {
-  const random = new Random(seed);
-  const node = bareNode(scope, { "client-output-buffer-limit": "normal 300kb 0 0" });
-  const { copy, update } = mirror(node);
-  const peers = Array.from({ length: 4 }, () => new Peer(node));
-  for (let step = 0; step < STEPS; step++) {
-    const at = random.below(peers.length);
-    const peer = peers[at]!;
-    const bytes = batch(random);
-    if (random.chance(0.02)) peer.reads = false;
-    const cut = random.chance(0.4) ? random.below(bytes.length) : 0;
-    peer.chunk(bytes.subarray(0, cut));
-    if (random.chance(0.02)) peer.close();
-    else if (random.chance(0.2)) random.pick(peers.filter((other) => other !== peer)).chunk(batch(random));
-    peer.chunk(bytes.subarray(cut));
-    if (random.chance(0.3)) await new Promise((resolve) => setImmediate(resolve));
-    if (random.chance(0.05)) node.cron.run();
-    if (random.chance(0.2)) {
-      update();
-      expect(contents(copy)).toEqual(contents(node));
+test.each([first, first + 1, first + 2])(
+  "replaying the replication stream reproduces the data (seed %d)",
+  async (seed) => {
+    const random = new Random(seed);
+    const node = bareNode(scope, { "client-output-buffer-limit": "normal 300kb 0 0" });
+    const { copy, update } = mirror(node);
+    const peers = Array.from({ length: 4 }, () => new Peer(node));
+    for (let step = 0; step < STEPS; step++) {
+      const at = random.below(peers.length);
+      const peer = peers[at]!;
+      const bytes = batch(random);
+      if (random.chance(0.02)) peer.reads = false;
+      const cut = random.chance(0.4) ? random.below(bytes.length) : 0;
+      peer.chunk(bytes.subarray(0, cut));
+      if (random.chance(0.02)) peer.close();
+      else if (random.chance(0.2)) random.pick(peers.filter((other) => other !== peer)).chunk(batch(random));
+      peer.chunk(bytes.subarray(cut));
+      if (random.chance(0.3)) await new Promise((resolve) => setImmediate(resolve));
+      if (random.chance(0.05)) node.cron.run();
+      if (random.chance(0.2)) {
+        update();
+        expect(contents(copy)).toEqual(contents(node));
+      }
+      for (const [i, { isClosed, isFinished }] of peers.entries()) {
+        if (!isClosed && !isFinished) continue;
+        peers[i]!.close();
+        peers[i] = new Peer(node);
+      }
     }
-    for (const [i, { isClosed, isFinished }] of peers.entries()) {
-      if (!isClosed && !isFinished) continue;
-      peers[i]!.close();
-      peers[i] = new Peer(node);
-    }
-  }
-  update();
-  expect(contents(copy)).toEqual(contents(node));
-});
+    update();
+    expect(contents(copy)).toEqual(contents(node));
+  },
+);

@@ -99,7 +99,7 @@ function later(node: Node, ms: number): void {
  */
 function read(node: Node, sent: string): { line: string; keys: number; rest: string } {
   const head = /^\n*(\+[^\r]*\r\n)?\n*\$(EOF:(.{40})|(\d+))\r\n/.exec(sent);
-  if (head === null) throw new Error(`no copy: ${sent.slice(0, 100)}`);
+  if (head === null) throw new Error(`no RDB transfer: ${sent.slice(0, 100)}`);
   const [start, line = "", , mark, size] = head;
   const end = mark === undefined ? start.length + Number(size) : sent.indexOf(mark, start.length);
   let keys = 0;
@@ -113,7 +113,7 @@ function read(node: Node, sent: string): { line: string; keys: number; rest: str
   return { line: line.trim(), keys, rest: sent.slice(end + (mark?.length ?? 0)) };
 }
 
-test("twenty that ask and do not read cost a window, and no turn more than its share", async () => {
+test("twenty replicas that do not read cost one buffer window, and output per iteration stays bounded", async () => {
   const node = filled(60);
   const asked: Asked[] = [{ request: ["SYNC"] }, {}, { capabilities: ["eof"] }];
   const peers = Array.from({ length: 20 }, (_, i) => replica(node, { ...asked[i % 3], reads: false }));
@@ -131,7 +131,7 @@ test("twenty that ask and do not read cost a window, and no turn more than its s
   expect(node.snapshots.source.databases()).toEqual([0]);
 }, 60_000);
 
-test("who reads is not held up by those who do not, and all read the same", async () => {
+test("stalled replicas do not hold up the other replicas, which all receive the same bytes", async () => {
   const node = filled(24);
   const stuck = Array.from({ length: 5 }, () => replica(node, { reads: false }));
   const readers = Array.from({ length: 3 }, () => replica(node));
@@ -148,7 +148,7 @@ test("who reads is not held up by those who do not, and all read the same", asyn
   expect(node.replication.master.fullSyncBytes).toBeLessThan(26 << 20); // One shared buffer for all stalled replicas.
 }, 60_000);
 
-test("one that lags beyond the limit of replicas is closed, and the memory given back", async () => {
+test("a replica that lags beyond its output buffer limit is disconnected, and its memory is freed", async () => {
   const node = filled(24, { "client-output-buffer-limit": "replica 20mb 0 0" });
   const stuck = replica(node, { reads: false });
   const reader = replica(node);
@@ -162,7 +162,7 @@ test("one that lags beyond the limit of replicas is closed, and the memory given
   expect(node.replication.master.fullSyncBytes).toBe(0);
 }, 60_000);
 
-test("who comes when the beginning is gone has the next copy, with what was written since", async () => {
+test("a replica that is too late to join a full sync gets the next one, which includes later writes", async () => {
   const node = filled(24);
   const first = replica(node, { reads: false });
   await quiet(node, [first]);
@@ -179,7 +179,7 @@ test("who comes when the beginning is gone has the next copy, with what was writ
   expect(piecesOf(node)).toBe(480); // The small value is not counted.
 }, 60_000);
 
-test("who takes a copy steadily is not pushed beyond its limit for those who wait: they get one beside it", async () => {
+test("a waiting replica gets a parallel full sync, so that a slow but steady replica stays within its buffer limit", async () => {
   const node = filled(40, { "client-output-buffer-limit": "replica 20mb 0 0" });
   const steady = replica(node, { reads: false });
   await quiet(node, [steady]);
@@ -194,7 +194,7 @@ test("who takes a copy steadily is not pushed beyond its limit for those who wai
   expect(read(node, late.takeOutput()).keys).toBe(400);
 }, 60_000);
 
-test("a copy does not begin within a transaction, which has changed what it has not logged", async () => {
+test("a full sync does not start inside a transaction, whose writes are not yet propagated", async () => {
   const node = filled(24);
   const first = new Peer(node);
   const id = Number(first.ask("CLIENT", "ID").slice(1));
@@ -214,7 +214,7 @@ test("a copy does not begin within a transaction, which has changed what it has 
   expect(keys).toBe(242);
 }, 60_000);
 
-test("replicas of small data share a copy as long as anybody has not taken it", async () => {
+test("with a small dataset, new replicas join a full sync as long as one replica has not finished reading it", async () => {
   const node = filled(2);
   const stuck = replica(node, { reads: false });
   await quiet(node, [stuck]);
@@ -235,7 +235,7 @@ test("replicas of small data share a copy as long as anybody has not taken it", 
   expect(node.replication.master.fullSyncBytes).toBeLessThan(4 << 20);
 });
 
-test("those that must know the size share a file", async () => {
+test("replicas that need the RDB size in advance share one file", async () => {
   const node = filled(20);
   const all = Array.from({ length: 12 }, (_, i) =>
     replica(node, { reads: i % 2 === 0, capabilities: [], request: i < 6 ? ["SYNC"] : ["PSYNC", "?", -1] }),
@@ -251,7 +251,7 @@ test("those that must know the size share a file", async () => {
   expect(node.replication.master.replicas.filter(({ phase }) => phase === "online").length).toBe(6);
 });
 
-test("a copy whose file the disk refuses to one replica is not kept for it", async () => {
+test("a replica whose RDB file cannot be written is disconnected and retains no buffer", async () => {
   const node = filled(40);
   const reader = replica(node);
   rmSync(node.directory, { recursive: true });
@@ -267,7 +267,7 @@ test("a copy whose file the disk refuses to one replica is not kept for it", asy
   expect(most).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
 }, 60_000);
 
-test("a write meanwhile leaves the copy as of its cut, and follows it", async () => {
+test("writes during a full sync are not in the snapshot and follow it in the stream", async () => {
   const node = filled(30);
   const writer = new Peer(node);
   const one = replica(node, { reads: false });
@@ -285,7 +285,7 @@ test("a write meanwhile leaves the copy as of its cut, and follows it", async ()
   expect(one.takeOutput().match(/\$3\r\nSET\r\n/g)?.length).toBe(301);
 }, 60_000);
 
-test("a copy waits for more replicas as long as it is told to", async () => {
+test("a full sync waits for repl-diskless-sync-delay, or until repl-diskless-sync-max-replicas are waiting", async () => {
   const node = filled(1, { "repl-diskless-sync-delay": "5", "repl-diskless-sync-max-replicas": "3" });
   const [first, second] = [replica(node), replica(node)];
   await turn();
@@ -305,7 +305,7 @@ test("a copy waits for more replicas as long as it is told to", async () => {
   expect(piecesOf(node)).toBe(20);
 });
 
-test("many that come back to an old offset share the backlog", async () => {
+test("many replicas in a partial resync from an old offset share the backlog", async () => {
   const node = counting({ "repl-backlog-size": "64mb" });
   const first = replica(node);
   await quiet(node, [first]);
@@ -326,7 +326,7 @@ test("many that come back to an old offset share the backlog", async () => {
   expect(sets).toEqual([200, 200]);
 }, 60_000);
 
-test("a copy nobody wants any more ends, and so does a wait for one", async () => {
+test("a full sync stops when all its replicas disconnect, and a waiting replica gets the next one", async () => {
   const node = filled(24);
   const [taking, waiting] = [replica(node, { reads: false }), replica(node, { reads: false })];
   await quiet(node, [taking]);

@@ -24,7 +24,7 @@ const isOnline = (node: Node): boolean => node.replication.replica.machine.isOnl
 test.each([
   ["small", GOOD],
   ["large", LARGE],
-])("nothing of a %s copy that broke off counts in an election", async (_size, whole) => {
+])("an interrupted %s full sync leaves the election offset at 0", async (_size, whole) => {
   const turns: (() => void)[] = [];
   const master = await startFakeMaster(scope, (socket, turn) => {
     if (turn === 0) socket.write(headed(whole).subarray(0, -10)); // The connection stays open, so the transfer never ends.
@@ -34,35 +34,35 @@ test.each([
   const stillToCome = (): number =>
     whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
   node.replication.replicateFrom("127.0.0.1", master.port);
-  await eventually(() => stillToCome() === 10, 5000, "the copy has come but for its end");
+  await eventually(() => stillToCome() === 10, 5000, "all but the last 10 bytes have arrived");
   // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
   expect(node.replication.isLoading).toBe(whole === LARGE);
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
   turns[0]?.();
-  await eventually(() => !node.replication.isLoading, 5000, "the copy is given up");
+  await eventually(() => !node.replication.isLoading, 5000, "the full sync is aborted");
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
 });
 
-test("a copy of one master's data counts for nothing in an election for another", async () => {
+test("the election offset is reset when the replica switches to a master with a different history", async () => {
   const first = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
   const second = await startFakeMaster(scope, () => {});
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const follow = { type: "replicateFrom", node: ID, ip: "127.0.0.1", sharesHistory: false } as const;
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
-  await eventually(() => isOnline(node), 5000, "the copy is in place");
+  await eventually(() => isOnline(node), 5000, "the full sync completes");
   expect(node.replication.electionOffset).toBe(100);
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
   expect(node.replication.electionOffset).toBe(100); // Unchanged: the master is the same.
   node.cluster!.bus.perform([{ ...follow, port: second.port }]);
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
-  await eventually(() => second.psyncRequests.length > 0, 5000, "the other is asked for its data");
+  await eventually(() => second.psyncRequests.length > 0, 5000, "the second master receives PSYNC");
   expect(second.psyncRequests).toEqual(["PSYNC ? -1"]);
 });
 
-test("a copy given up while it is loaded leaves the file of the data it was to replace", async () => {
+test("a full sync aborted during loading does not overwrite the previous RDB file", async () => {
   const master = await startFakeMaster(scope, (socket) => void socket.write(headed(LARGE)));
   const node = bareNode(scope, { save: "3600 1" });
   const peer = new Peer(node);
@@ -82,12 +82,12 @@ test("a copy given up while it is loaded leaves the file of the data it was to r
   expect(readFileSync(node.persistence.path).equals(before)).toBe(true);
 });
 
-test("a replica that becomes a master keeps its history for replicas that are still to come", async () => {
+test("a promoted replica keeps its replication ID and backlog for partial resyncs", async () => {
   const master = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
   const node = bareNode(scope);
   const { replication } = node;
   replication.replicateFrom("127.0.0.1", master.port);
-  await eventually(() => isOnline(node), 5000, "the copy is in place");
+  await eventually(() => isOnline(node), 5000, "the full sync completes");
   replication.promote();
   replication.master.tick(true);
   const info = new Peer(node).ask("INFO", "replication");
@@ -95,7 +95,7 @@ test("a replica that becomes a master keeps its history for replicas that are st
   expect(info).toContain("\r\nrepl_backlog_active:1\r\n");
 });
 
-test("a master that asks its replica for data leaves nothing behind", async () => {
+test("PSYNC, SYNC and MONITOR in the master's stream register no replica or monitor", async () => {
   const master = await startFakeMaster(scope, (socket, turn) => {
     if (turn === 0) {
       const requests = [["PSYNC", "?", "-1"], ["SYNC"], ["MONITOR"], ["REPLCONF", "listening-port", "1"]];
@@ -106,12 +106,12 @@ test("a master that asks its replica for data leaves nothing behind", async () =
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
-  await eventually(() => master.psyncRequests.length === 2 && isOnline(node), 5000, "it came back");
+  await eventually(() => master.psyncRequests.length === 2 && isOnline(node), 5000, "the replica reconnects");
   expect(node.replication.master.replicas).toEqual([]);
   expect(node.clients.monitorCount).toBe(0);
 });
 
-test("what memory has no room for breaks the link: data that differ must not be taken for the master's", async () => {
+test("a replica closes the link and resets its election offset if a write does not fit in memory", async () => {
   const full: { socket(bytes: Uint8Array): void } = { socket: () => {} };
   const master = await startFakeMaster(scope, (socket) => {
     socket.write(headed(GOOD));
@@ -119,13 +119,13 @@ test("what memory has no room for breaks the link: data that differ must not be 
   });
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
-  await eventually(() => isOnline(node), 5000, "the copy is in place");
+  await eventually(() => isOnline(node), 5000, "the full sync completes");
   expect(new Peer(node).ask("GET", "old")).toBe("$1\r\no\r\n");
   const seen = node.replication.masterSeenAtMs;
   expect(seen).toBeGreaterThan(0);
   node.memory.setF64(STATE_MEMORY_LIMIT, node.memory.bytes.length);
   full.socket(encodeRequest(["SET", "new", Buffer.alloc(40_000_000)]));
-  await eventually(() => !isOnline(node), 5000, "the link is broken");
+  await eventually(() => !isOnline(node), 5000, "the link is closed");
   expect(node.replication.electionOffset).toBe(0);
 });
 
@@ -137,7 +137,7 @@ const about = (name: string, value: string): Buffer => {
 };
 
 test.each(["1e9", "-1", "16", "x", "1.5"])(
-  "a stream said to be in database %s is no stream",
+  "a full sync with the invalid repl-stream-db %s is rejected",
   async (database) => {
     const turns: number[] = [];
     const master = await startFakeMaster(scope, (socket, turn) => {
@@ -153,21 +153,21 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
     await eventually(
       () => peer.ask("GET", "new") === "$1\r\nn\r\n",
       5000,
-      "the stream goes on in database 3",
+      "the stream is applied to database 3",
     );
     expect(turns).toEqual([0, 1]);
   },
 );
 
 test.each([
-  ["a database that is not there", ["SELECT", "99"]],
-  ["the end of the process", ["SHUTDOWN", "NOW"]],
-  ["another master", ["REPLICAOF", "NO", "ONE"]],
-  ["a new connection", ["RESET"]],
+  ["an out-of-range SELECT", ["SELECT", "99"]],
+  ["SHUTDOWN", ["SHUTDOWN", "NOW"]],
+  ["REPLICAOF", ["REPLICAOF", "NO", "ONE"]],
+  ["RESET", ["RESET"]],
   ["replies", ["CLIENT", "REPLY", "ON"]],
   ["a read", ["GET", "old"]],
-  ["what is no command", ["NONE"]],
-])("a master's stream that asks for %s is left, and its data taken anew", async (_what, request) => {
+  ["an unknown command", ["NONE"]],
+])("%s in the replication stream closes the link and causes a full sync", async (_what, request) => {
   let kept: string | undefined;
   const master = await startFakeMaster(scope, (socket, turn) => {
     socket.write(headed(GOOD));
@@ -178,21 +178,25 @@ test.each([
   });
   const node = bareNode(scope);
   node.onShutdown = () => {
-    throw new Error("the master ended the node");
+    throw new Error("the master shut down the replica");
   };
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
   const peer = new Peer(node);
-  await eventually(() => peer.ask("GET", "new") === "$1\r\nn\r\n", 5000, "the second stream is followed");
+  await eventually(
+    () => peer.ask("GET", "new") === "$1\r\nn\r\n",
+    5000,
+    "the stream of the second connection is applied",
+  );
   expect(master.psyncRequests.slice(1)).toEqual(["PSYNC ? -1"]);
   expect(kept).toBe("$-1\r\n"); // Nothing after the invalid command was executed.
 });
 
-test("a transaction in fifty thousand pieces counts once its end is here", async () => {
+test("a transaction received in 50 000 chunks advances the offset only at EXEC", async () => {
   const master = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
-  await eventually(() => isOnline(node), 5000, "the copy is in place");
+  await eventually(() => isOnline(node), 5000, "the full sync completes");
   const { replica } = node.replication;
   const before = node.replication.offset;
   replica.feed({ type: "received", bytes: encodeRequest(["MULTI"]) });

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { SyncedOffset } from "../../../../src/server/replication/synced-offset.ts";
 
-test("under writes without end a replica has on disk what it had applied when the last sync began", () => {
+test("under continuous writes, a replica's synced offset is its offset at the start of the last completed fsync", () => {
   const backlog = { end: 1000 };
   const aof = { state: "off" as "off" | "waiting" | "on", loggedTo: 0, syncedTo: -1 };
   const synced = new SyncedOffset({ backlog, aof });

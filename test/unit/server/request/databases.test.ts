@@ -6,7 +6,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-test("no command reaches beyond the last database", () => {
+test("SELECT, MOVE, COPY and SWAPDB reject an index beyond the last database", () => {
   const peer = new Peer(bareNode(scope, { databases: "4" }));
   peer.ask("SET", "a", 1);
   const beyond = "-ERR DB index is out of range\r\n";

@@ -29,7 +29,7 @@ function deleteKey({ keys, memory, changes, feed }: Node): void {
   changes.propagate(0, ["DEL", key]);
 }
 
-test("a frame within another is told of when the outermost ends", () => {
+test("changes in a nested frame are notified when the outermost frame ends", () => {
   const { node, caching, logged } = watched();
   node.frame.run(() => {
     node.frame.begin();
@@ -41,7 +41,7 @@ test("a frame within another is told of when the outermost ends", () => {
   expect(logged()).toContain("DEL");
 });
 
-test("what was done before a refusal is told", () => {
+test("changes made before a ReplyError are still notified and propagated", () => {
   const { node, caching, logged } = watched();
   const refused = (): void =>
     node.frame.run(() => {
@@ -53,7 +53,7 @@ test("what was done before a refusal is told", () => {
   expect(logged()).toContain("DEL");
 });
 
-test("what was done before a fault of the node's own is told nobody", () => {
+test("changes made before an internal error are not notified", () => {
   const { node, caching } = watched();
   const faulty = (): void =>
     node.frame.run(() => {
@@ -64,7 +64,7 @@ test("what was done before a fault of the node's own is told nobody", () => {
   expect(caching.takeOutput()).toBe("");
 });
 
-test("after a standstill the cluster looks at the clock before anybody is served", () => {
+test("after an event-loop stall, the cluster state is updated before the next request is served", () => {
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const client = new Peer(node);
   client.ask("PING");

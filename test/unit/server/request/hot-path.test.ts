@@ -14,7 +14,7 @@ const PAGE = 65536;
 function logOf(node: Node): () => string {
   node.backlog.window = 1 << 24;
   const reader = node.backlog.open("test");
-  if (reader === undefined) throw new Error("the log cannot be read");
+  if (reader === undefined) throw new Error("cannot open a backlog reader");
   return () => {
     let text = "";
     for (let run = node.backlog.peek(reader); run.length > 0; run = node.backlog.peek(reader)) {
@@ -36,10 +36,10 @@ function fill(node: Node, peer: Peer, pages: number): void {
   }
 }
 
-describe("a connection that ends amid its own requests", () => {
+describe("when a connection is closed in the middle of its pipeline", () => {
   const set = encodeRequest(["SET", "key", "value"]);
 
-  test("over its output limit: what ran before is logged whole", () => {
+  test("by the output buffer limit, the earlier writes are propagated intact", () => {
     const node = bareNode(scope, { "client-output-buffer-limit": "normal 1mb 0 0" });
     const peer = new Peer(node);
     peer.ask("SET", "big", "x".repeat(300_000));
@@ -53,7 +53,7 @@ describe("a connection that ends amid its own requests", () => {
     expect(logged()).toBe(`${encodeRequest(["SELECT", 0])}${set}${set}`);
   });
 
-  test("by speaking HTTP: what ran before is logged whole", () => {
+  test("by an HTTP request, the earlier writes are propagated intact", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
     const logged = logOf(node);
@@ -65,7 +65,7 @@ describe("a connection that ends amid its own requests", () => {
   });
 });
 
-describe("at the ceiling of memory", () => {
+describe("at the engine's memory limit", () => {
   test.each([
     ["PING", ["PING"], "+PONG\r\n"],
     ["a handler's reply", ["ECHO", "y".repeat(90)], `$90\r\n${"y".repeat(90)}\r\n`],
@@ -73,7 +73,7 @@ describe("at the ceiling of memory", () => {
     ["a value", ["GET", "small"], `$1000\r\n${"x".repeat(1000)}\r\n`],
     ["a wrong arity", ["GET"], "-ERR wrong number of arguments for 'get' command\r\n"],
     ["an unknown command", ["NOSUCH"], "-ERR unknown command 'NOSUCH', with args beginning with: \r\n"],
-  ])("pipelines are answered in full: %s", (_, request, reply) => {
+  ])("every request of a pipeline gets its reply: %s", (_, request, reply) => {
     const node = bareNode(scope);
     const peer = new Peer(node);
     peer.ask("SET", "small", "x".repeat(1000));
@@ -86,7 +86,7 @@ describe("at the ceiling of memory", () => {
     expect(received).toBe(reply.repeat(count));
   });
 
-  test("a reply beyond what is left is refused, and the next served", () => {
+  test("a reply that does not fit gets an OOM error, and later requests are served", () => {
     const node = bareNode(scope);
     const peer = new Peer(node);
     peer.ask("SET", "big", "x".repeat(1_000_000));

@@ -12,7 +12,7 @@ const ID = "5".repeat(40);
 const COPY = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);
 const all = (...requests: string[][]): Buffer => Buffer.concat(requests.map(encodeRequest));
 
-test("what waits for EXEC takes the bytes of its requests, and gives them back", () => {
+test("queued commands use about their wire size in memory, which is freed by EXEC or a disconnect", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   peer.ask("SET", "k", "0");
@@ -32,7 +32,7 @@ test("what waits for EXEC takes the bytes of its requests, and gives them back",
   expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The reply arena keeps its capacity.
 });
 
-test("requests that wait for EXEC count against client-query-buffer-limit", () => {
+test("queued commands count towards client-query-buffer-limit", () => {
   const node = bareNode(scope, { "client-query-buffer-limit": "2mb" });
   const peer = new Peer(node);
   const set = all(["SET", "k", "x".repeat(100_000)]);
@@ -43,7 +43,7 @@ test("requests that wait for EXEC count against client-query-buffer-limit", () =
   expect(peer.isClosed).toBe(true);
 });
 
-test("the log has what a transaction wrote between MULTI and EXEC, and nothing of one that wrote nothing", () => {
+test("a transaction's writes are propagated between MULTI and EXEC, and nothing is propagated if it wrote nothing", () => {
   const node = bareNode(scope);
   node.backlog.window = 1 << 20;
   const reader = node.backlog.open("test")!;
@@ -63,7 +63,7 @@ test("the log has what a transaction wrote between MULTI and EXEC, and nothing o
   expect(logged()).toBe(all(["INCR", "b"]).toString());
 });
 
-test("one who waits is served behind the transaction that served them", () => {
+test("a blocked client's pop is propagated after the transaction that unblocked it", () => {
   const node = bareNode(scope);
   node.backlog.window = 1 << 20;
   const reader = node.backlog.open("test")!;
@@ -83,7 +83,7 @@ test("one who waits is served behind the transaction that served them", () => {
   );
 });
 
-test("a link that breaks within a transaction brings it again from its beginning", async () => {
+test("a replica whose link breaks inside a transaction resumes from the MULTI", async () => {
   const transaction = all(["MULTI"], ["SET", "a", "1"], ["SET", "b", "1"], ["EXEC"]);
   const half = transaction.subarray(0, -20);
   const master = await startFakeMaster(scope, (socket, turn) => {
@@ -102,9 +102,9 @@ test("a link that breaks within a transaction brings it again from its beginning
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
-  await eventually(() => master.psyncRequests.length === 2, 5000, "it came back");
+  await eventually(() => master.psyncRequests.length === 2, 5000, "the replica reconnects");
   expect(master.psyncRequests[1]).toBe(`PSYNC ${ID} ${101 + all(["PING"]).length}`);
   const end = 100 + all(["PING"]).length + transaction.length;
-  await eventually(() => node.replication.offset === end, 5000, "all has come");
+  await eventually(() => node.replication.offset === end, 5000, "the whole transaction is applied");
   expect(new Peer(node).ask("MGET", "a", "b")).toBe("*2\r\n$1\r\n1\r\n$1\r\n1\r\n");
 });

@@ -29,23 +29,23 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
   }
 });
 
-test("keys that die in one slice of the sweep are told in one write", async () => {
+test("expiry events of one active expiry step are batched into few writes", async () => {
   const node = bareNode(scope, { "notify-keyspace-events": "Ex" });
   const [writer, listener] = [new Peer(node), new Peer(node)];
   listener.ask("SUBSCRIBE", "__keyevent@0__:expired");
   for (let n = 0; n < 100; n++) writer.ask("SET", `k${n}`, "v", "PX", 1);
   const before = listener.sendCount;
-  await eventually(() => nowMs() > node.memory.nowMs + 2, 5000, "their time has come");
+  await eventually(() => nowMs() > node.memory.nowMs + 2, 5000, "the keys' TTL has passed");
   const sweep = (): boolean => {
     node.cron.run(); // On a busy machine, one run may use up its time before all keys are expired.
     return node.keys.size(0) === 0;
   };
-  await eventually(sweep, 5000, "all are gone");
+  await eventually(sweep, 5000, "all keys are expired");
   expect(listener.takeOutput().match(/\r\nk\d+\r\n/g)?.length).toBe(100);
   expect(listener.sendCount - before).toBeLessThan(20);
 });
 
-test("a subscriber that is gone leaves nothing behind", () => {
+test("closing a subscriber removes all its subscriptions", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   peer.ask("SUBSCRIBE", "a", "b");
@@ -58,7 +58,7 @@ test("a subscriber that is gone leaves nothing behind", () => {
 });
 
 describe("a subscriber that does not read", () => {
-  test("is cut by its limit, and nobody else is", () => {
+  test("is disconnected at its output buffer limit, without affecting other subscribers", () => {
     const limits = "normal 0 0 0 replica 0 0 0 pubsub 100kb 0 0";
     const node = bareNode(scope, { "client-output-buffer-limit": limits });
     const [publisher, slow, quick] = [new Peer(node), new Peer(node), new Peer(node)];
@@ -73,7 +73,7 @@ describe("a subscriber that does not read", () => {
     expect(replies).toMatch(/^(:2\r\n){99,}(:1\r\n){90,}$/);
   });
 
-  test("is cut amid a batch, and the batch runs on", () => {
+  test("is disconnected in the middle of a pipeline of PUBLISH commands, which continues", () => {
     const limits = "normal 0 0 0 replica 0 0 0 pubsub 100kb 0 0";
     const node = bareNode(scope, { "client-output-buffer-limit": limits });
     const [publisher, slow, quick] = [new Peer(node), new Peer(node), new Peer(node)];
@@ -86,8 +86,8 @@ describe("a subscriber that does not read", () => {
   });
 });
 
-describe("slots that change hands", () => {
-  test("take their channels along", () => {
+describe("losing a slot", () => {
+  test("unsubscribes clients from the slot's shard channels", () => {
     const node = bareNode(scope, { "cluster-enabled": "yes" });
     const [admin, peer] = [new Peer(node), new Peer(node)];
     peer.ask("SSUBSCRIBE", "{a}1", "{a}2");

@@ -43,8 +43,8 @@ function scene(): { pushes: Pushes; replies: ReplyArena; reply: (text: string) =
   return { pushes: new Pushes(replies), replies, reply };
 }
 
-describe("the client whose request runs", () => {
-  test("gets what is pushed around its reply, in order, and never inside", () => {
+describe("the client whose request is running", () => {
+  test("receives push messages before or after its reply, in order, and never inside it", () => {
     const { pushes, replies, reply } = scene();
     const client = new Recipient();
     client.isRunning = true;
@@ -63,7 +63,7 @@ describe("the client whose request runs", () => {
     expect(client.writes).toEqual([]);
   });
 
-  test("gets it although its reply is dropped", () => {
+  test("receives push messages even if its reply is suppressed", () => {
     const { pushes, replies, reply } = scene();
     const client = new Recipient();
     client.isRunning = true;
@@ -77,14 +77,14 @@ describe("the client whose request runs", () => {
   });
 });
 
-test("outside of requests nothing waits", () => {
+test("push messages outside a request are sent immediately", () => {
   const { pushes } = scene();
   const client = new Recipient();
   for (const text of ["a", "b"]) pushes.send(client.connection, bytes(text));
   expect(client.writes).toEqual(["a", "b"]);
 });
 
-test("everybody gets everything in order, in one write for a batch that is not huge", () =>
+test("every client receives its messages in order, in one write per batch unless the batch is very large", () =>
   seeded((random) => {
     const { pushes, replies } = scene();
     const runner = new Recipient();

@@ -5,7 +5,7 @@ import { Broadcasts } from "../../../../src/server/subscribe/broadcasts.ts";
 import { TrackingTable } from "../../../../src/server/subscribe/tracking-table.ts";
 import { seeded } from "../../../support/random.ts";
 
-test("the table remembers which clients have which keys, as a map of sets does", () =>
+test("the tracking table behaves like a map from keys to sets of client IDs", () =>
   seeded((random) => {
     const table = new TrackingTable();
     const model = new Map<string, Set<number>>();
@@ -27,7 +27,7 @@ test("the table remembers which clients have which keys, as a map of sets does",
     expect([table.keyCount, table.itemCount, table.oldest]).toEqual([0, 0, undefined]);
   }));
 
-test("changes are handed out by prefix, in the order of bytes, with who made the last of them", () => {
+test("changed keys are grouped by prefix and sorted, each with the ID of its last writer", () => {
   const broadcasts = new Broadcasts();
   broadcasts.add("b", 2);
   broadcasts.add("", 1);

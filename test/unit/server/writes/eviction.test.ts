@@ -43,7 +43,7 @@ function start(policy: string, directives: Readonly<Record<string, string>> = {}
 }
 
 test.each(["noeviction", "allkeys-lru"])(
-  "with %s a limit below an empty node's memory refuses the first write after FLUSHALL",
+  "with %s, a limit below an empty node's memory usage rejects the first write after FLUSHALL",
   (policy) => {
     // With a tenacity of 0, a request does not wait until the flushed keys are freed.
     const firstWrite = (limitOf: (emptyBytes: number) => number): string => {
@@ -60,7 +60,7 @@ test.each(["noeviction", "allkeys-lru"])(
   },
 );
 
-test("without a policy writes that take memory are refused, and others are not", () => {
+test("noeviction rejects commands that need memory and allows the others", () => {
   const bench = start("noeviction");
   bench.fill("k", 100);
   bench.close();
@@ -75,7 +75,7 @@ test("without a policy writes that take memory are refused, and others are not",
   expect(bench.fill("n", 50)).toBe(0);
 });
 
-test("room is made before anything runs, be it a read", () => {
+test("eviction runs before any command, even a read", () => {
   const bench = start("allkeys-lru");
   bench.fill("k", 10);
   expect(bench.peer.ask("DBSIZE")).toBe(":10\r\n");
@@ -90,7 +90,7 @@ describe.each([
   ["volatile-lru", 0.95],
   ["volatile-lfu", 0.95],
 ])("%s", (policy, share) => {
-  test("keeps the keys that are used", () => {
+  test("keeps frequently and recently used keys", () => {
     const bench = start(policy);
     const { node, peer } = bench;
     const expiry = policy.startsWith("volatile") ? ["EX", "10000"] : [];
@@ -118,7 +118,7 @@ function at(node: Node, key: string): [number, number] {
   return [node.requests.ptr, bytes.length];
 }
 
-test("volatile-ttl takes what expires soonest", () => {
+test("volatile-ttl evicts the keys that expire soonest", () => {
   const bench = start("volatile-ttl");
   bench.fill("soon", KEYS, "EX", "1000");
   bench.fill("late", KEYS / 10, "EX", "100000");
@@ -130,7 +130,7 @@ test("volatile-ttl takes what expires soonest", () => {
   expect(bench.held("soon", KEYS)).toBeLessThan(KEYS * 0.6);
 });
 
-test("a volatile policy refuses when nothing is left that expires", () => {
+test("volatile policies reject writes when no key has a TTL", () => {
   for (const policy of ["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"]) {
     const bench = start(policy);
     bench.fill("kept", 1000);
@@ -143,7 +143,7 @@ test("a volatile policy refuses when nothing is left that expires", () => {
   }
 });
 
-test("the random policies take from everywhere", () => {
+test("random policies evict evenly from a crowded slot and from other slots", () => {
   for (const policy of ["allkeys-random", "volatile-random"]) {
     const bench = start(policy);
     bench.fill("{tag}", KEYS / 2, "EX", "1000");
@@ -157,7 +157,7 @@ test("the random policies take from everywhere", () => {
   }
 });
 
-test("keys are taken out of all databases", () => {
+test("keys are evicted from all databases", () => {
   const bench = start("allkeys-lru");
   bench.peer.ask("SELECT", "3");
   bench.fill("three", 1000);
@@ -170,7 +170,7 @@ test("keys are taken out of all databases", () => {
   expect(bench.node.keys.size(3)).toBeLessThan(200);
 });
 
-test("replicas are told a DEL for each evicted key, before the request that made it go", () => {
+test("a DEL is propagated for each evicted key, before the write that caused the eviction", () => {
   const bench = start("allkeys-random");
   const { node } = bench;
   const gone: string[] = [];
@@ -190,16 +190,16 @@ test("replicas are told a DEL for each evicted key, before the request that made
   expect(gone.length).toBe(node.changes.evictedKeys);
 });
 
-test("a lower ceiling is reached between requests, by the chores", async () => {
+test("background tasks evict keys after maxmemory is lowered", async () => {
   const bench = start("allkeys-lru");
   bench.fill("k", KEYS);
   const ceiling = bench.node.memory.usedBytes - 200_000;
   bench.peer.ask("CONFIG", "SET", "maxmemory", ceiling);
-  await eventually(() => bench.node.memory.usedBytes <= ceiling, 5000, "memory is below its ceiling");
+  await eventually(() => bench.node.memory.usedBytes <= ceiling, 5000, "memory usage is below maxmemory");
   expect(bench.node.keys.size()).toBeGreaterThan(KEYS / 4);
 });
 
-test("OBJECT tells uses under an LFU policy and idle time under others", () => {
+test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requires an LFU policy", () => {
   const bench = start("allkeys-lfu", { "lfu-log-factor": "0" });
   bench.peer.ask("SET", "k", "x");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":5\r\n");
@@ -226,7 +226,7 @@ test("OBJECT tells uses under an LFU policy and idle time under others", () => {
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toContain("-ERR An LFU maxmemory policy is not selected");
 });
 
-test("the count of uses grows as their logarithm", () => {
+test("the LFU counter grows logarithmically with the number of accesses", () => {
   const bench = start("allkeys-lfu");
   const counts = Array.from({ length: 40 }, (_, i) => {
     bench.peer.ask("SET", `k${i}`, "x");
@@ -240,7 +240,7 @@ test("the count of uses grows as their logarithm", () => {
   expect(mean).toBeLessThan(22);
 });
 
-test("patience grows with tenacity", () => {
+test("the eviction time limit grows with maxmemory-eviction-tenacity", () => {
   expect([0, 1, 10].map(evictionTimeLimitUs)).toEqual([0, 50, 500]);
   expect(evictionTimeLimitUs(11)).toBeCloseTo(575);
   expect(evictionTimeLimitUs(100)).toBe(Infinity);

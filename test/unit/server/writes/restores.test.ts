@@ -14,7 +14,7 @@ const DAMAGED = VALUE.subarray(0, -1);
 const batch = (...requests: readonly (readonly Argument[])[]): Buffer =>
   Buffer.concat(requests.map((request) => encodeRequest(request)));
 
-test("each is counted once, whoever runs it, and answered in its turn", () => {
+test("each RESTORE in a pipeline is counted once and replies in order, whichever path executes it", () => {
   const peer = new Peer(bareNode(scope));
   const replies = peer.chunk(
     batch(
@@ -50,7 +50,7 @@ test("each is counted once, whoever runs it, and answered in its turn", () => {
   expect(peer.ask("INFO", "persistence")).toContain("rdb_changes_since_last_save:5\r\n");
 });
 
-test("who waits for a list gets of the one that is restored", () => {
+test("RESTORE of a list serves a client blocked on that key", () => {
   const node = bareNode(scope);
   const [waiting, other] = [new Peer(node), new Peer(node)];
   expect(waiting.ask("BLPOP", "l", "0")).toBe("");
@@ -60,7 +60,7 @@ test("who waits for a list gets of the one that is restored", () => {
   expect(other.ask("LRANGE", "l", "0", "-1")).toBe("*1\r\n$1\r\nb\r\n");
 });
 
-test("within a transaction, and for who watches the key", () => {
+test("RESTORE works inside a transaction and invalidates WATCH", () => {
   const node = bareNode(scope);
   const [watching, other] = [new Peer(node), new Peer(node)];
   watching.chunk(batch(["WATCH", "k"], ["MULTI"], ["GET", "k"]));

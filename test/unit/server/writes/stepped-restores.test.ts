@@ -59,11 +59,11 @@ async function answered({ sender, other }: Bench, replies: string): Promise<[str
     await turn();
     answers += sender.takeOutput();
   }
-  throw new Error("it is not answered");
+  throw new Error("no reply after 5000 event-loop iterations");
 }
 
-describe("a RESTORE of a big value", () => {
-  test("holds nobody else, and what its client sent behind it comes after it, in order", async () => {
+describe("RESTORE of a large value", () => {
+  test("does not block other clients, and the rest of its pipeline runs afterwards in order", async () => {
     const all = bench();
     const { sender, other, payload } = all;
     const before = encodeRequest(["SET", "n", "1"]);
@@ -82,7 +82,7 @@ describe("a RESTORE of a big value", () => {
     expect(other.ask("INFO", "commandstats")).toContain("cmdstat_restore:calls=2,");
   });
 
-  test("takes a chunk that holds all of it, with more behind it", async () => {
+  test("accepts a single chunk that contains the whole request and another one", async () => {
     const all = bench();
     const restore = encodeRequest(["RESTORE", "big", 0, all.payload.subarray(0, 10), "REPLACE"]);
     expect(all.sender.chunk(restore)).toContain("checksum are wrong");
@@ -91,7 +91,7 @@ describe("a RESTORE of a big value", () => {
     expect(answers).toBe("+OK\r\n+PONG\r\n");
   });
 
-  test("is refused at the end when the key has come meanwhile, and replaces it when it may", async () => {
+  test("fails with BUSYKEY if the key was created in the meantime, unless REPLACE is given", async () => {
     const all = bench();
     const { sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
@@ -104,7 +104,7 @@ describe("a RESTORE of a big value", () => {
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
 
-  test("is refused before it is read when anything else is wrong with it", () => {
+  test("is rejected before parsing if the key exists or an argument is invalid", () => {
     const { sender, other, payload } = bench();
     other.ask("SET", "big", "other");
     expect(send(sender, encodeRequest(["RESTORE", "big", 0, payload]))).toStartWith("-BUSYKEY");
@@ -116,7 +116,7 @@ describe("a RESTORE of a big value", () => {
     );
   });
 
-  test("tells damage when its turn has come, and keeps nothing of it", async () => {
+  test("rejects a corrupt payload and frees the partial value", async () => {
     const all = bench();
     const { node, sender, other, payload } = all;
     const damaged = Buffer.from(payload);
@@ -141,7 +141,7 @@ describe("a RESTORE of a big value", () => {
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
 
-  test("of a client that leaves is given up, with all its memory", async () => {
+  test("is aborted and its memory freed if the client disconnects", async () => {
     const { node, sender, other, payload } = bench();
     while (node.keys.release(100_000)) continue;
     const before = node.memory.usedBytes;
@@ -158,14 +158,14 @@ describe("a RESTORE of a big value", () => {
     sender.close();
   });
 
-  test("in a transaction is one step", async () => {
+  test("runs in one step inside a transaction", async () => {
     const { sender, payload } = bench();
     sender.ask("MULTI");
     expect(send(sender, encodeRequest(["RESTORE", "big", 0, payload]))).toBe("+QUEUED\r\n");
     expect(sender.ask("EXEC")).toBe("*1\r\n+OK\r\n");
   });
 
-  test("fails the EXEC of those that watch the key, tells who tracks it, and is a write of its moment", async () => {
+  test("invalidates WATCH and sends its keyspace event when it completes", async () => {
     const all = bench({ "notify-keyspace-events": "KA" });
     const { sender, other, payload } = all;
     const [watcher, listener] = [new Peer(all.node), new Peer(all.node)];
@@ -181,7 +181,7 @@ describe("a RESTORE of a big value", () => {
     expect(other.ask("EXISTS", "big")).toBe(":1\r\n");
   });
 
-  test("waits while writes are paused, and is read anew then", async () => {
+  test("is postponed while writes are paused, and restarts afterwards", async () => {
     const all = bench();
     const { node, sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
@@ -195,7 +195,7 @@ describe("a RESTORE of a big value", () => {
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
 
-  test("is refused by a node that has become a replica meanwhile", async () => {
+  test("is rejected if the node has become a replica in the meantime", async () => {
     const all = bench();
     send(all.sender, encodeRequest(["RESTORE", "big", 0, all.payload]));
     await turn();
@@ -205,7 +205,7 @@ describe("a RESTORE of a big value", () => {
     expect(all.other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
 
-  test("counts its time to live from when it came, and is dead on arrival when that is over", async () => {
+  test("measures the TTL from the arrival of the request, and leaves no key if the TTL has already passed", async () => {
     const all = bench();
     const { sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 1_000_000, payload]));
@@ -220,10 +220,10 @@ describe("a RESTORE of a big value", () => {
   });
 
   for (const [how, ttl, behind] of [
-    ["as it is", 0, ["REPLACE"]],
-    ["with the moment it expires", 100_000, []],
+    ["unchanged", 0, ["REPLACE"]],
+    ["with an absolute expiry time", 100_000, []],
   ] as const) {
-    test(`is logged ${how}, and was copied for that in steps`, async () => {
+    test(`is propagated ${how}, without copying the payload again in the final step`, async () => {
       const all = bench();
       const { node, sender, other, payload } = all;
       const { backlog } = node;
@@ -256,7 +256,7 @@ describe("a RESTORE of a big value", () => {
     });
   }
 
-  test("that was refused leaves nothing of its copy to what is logged next", async () => {
+  test("propagates nothing and releases its copy of the payload if it is rejected", async () => {
     const all = bench();
     const { node, sender, other, payload } = all;
     const { backlog } = node;
@@ -269,7 +269,7 @@ describe("a RESTORE of a big value", () => {
     expect(backlog.end - reader.position).toBeLessThan(100);
   });
 
-  test("several at once take turns", async () => {
+  test("can run concurrently for several clients", async () => {
     const all = bench();
     const peers = Array.from({ length: 4 }, () => new Peer(all.node));
     peers.forEach((peer, i) => send(peer, encodeRequest(["RESTORE", `big${i}`, 0, all.payload])));

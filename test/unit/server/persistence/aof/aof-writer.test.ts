@@ -150,7 +150,7 @@ class World implements AofWriterHost {
   }
 }
 
-test("always: a turn's writes share one write and one sync, and no reply passes it, those of reads included", async () => {
+test("always: the writes of one event-loop iteration share a write and an fsync, and all replies wait for it, even to reads", async () => {
   const world = new World("always");
   const [a, b] = [new Client(), new Client()];
   world.set("1");
@@ -177,7 +177,7 @@ test("always: a turn's writes share one write and one sync, and no reply passes 
   expect([world.file.syncs.length, a.seen]).toEqual([0, "a1a2idle"]);
 });
 
-test("always: who was answered last may share the next sync, which waits for them no longer than one takes", async () => {
+test("always: the next fsync waits for the clients of the previous batch, for at most the duration of one fsync", async () => {
   const world = new World("always");
   const [a, b] = [new Client(), new Client()];
   const ask = (client: Client): void => {
@@ -204,14 +204,14 @@ test("always: who was answered last may share the next sync, which waits for the
   await turnOver();
   expect(world.file.syncs.length).toBe(0);
   world.ms += 8;
-  await eventually(() => world.file.syncs.length === 1, 5000, "b is waited for no longer");
+  await eventually(() => world.file.syncs.length === 1, 5000, "the writer stops waiting for client b");
   sync();
   ask(a); // Client b is no longer expected.
   await turnOver();
   expect(world.file.syncs.length).toBe(1);
 });
 
-test("always: the event loop waits for a quick disk, and after a slow sync it does not", async () => {
+test("always: fsync blocks the event loop on a fast disk, and moves to the background after a slow fsync", async () => {
   const world = new World("always");
   const { file } = world;
   const client = new Client();
@@ -241,7 +241,7 @@ test("always: the event loop waits for a quick disk, and after a slow sync it do
   expect(client.seen).toBe("+".repeat(11));
 });
 
-test("always: while a disk that was quick stalls the event loop goes on, and what clients are told waits", async () => {
+test("always: if a fast disk stalls, the event loop continues and client replies stay buffered", async () => {
   const world = new World("always");
   const { file } = world;
   const [a, b, peer] = [new Client(), new Client(), new Client()];
@@ -271,7 +271,7 @@ test("always: while a disk that was quick stalls the event loop goes on, and wha
   expect([a.seen, b.seen]).toEqual(["+++", "read"]);
 });
 
-test("always: no reply goes out before the disk has all that was logged when it was made", async () => {
+test("always: a reply is sent only after all writes that preceded it are on disk", async () => {
   const seed = 4711;
   const random = new Random(seed);
   const world = new World("always");
@@ -280,7 +280,8 @@ test("always: no reply goes out before the disk has all that was logged when it 
     write: (bytes, from, to) => {
       for (const end of Buffer.from(bytes.subarray(from, to)).toString().split(" ").slice(0, -1)) {
         answered++;
-        if (Number(end) > world.writer.syncedTo) throw new Error(`seed ${seed}: answered before ${end}`);
+        if (Number(end) > world.writer.syncedTo)
+          throw new Error(`seed ${seed}: reply sent before offset ${end} was synced`);
       }
     },
   });
@@ -302,7 +303,7 @@ test("always: no reply goes out before the disk has all that was logged when it 
   expect(answered).toBe(asked);
 });
 
-test("always: replies of any length keep their order, and what ends a connection comes behind them", async () => {
+test("always: replies of any length keep their order, and afterAll callbacks run after the earlier replies", async () => {
   const world = new World("always");
   const client = new Client();
   const texts = ["short", "l".repeat(300_000), "behind", "m".repeat(20_000), ..."x".repeat(100)];
@@ -318,7 +319,7 @@ test("always: replies of any length keep their order, and what ends a connection
   expect(client.seen).toBe(`${texts.join("")}late`);
 });
 
-test("always: everybody waits for a disk that is far behind", async () => {
+test("always: too much buffered output forces a blocking fsync", async () => {
   const world = new World("always");
   const client = new Client();
   world.set("1");
@@ -331,7 +332,7 @@ test("always: everybody waits for a disk that is far behind", async () => {
   expect([world.file.syncsNow, client.seen.length]).toEqual([1, 2 * much.length]);
 });
 
-test("always: a disk that fails ends the node, and nobody is answered", async () => {
+test("always: a write or fsync error stops the node without sending replies", async () => {
   const [full, broken] = [new World("always"), new World("always")];
   const client = new Client();
   full.file.isFull = true;
@@ -346,7 +347,7 @@ test("always: a disk that fails ends the node, and nobody is answered", async ()
   expect(client.seen).toBe("");
 });
 
-test("always: a disk that fails those who hold everybody for it ends the node as well", async () => {
+test("always: an error in a blocking fsync also stops the node", async () => {
   const holders: readonly ((world: World) => void)[] = [
     ({ writer }) => writer.finish(),
     ({ writer }) => writer.stop(),
@@ -372,7 +373,7 @@ test("always: a disk that fails those who hold everybody for it ends the node as
   }
 });
 
-test("everysec: written before replies go out, synced once a second, also after the last write", async () => {
+test("everysec: data is written before replies are sent, and synced once per second if there is unsynced data", async () => {
   const world = new World("everysec");
   const client = new Client();
   world.set("1");
@@ -390,7 +391,7 @@ test("everysec: written before replies go out, synced once a second, also after 
   expect(world.file.syncs.length).toBe(0);
 });
 
-test("everysec: while a sync takes long writes are put off, for two seconds", async () => {
+test("everysec: writes are postponed for up to two seconds during a slow fsync", async () => {
   const world = new World("everysec");
   world.set("1");
   await turnOver();
@@ -413,7 +414,7 @@ test("everysec: while a sync takes long writes are put off, for two seconds", as
   expect(world.file.appends).toBe(3);
 });
 
-test("nothing is synced while much is being written, if it is to be so", async () => {
+test("fsync is skipped while no-appendfsync-on-rewrite applies", async () => {
   for (const policy of ["everysec", "always"] as const) {
     const world = new World(policy);
     const client = new Client();
@@ -427,27 +428,30 @@ test("nothing is synced while much is being written, if it is to be so", async (
   }
 });
 
-test.each(["everysec", "no"] as const)("%s: a full disk is told of, and loses nothing", async (policy) => {
-  const world = new World(policy);
-  world.file.isFull = true;
-  world.set("1");
-  await turnOver();
-  world.set("2");
-  await turnOver();
-  world.writer.tick();
-  expect([world.writer.writeError, world.faults, world.log]).toEqual([
-    FULL,
-    1,
-    [`Error writing to the AOF file: ${FULL}`],
-  ]);
-  const waiting = world.stream.length;
-  world.file.isFull = false;
-  world.writer.tick();
-  expect([world.writer.writeError, world.faults, world.stream.length]).toEqual([undefined, 2, 0]);
-  expect(world.file.sizeBytes).toBe(waiting);
-});
+test.each(["everysec", "no"] as const)(
+  "%s: a full disk is reported once, and the buffered data is written when space is available",
+  async (policy) => {
+    const world = new World(policy);
+    world.file.isFull = true;
+    world.set("1");
+    await turnOver();
+    world.set("2");
+    await turnOver();
+    world.writer.tick();
+    expect([world.writer.writeError, world.faults, world.log]).toEqual([
+      FULL,
+      1,
+      [`Error writing to the AOF file: ${FULL}`],
+    ]);
+    const waiting = world.stream.length;
+    world.file.isFull = false;
+    world.writer.tick();
+    expect([world.writer.writeError, world.faults, world.stream.length]).toEqual([undefined, 2, 0]);
+    expect(world.file.sizeBytes).toBe(waiting);
+  },
+);
 
-test("everysec: a sync that fails is told of until one works, and has a new base made", async () => {
+test("everysec: an fsync error persists until an fsync succeeds, and triggers a rewrite", async () => {
   const world = new World("everysec");
   world.set("1");
   await turnOver();
@@ -463,7 +467,7 @@ test("everysec: a sync that fails is told of until one works, and has a new base
   expect([world.writer.writeError, world.faults, world.basesNeeded]).toEqual([undefined, 2, 1]);
 });
 
-test("another file takes over where one ends, and one that is full gives nothing up", async () => {
+test("switching files flushes the old file first, and fails without losing data if the disk is full", async () => {
   const world = new World("everysec");
   world.set("1");
   const next = new TestFile();
@@ -480,7 +484,7 @@ test("another file takes over where one ends, and one that is full gives nothing
   expect(world.file.sizeBytes).toBe(next.sizeBytes); // Both files begin with SELECT.
 });
 
-test("the log is on disk as far as a sync that began behind it has ended", async () => {
+test("the synced offset covers only data written before the last successful fsync started", async () => {
   const world = new World("everysec");
   const { file, stream, writer } = world;
   world.set("1");
@@ -498,7 +502,7 @@ test("the log is on disk as far as a sync that began behind it has ended", async
   expect([world.syncedTo, writer.syncedTo]).toEqual([[first], first]);
 });
 
-test("what a former file lacks on disk counts until that is synced, or in a new base", async () => {
+test("unsynced data in the previous file holds back the synced offset until it is synced or rewritten", async () => {
   for (const isRewritten of [false, true]) {
     const world = new World("everysec");
     const { stream, writer } = world;
@@ -521,7 +525,7 @@ test("what a former file lacks on disk counts until that is synced, or in a new 
   }
 });
 
-test("always: a sync that was skipped during a rewrite is made up for without another write", async () => {
+test("always: an fsync skipped during a rewrite runs afterwards, even without another write", async () => {
   const world = new World("always");
   world.skipsSync = true;
   world.set("1");
@@ -536,7 +540,7 @@ test("always: a sync that was skipped during a rewrite is made up for without an
   expect(world.writer.syncedTo).toBe(world.stream.end);
 });
 
-test("replies are held no longer once the policy is another", async () => {
+test("buffered replies are sent when the policy changes from always", async () => {
   const world = new World("always");
   const client = new Client();
   world.set("1");
@@ -552,7 +556,7 @@ test("replies are held no longer once the policy is another", async () => {
   expect(client.seen).toBe("OKOK");
 });
 
-test("switching to always syncs the previous increment first: a reply must not follow a gap", () => {
+test("switching to always syncs the previous incremental file first, so that acknowledged data has no gap before it", () => {
   const world = new World("everysec");
   world.set("1");
   world.writer.switchTo(new TestFile());

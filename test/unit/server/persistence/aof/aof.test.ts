@@ -45,7 +45,7 @@ const names = (node: Node): string[] => readdirSync(join(node.directory, "append
 const done = (node: Node): Promise<unknown> => eventually(() => !node.aof.isRewriting, 10_000);
 const digest = (node: Node): string => new Peer(node).ask("DEBUG", "DIGEST");
 
-test("a rewrite under writes holds each change once", async () => {
+test("a rewrite with concurrent writes records each change exactly once", async () => {
   const node = startedNode({ "enable-debug-command": "yes" });
   const peer = new Peer(node);
   for (let i = 0; i < 5000; i++) peer.submit("INCR", `key:${i % 2500}`);
@@ -58,13 +58,13 @@ test("a rewrite under writes holds each change once", async () => {
     await new Promise(setImmediate);
   }
   expect([node.aof.lastSucceeded, node.aof.rewrites]).toEqual([true, 1]);
-  await eventually(() => names(node).length === 3, 5000, "history is gone");
+  await eventually(() => names(node).length === 3, 5000, "the obsolete files are deleted");
   const expected = digest(node);
   expect(expected).toMatch(/^\+[0-9a-f]{40}\r\n$/);
   expect(digest(startedNode({ "enable-debug-command": "yes" }, node))).toBe(expected);
 });
 
-test("what is published is not written", () => {
+test("PUBLISH is not written to the AOF", () => {
   const node = startedNode({ "cluster-enabled": "no" });
   const peer = new Peer(node);
   peer.submit("PUBLISH", "channel", "alone");
@@ -80,7 +80,7 @@ test("what is published is not written", () => {
   expect(words).toEqual(["SELECT", "MULTI", "SET", "a", "SET", "b", "EXEC"]);
 });
 
-test("a key that has expired since is what it was to the requests that follow, and gone in the end", () => {
+test("a key with a past expiry time exists for later commands in the AOF, and is expired after loading", () => {
   const node = startedNode();
   const peer = new Peer(node);
   peer.submit("RPUSH", "list", "a");
@@ -98,7 +98,7 @@ test("a key that has expired since is what it was to the requests that follow, a
   expect(next.ask("DBSIZE")).toBe(":1\r\n");
 });
 
-test("a rewrite begins by itself when the files have grown, and is put off when it keeps failing", async () => {
+test("an automatic rewrite starts when the AOF has grown, and is delayed after repeated failures", async () => {
   const node = startedNode({ "auto-aof-rewrite-min-size": "1kb" });
   const peer = new Peer(node);
   node.aof.tick();
@@ -128,7 +128,7 @@ test("a rewrite begins by itself when the files have grown, and is put off when 
   expect(startedNode({}, node).keys.total()).toBe(2);
 });
 
-test("after so many failures the next attempt waits longer and longer", () => {
+test("the retry delay doubles from the third failure on, up to 60 minutes", () => {
   const limit = new RetryLimit();
   const waits = Array.from({ length: 10 }, () => {
     limit.failed(0);
@@ -141,7 +141,7 @@ test("after so many failures the next attempt waits longer and longer", () => {
   expect([limit.allows(0), limit.failures]).toEqual([true, 0]);
 });
 
-test("turned on at run time, and the node ends before the first base is there", async () => {
+test("no data is lost if the node shuts down before the first base file of a newly enabled AOF is written", async () => {
   const node = bareNode(scope, { save: "" });
   const peer = new Peer(node);
   expect(peer.ask("SET", "before", "1")).toBe("+OK\r\n");
@@ -152,7 +152,7 @@ test("turned on at run time, and the node ends before the first base is there", 
   expect(startedNode({}, node).keys.total()).toBe(2);
 });
 
-test("a node whose disk takes nothing does not end with what it has logged, unless that is forced", async () => {
+test("shutdown fails if the AOF buffer cannot be written, unless FORCE is given", async () => {
   const node = bareNode(scope, ON);
   const directory = join(node.directory, "appendonlydir");
   mkdirSync(directory);
@@ -160,13 +160,13 @@ test("a node whose disk takes nothing does not end with what it has logged, unle
   symlinkSync("/dev/full", increment);
   load(node);
   new Peer(node).submit("SET", "key", "value");
-  await eventually(() => node.aof.writeError !== undefined, 5000, "the disk has refused it");
+  await eventually(() => node.aof.writeError !== undefined, 5000, "the AOF write fails");
   const request = { save: undefined, now: true, force: false };
   expect(node.shutdown.prepare(request)).toBe("Errors trying to SHUTDOWN. Check logs.");
   expect(node.shutdown.prepare({ ...request, force: true })).toBeUndefined();
 });
 
-test("turned on again after a start without it, new files follow the old ones, which go", async () => {
+test("enabling AOF after a start without it continues the file sequence and deletes the old files", async () => {
   const old = startedNode();
   new Peer(old).submit("SET", "old", "1");
   old.aof.finish();
@@ -180,7 +180,7 @@ test("turned on again after a start without it, new files follow the old ones, w
   await eventually(() => expect(names(node)).toEqual(files) === undefined, 5000);
 });
 
-test("a manifest that cannot be understood is not written over", () => {
+test("an invalid manifest is not overwritten", () => {
   const node = bareNode(scope, { save: "" });
   const directory = join(node.directory, "appendonlydir");
   mkdirSync(directory);
@@ -191,7 +191,7 @@ test("a manifest that cannot be understood is not written over", () => {
   expect(readFileSync(join(directory, "appendonly.aof.manifest"), "utf8")).toBe("rubbish\n");
 });
 
-test("the file of an older server may be a symbolic link, which leads to it from its new place too", () => {
+test("a single-file AOF that is a symbolic link still resolves after it is moved to the AOF directory", () => {
   const node = bareNode(scope, ON);
   mkdirSync(join(node.directory, "disk"));
   writeFileSync(join(node.directory, "disk", "old"), "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n");
@@ -201,14 +201,14 @@ test("the file of an older server may be a symbolic link, which leads to it from
   expect(readdirSync(node.directory)).not.toContain("appendonly.aof");
 });
 
-test("a pipe in the manifest's place is not waited for", async () => {
+test("a named pipe at the manifest's path causes an error instead of blocking", async () => {
   const node = bareNode(scope, ON);
   mkdirSync(join(node.directory, "appendonlydir"));
   await run(["mkfifo", join(node.directory, "appendonlydir", "appendonly.aof.manifest")]);
   expect(() => load(node)).toThrow(/appendonly\.aof\.manifest: Not a regular file/);
 });
 
-test("a pipe in an increment's place, or in that of a lock, is not waited for", async () => {
+test("a named pipe at the path of an incremental file or a lock file causes an error instead of blocking", async () => {
   const node = bareNode(scope, { save: "" });
   const directory = join(node.directory, "appendonlydir");
   mkdirSync(directory);
@@ -219,7 +219,7 @@ test("a pipe in an increment's place, or in that of a lock, is not waited for", 
   expect(() => lockFile(join(directory, "lock"))).toThrow("Not a regular file");
 });
 
-test("what is in the way is named: a lock, a new increment", () => {
+test("the error names the path if a directory is in place of a lock file or a new incremental file", () => {
   const node = bareNode(scope, { save: "" }, true);
   const directory = join(node.directory, "appendonlydir");
   mkdirSync(join(node.directory, "dump.rdb.lock"));
@@ -230,7 +230,7 @@ test("what is in the way is named: a lock, a new increment", () => {
   expect(() => node.aof.begin()).toThrow(/appendonly\.aof\.1\.incr\.aof: Is a directory/);
 });
 
-test("removed while the node runs, it is made anew", async () => {
+test("an AOF that is deleted while the node runs is recreated", async () => {
   const node = startedNode();
   const peer = new Peer(node);
   peer.submit("SET", "before", "1");
@@ -243,11 +243,11 @@ test("removed while the node runs, it is made anew", async () => {
   peer.submit("SET", "later", "1");
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
   expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
-    "was removed while it was written",
+    "The AOF was deleted while in use",
   );
 });
 
-test("a start writes nothing where all files are there: the disk may be full", () => {
+test("startup does not rewrite the manifest if all files exist, because the disk may be full", () => {
   const node = startedNode();
   new Peer(node).submit("SET", "key", "1");
   node.aof.finish();
@@ -257,7 +257,7 @@ test("a start writes nothing where all files are there: the disk may be full", (
   expect([node.aof.state, node.keys.total(), statSync(manifest).ino]).toEqual(["on", 1, before]);
 });
 
-test("another directory's manifest is read before files are added to it", async () => {
+test("after CONFIG SET dir, the manifest in the new directory is read before files are added", async () => {
   const other = startedNode();
   other.aof.finish();
   const node = startedNode({ "enable-protected-configs": "yes" });
@@ -274,10 +274,10 @@ test("another directory's manifest is read before files are added to it", async 
   await eventually(() => expect(names(other)).toEqual(files) === undefined, 5000);
 });
 
-test("the data move nowhere while an append-only file is kept where they are", () => {
+test("CONFIG SET dir is rejected while AOF is enabled", () => {
   const node = startedNode({ "enable-protected-configs": "yes" });
   const peer = new Peer(node);
-  expect(peer.ask("CONFIG", "SET", "dir", "/tmp")).toContain("the append-only file is kept there");
+  expect(peer.ask("CONFIG", "SET", "dir", "/tmp")).toContain("the AOF is in use");
   expect(peer.ask("CONFIG", "GET", "dir")).toContain(node.directory);
   peer.ask("CONFIG", "SET", "appendonly", "no");
   expect(peer.ask("CONFIG", "SET", "dir", `${node.directory}/appendonlydir`)).toBe("+OK\r\n");
@@ -285,7 +285,7 @@ test("the data move nowhere while an append-only file is kept where they are", (
   expect(readdirSync(`${node.directory}/appendonlydir`)).toContain("appendonlydir");
 });
 
-test("a rewrite does not follow the data into another directory, whose files stay as they are", async () => {
+test("CONFIG SET dir aborts a running rewrite and leaves the files in the new directory unchanged", async () => {
   const other = startedNode();
   new Peer(other).submit("SET", "key", "value");
   other.aof.finish();
@@ -299,7 +299,7 @@ test("a rewrite does not follow the data into another directory, whose files sta
   expect(startedNode({}, other).keys.total()).toBe(1);
 });
 
-test("data that are replaced leave the files as they were until the new ones are all there", async () => {
+test("when the dataset is replaced, the old AOF files stay valid until the new ones are complete", async () => {
   const node = startedNode();
   const peer = new Peer(node);
   peer.submit("SET", "old", "1");
@@ -312,7 +312,7 @@ test("data that are replaced leave the files as they were until the new ones are
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
 });
 
-test("a rewrite that a master's copy has cut short begins anew when all of that is there", async () => {
+test("a rewrite aborted by a full sync restarts after the replica has finished loading", async () => {
   const node = bareNode(scope, { save: "" });
   expect(new Peer(node).ask("BGREWRITEAOF")).toContain("rewriting started");
   node.replication.replica.isLoading = true;
@@ -325,7 +325,7 @@ test("a rewrite that a master's copy has cut short begins anew when all of that 
   await done(node);
 });
 
-test("FLUSHALL amid a rewrite has it begin anew", async () => {
+test("FLUSHALL during a rewrite restarts the rewrite", async () => {
   const node = startedNode();
   const peer = new Peer(node);
   for (let i = 0; i < 20_000; i++) peer.submit("SET", `key:${i}`, "value");
@@ -339,7 +339,7 @@ test("FLUSHALL amid a rewrite has it begin anew", async () => {
   expect([node.aof.lastSucceeded, startedNode({}, node).keys.total()]).toEqual([true, 1]);
 });
 
-test("without an append-only file the data of a dump begin one", () => {
+test("if there is no AOF, the data loaded from the RDB file creates one", () => {
   const first = bareNode(scope);
   new Peer(first).submit("SET", "a", "1");
   first.persistence.save();
@@ -350,11 +350,11 @@ test("without an append-only file the data of a dump begin one", () => {
   expect(startedNode({}, node).keys.total()).toBe(1);
 });
 
-test("whatever the files hold, they are loaded or refused", async () => {
+test("fuzzed AOF files are either loaded or rejected", async () => {
   expect(await runFuzzer("aof", 500)).toBeGreaterThan(10);
 }, 120_000);
 
-test("a refusal names the byte and the cause, and suggests no repair that deletes data", () => {
+test("a load error gives the byte offset and the cause, and suggests no repair that deletes data", () => {
   const whole = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n";
   const refusal = (end: string): string => {
     const node = startedNode();

@@ -110,7 +110,7 @@ class Story {
     });
     this.crashes.push({
       cause: "kill",
-      after: "the end",
+      after: "the last step",
       directory: this.node.directory,
       promised: this.#promised,
     });
@@ -136,19 +136,29 @@ function judge({ cause, after, directory, promised }: Crash & { readonly promise
 }
 
 test.each([
-  ["turned on", "write save write on write done write"],
-  ["turned on without a dump", "write on write done write"],
-  ["on from the start", "start write rewrite write done write rewrite done end"],
-  ["turned off and on again", "start write off write save write on write done write"],
-  ["rewritten while it is off", "start write off write save write rewrite write done write on write done"],
-  ["ended before the first base is there", "write save write relax on write strict end"],
-  ["written before the first base is there", "write save write relax on write strict done write"],
-  ["tidied up while it is off", "start keep write rewrite done off write save tidy"],
-  ["tidied up before the first base is there", "start keep write rewrite done off write save on tidy done"],
-])("%s", (_, words) => new Story(words.startsWith("start") ? {} : { appendonly: "no" }).play(words), 120_000);
+  ["AOF is enabled at run time", "write save write on write done write"],
+  ["AOF is enabled at run time without an RDB file", "write on write done write"],
+  ["AOF is enabled from startup", "start write rewrite write done write rewrite done end"],
+  ["AOF is disabled and enabled again", "start write off write save write on write done write"],
+  [
+    "the AOF is rewritten while it is disabled",
+    "start write off write save write rewrite write done write on write done",
+  ],
+  ["the node shuts down before the first base file exists", "write save write relax on write strict end"],
+  ["keys are written before the first base file exists", "write save write relax on write strict done write"],
+  ["obsolete files are deleted while AOF is disabled", "start keep write rewrite done off write save tidy"],
+  [
+    "obsolete files are deleted before the first base file exists",
+    "start keep write rewrite done off write save on tidy done",
+  ],
+])(
+  "durable writes survive a crash when %s",
+  (_, words) => new Story(words.startsWith("start") ? {} : { appendonly: "no" }).play(words),
+  120_000,
+);
 
 test(
-  "whatever comes after what",
+  "durable writes survive a crash in a random sequence of steps",
   () =>
     seeded(async (random) => {
       const words = Array.from({ length: 20 }, () =>

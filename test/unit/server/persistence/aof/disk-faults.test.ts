@@ -19,7 +19,7 @@ function start(dir: string): Node {
   return node;
 }
 
-test("a new appendonlydir is synced into its parent", async () => {
+test("creating appendonlydir syncs its parent directory", async () => {
   const dir = realpathSync(tempDir(scope));
   const synced: string[] = [];
   await withFs(
@@ -29,7 +29,7 @@ test("a new appendonlydir is synced into its parent", async () => {
   expect(synced).toContain(dir);
 });
 
-test("a new base stays if the manifest that lists it was renamed but could not be synced", async () => {
+test("a new base file is kept if the manifest that lists it was renamed but could not be synced", async () => {
   const node = start(tempDir(scope));
   new Peer(node).chunk("SET a 1\r\nBGREWRITEAOF\r\n");
   const { fsyncSync } = failingDirectorySync("EIO");
@@ -39,7 +39,7 @@ test("a new base stays if the manifest that lists it was renamed but could not b
   expect(new Peer(start(node.directory)).ask("GET", "a")).toBe("$1\r\n1\r\n");
 });
 
-test("a start deletes the incomplete base files of a killed process, and no others", () => {
+test("startup deletes the incomplete base files of a killed process, and no other files", () => {
   const dir = tempDir(scope);
   start(dir).stop();
   const files = join(dir, "appendonlydir");

@@ -32,7 +32,7 @@ const withBase = (content: Uint8Array | string): Node =>
     "appendonlydir/appendonly.aof.1.base.rdb": content,
   });
 
-test("an RDB of Valkey 9 is refused by name, as a base, as a preamble and as a dump", () => {
+test("a Valkey 9 RDB is rejected with an error that names Valkey, as an AOF base, an AOF preamble or dump.rdb", () => {
   for (const node of [
     withBase(VALKEY_RDB),
     nodeWith({ "appendonly.aof": VALKEY_RDB }),
@@ -44,7 +44,7 @@ test("an RDB of Valkey 9 is refused by name, as a base, as a preamble and as a d
   }
 });
 
-test("a base in an unknown format is not called damaged", () => {
+test("a base file in an unknown format is not reported as corrupt", () => {
   expect(() => loadDump(withBase("FUTUREDB1 and more"))).toThrow(
     /at byte 0: unknown file format, neither an RDB nor RESP commands; it is left as it is$/,
   );
@@ -75,8 +75,8 @@ test("SCRIPT LOAD and SCRIPT FLUSH, which Redis 6 logs, are applied", () => {
 test.each([
   ["an unknown command", aofOf(["SET", "a", "1"], ["JSON.SET", "b", "$", "1"])],
   ["damage", Buffer.concat([aofOf(["SET", "a", "1"]), Buffer.from("rubbish"), aofOf(["SET", "b", "1"])])],
-  ["an unsupported RDB", VALKEY_RDB],
-])("a single-file AOF with %s stays where it was", (_, content) => {
+  ["an unsupported RDB preamble", VALKEY_RDB],
+])("a single-file AOF with %s is rejected and left in place", (_, content) => {
   const node = nodeWith({ "appendonly.aof": content });
   const path = join(node.directory, "appendonly.aof");
   expect(() => loadDump(node)).toThrow(`cannot load ${path}`);

@@ -17,7 +17,7 @@ function nodeWithFile(): Node {
   return node;
 }
 
-test("arguments are refused as in Redis, and so is a wait for a file that is not kept", () => {
+test("WAITAOF rejects invalid arguments, numlocal without an AOF and use on a replica, as in Redis", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);
   const refused = [
@@ -36,7 +36,7 @@ test("arguments are refused as in Redis, and so is a wait for a file that is not
   expect(peer.ask("WAITAOF", 1, 0, 0)).toStartWith("-ERR WAITAOF cannot be used with replica instances.");
 });
 
-test("a write is waited for until a sync comes by itself; others' writes are not", async () => {
+test("WAITAOF waits until the client's own writes are synced, and does not force an fsync", async () => {
   const node = nodeWithFile();
   const [writer, idle] = [new Peer(node), new Peer(node)];
   expect(idle.ask("WAITAOF", 1, 0, 0)).toBe(found(1, 0));
@@ -49,18 +49,18 @@ test("a write is waited for until a sync comes by itself; others' writes are not
   expect(writer.takeOutput()).toBe(found(1, 0));
 });
 
-test("the time's end and a transaction tell what there is", async () => {
+test("WAITAOF returns the current counts on timeout and inside a transaction", async () => {
   const node = nodeWithFile();
   const [peer, other] = [new Peer(node), new Peer(node)];
   expect(peer.ask("SET", "a", "1")).toBe("+OK\r\n");
   peer.submit("WAITAOF", 1, 0, 1);
-  await eventually(() => peer.peek() !== "", 5000, "the time is over");
+  await eventually(() => peer.peek() !== "", 5000, "the timeout expires");
   expect(peer.takeOutput()).toBe(found(0, 0));
   other.chunk("SET b 1\r\nMULTI\r\nWAITAOF 1 3 0\r\n");
   expect(other.ask("EXEC")).toBe(`*1\r\n${found(0, 0)}`);
 });
 
-test("who waits for a file that is turned off is told", () => {
+test("a client blocked in WAITAOF gets an error when AOF is disabled", () => {
   const node = nodeWithFile();
   const [waiting, other] = [new Peer(node), new Peer(node)];
   waiting.ask("SET", "a", "1");
@@ -70,11 +70,11 @@ test("who waits for a file that is turned off is told", () => {
   expect(waiting.takeOutput()).toBe(WITHOUT_FILE);
 });
 
-test("replicas count by what they have on disk, and none by more than there is", async () => {
+test("WAITAOF counts a replica by its FACK offset, and ignores offsets beyond the end of the stream", async () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
   replica.submit("PSYNC", "?", "-1");
-  await eventually(() => replica.peek().includes("REDIS"), 5000, "the copy is here");
+  await eventually(() => replica.peek().includes("REDIS"), 5000, "the RDB transfer starts");
   replica.submit("REPLCONF", "ACK", 0);
   peer.ask("SET", "a", "1");
   const { end } = node.backlog;
