@@ -1,6 +1,7 @@
-// Two hundred failovers under load, masters killed and masters cut off: with cluster-write-acks no acknowledged write is missing
-// and none comes back. The same without it shows what is lost otherwise. SLOTMESH_FAILOVERS says how many.
-// Each master has two replicas, so one of them may lack what was acknowledged.
+// Runs 200 failovers under load (SLOTMESH_FAILOVERS overrides the count), by killing masters and by
+// partitioning them from the network. With cluster-write-acks, no acknowledged write may be lost and no older
+// value may reappear. The same run without the directive shows how much is lost otherwise. Each master has
+// two replicas, so one of them may lack an acknowledged write.
 import { expect, test } from "bun:test";
 import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
@@ -9,10 +10,13 @@ import { seeded } from "../support/random.ts";
 
 const FAILOVERS = Number(process.env["SLOTMESH_FAILOVERS"] ?? 200);
 const HOURS_MS = 4 * 3_600_000;
-/** Of each kind that can be tried. */
+/** Number of failovers for each kind of fault that this machine can inject. */
 const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
 
-/** @param check of what the clients saw */
+/**
+ * Runs ROUNDS failovers and logs the losses.
+ * @param check makes assertions about what the clients observed
+ */
 function failOver(requiredAcks: number, blow: Fault, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
     const report = await failMasters(random, { requiredAcks, replicas: 2 }, blow, ROUNDS);
@@ -32,7 +36,7 @@ function expectNothingLost(report: Report): void {
 test(
   "of masters that are killed",
   async () => {
-    // On one machine this seldom loses a write: the system still delivers what a killed master has sent.
+    // On a single machine this rarely loses a write: the kernel still delivers what a killed master has sent.
     await failOver(0, "killed");
     await failOver(1, "killed", expectNothingLost);
   },
@@ -42,7 +46,7 @@ test(
 test.skipIf(!canBreakNetwork)(
   "of masters that are cut off",
   async () => {
-    // The clients would notice a loss.
+    // The run without acknowledgements proves that the clients can detect a loss.
     await failOver(0, "cut off", ({ lost, stale }) => expect(lost + stale).toBeGreaterThan(0));
     await failOver(1, "cut off", expectNothingLost);
   },

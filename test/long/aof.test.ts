@@ -1,4 +1,5 @@
-// As test/e2e/aof.test.ts, for as long as it takes to meet what is rare, with the policy changing from start to start.
+// The long version of test/e2e/aof.test.ts, with enough rounds to hit rare cases. In the kill test, the
+// appendfsync policy changes between restarts.
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";

@@ -1,4 +1,5 @@
-// As test/unit/engine/attacked-values.test.ts, for as many cases as take some minutes; SLOTMESH_CASES sets how many.
+// Fuzzes RESTORE payloads and RDB files like the engine's unit test, but for several minutes. SLOTMESH_CASES
+// sets the number of cases.
 import { expect, test } from "bun:test";
 import { runFuzzer } from "../support/fuzz/fuzzer.ts";
 

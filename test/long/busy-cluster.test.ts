@@ -1,4 +1,5 @@
-// Nodes that are busy, or whose machine stands still for a while, are not taken for dead, however short the node timeout.
+// Checks that a short node timeout causes no failover when the nodes are busy or the whole machine is
+// suspended for a while.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import {
@@ -12,11 +13,11 @@ import {
 import { type Child, spawn } from "../support/process.ts";
 
 const scope = fileScope();
-delete process.env["SLOTMESH_TEST_ENGINE"]; // the one that checks itself may take so long for the requests of one turn
+delete process.env["SLOTMESH_TEST_ENGINE"]; // the debug engine can need longer than the node timeout for one batch of requests
 const MINUTES = Number(process.env["SLOTMESH_MINUTES"] ?? 30);
 const TIMEOUT_MS = 300;
 const SUSPENDED_MS = 5000;
-/** Between two times that the machine stands still. */
+/** Time between two suspensions of all processes. */
 const RUNS_MS = 20_000;
 
 test(
@@ -56,7 +57,7 @@ test(
       await Bun.sleep(SUSPENDED_MS);
       for (const child of all) child.kill("SIGCONT");
       await untilOk(ports);
-      expect(await epochs()).toEqual(agreed); // each election begins with a greater one
+      expect(await epochs()).toEqual(agreed); // every election increments currentEpoch
     }
     expect(loads.map(({ isRunning }) => isRunning)).toEqual([true, true]);
   },

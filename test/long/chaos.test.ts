@@ -1,5 +1,5 @@
-// As test/sim/chaos.test.ts, with 10 000 seeds. A failure names its seed: SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how
-// many.
+// The long version of test/sim/chaos.test.ts, with 10 000 seeds. A failure prints its seed. SLOTMESH_SEED
+// sets the first seed, and SLOTMESH_RUNS the number of seeds.
 import { expect, test } from "bun:test";
 import { runWithFaults } from "../sim/chaos.ts";
 import { pickSeed } from "../support/random.ts";

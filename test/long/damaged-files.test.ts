@@ -1,5 +1,6 @@
-// Files that were damaged after they were written, as a failing disk or a broken copy leaves them: bits flipped, pieces cut off,
-// doubled and exchanged. SLOTMESH_CASES sets how many of each kind.
+// Loads RDB and AOF files that were corrupted after they were written, as by a failing disk or a broken copy:
+// bits are flipped, and sections are removed, duplicated or swapped. SLOTMESH_CASES sets the number of files
+// of each kind.
 import { expect, test } from "bun:test";
 import { runFuzzer } from "../support/fuzz/fuzzer.ts";
 

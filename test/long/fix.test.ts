@@ -1,4 +1,5 @@
-// All half-done moves, those that take seconds too, in a cluster of ours and in mixed ones.
+// Runs `redis-cli --cluster fix` on every case of an unfinished slot migration, including the slow ones, in a
+// slotmesh cluster and in mixed clusters with redis-server.
 import { fileScope } from "../support/cleanup.ts";
 import { describeFixCases } from "../support/cluster-fix/compare.ts";
 import { FIX_CASES } from "../support/cluster-fix/cases.ts";

@@ -1,5 +1,6 @@
-// As test/e2e/kill-reshard.test.ts, at 20 moments for each end; SLOTMESH_KILLS sets how many. redis-server is put to the
-// same test, so that what this one asks is what Redis does.
+// The long version of test/e2e/kill-reshard.test.ts: kills the source and the target of a resharding 20 times
+// each (SLOTMESH_KILLS overrides the count). The test also runs against redis-server, to confirm that it only
+// expects what Redis does.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Killed, Reshards, type Victim } from "../support/kill-reshard.ts";

@@ -1,5 +1,5 @@
-// Nodes killed, stopped and cut off in the middle of moves of whole slots, at 20 moments for each victim and each blow; SLOTMESH_KILLS
-// sets how many.
+// Kills, pauses and partitions nodes during atomic slot migrations, 20 times for each combination of victim
+// and fault. SLOTMESH_KILLS overrides the count.
 import { describe, expect, test } from "bun:test";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import { fileScope } from "../support/cleanup.ts";
@@ -11,7 +11,10 @@ const HOUR_MS = 3_600_000;
 
 describe.each(VICTIMS)("the %s is", (victim) => {
   const scope = fileScope();
-  /** Nobody goes on with a cluster that has failed. */
+  /**
+   * The cluster left by the previous test. Undefined if that test failed, so that a broken cluster is not
+   * reused.
+   */
   let sound: MigrationFaults | undefined;
 
   for (const blow of FAULTS)

@@ -1,4 +1,4 @@
-// The last save of a node that has much to save, broken off by whoever cannot wait for it.
+// Interrupts the shutdown save of a large dataset with a second signal.
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";

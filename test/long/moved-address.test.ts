@@ -1,5 +1,6 @@
-// Clients that know of no sentinel: the script of docs/sentinel/ moves an address, or a name, to the new master, and a plain
-// client writes on. Two machines are two network namespaces on one bridge. Needs root, iproute2, arping and dnsmasq.
+// Tests failover for clients without Sentinel support: a script from docs/sentinel/ moves a virtual IP
+// address or a DNS name to the new master, and a plain client keeps writing. Two network namespaces on one
+// bridge simulate two machines. Needs root, iproute2, arping and dnsmasq.
 import { RedisClient } from "bun";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "bun:test";
 import { Resolver } from "node:dns/promises";
@@ -34,7 +35,7 @@ async function ip(...args: readonly string[]): Promise<void> {
   if (code !== 0) throw new Error(`ip ${args.join(" ")}: ${output}`);
 }
 
-/** Two machines, `a` and `b`, and a bridge that this process is on as well. */
+/** Creates the namespaces `a` and `b`, and a bridge that connects them to each other and to this process. */
 async function buildNetwork(): Promise<void> {
   await ip("link", "add", BRIDGE, "type", "bridge");
   network.defer(() => ip("link", "del", BRIDGE));
@@ -82,12 +83,12 @@ async function startSentinel(
   await child.waitForOutput(/\+slave[^]*\+sentinel[^]*\+sentinel/, 20_000);
 }
 
-/** One on each machine, and one on the bridge. */
+/** Starts three sentinels: one in each namespace and one on the bridge. */
 async function startSentinels(script: string, env: Record<string, string>): Promise<void> {
   await Promise.all((["a", "b", undefined] as const).map((host) => startSentinel(host, script, env)));
 }
 
-/** Whether a plain client, which connects anew each time, can write there. */
+/** Returns true if a SET on a new connection to `host` succeeds. */
 function writes(host: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port: 6379 });
@@ -103,7 +104,7 @@ function writes(host: string): Promise<boolean> {
   });
 }
 
-/** Kills the master. @returns milliseconds until the client can write again */
+/** Kills the master and returns the milliseconds until the client can write again. */
 async function outageMs(master: Child, canWrite: () => Promise<boolean>): Promise<number> {
   await eventually(canWrite, 10_000, "the client writes before the fault");
   const killedAtMs = performance.now();

@@ -1,4 +1,5 @@
-// The proxy: redis-py as Debian has it (python3-redis), and nodes that leave a cluster behind it, each of which is asked rarely.
+// Slow proxy tests: compatibility with Debian's redis-py (python3-redis), and a node that leaves the cluster
+// behind the proxy. The second test is slow because the proxy rarely polls any one node for the topology.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

@@ -1,4 +1,4 @@
-// As test/conformance/reloaded.test.ts, for as long as it takes to meet what is rare.
+// The long version of test/conformance/reloaded.test.ts, with enough steps to hit rare cases.
 import { conformance } from "../conformance/harness/conformance.ts";
 import { fromAofStep, fromDumpStep } from "../conformance/reloaded.stream.ts";
 

@@ -1,4 +1,5 @@
-// Each runtime for long: the whole comparison with redis-server, and many clusters one after the other.
+// Long tests for each JavaScript runtime: the whole conformance suite, and a leak check over many consecutive
+// clusters.
 import { expect, test } from "bun:test";
 import { manyClusters } from "../support/many-clusters.ts";
 import { run } from "../support/process.ts";
@@ -20,9 +21,9 @@ test.each(["deno", "node"] as const)(
   LIMIT_MS + 10_000,
 );
 
-/** Clusters until memory has found its level: what is garbage is collected when it pleases the runtime. */
+/** Number of clusters until memory usage is stable. The timing of garbage collection is unpredictable. */
 const WARM = 20;
-/** The runtime opens some for itself when it pleases. */
+/** Tolerance for open files: the runtime opens a few of its own at unpredictable times. */
 const FILES = 10;
 const GROWTH_BYTES = 24 * 1024 * 1024;
 

@@ -1,4 +1,5 @@
-// What takes longer of the tests of sentinels: many seeds of misfortune, and redis-py as Debian has it (python3-redis).
+// Slow Sentinel tests: the fault simulation with many seeds, and compatibility with Debian's redis-py
+// (python3-redis).
 import { expect, test } from "bun:test";
 import { failuresOf } from "../sim/sentinel/faults.ts";
 import { fileScope } from "../support/cleanup.ts";
@@ -15,7 +16,7 @@ test("2000 seeds of misfortune", () => {
 const PYTHON = "/usr/bin/python3";
 const hasRedisPy = Bun.spawnSync([PYTHON, "-c", "import redis"], { stderr: "ignore" }).success;
 
-/** Writes without a pause, and says so whenever it could again. */
+/** Writes continuously, and prints the master's port after every 100 successful writes. */
 const SCRIPT = `
 import sys, time
 from redis.sentinel import Sentinel

@@ -1,5 +1,6 @@
-// A disk that was quick and then does nothing for a while: with `appendfsync always` its node's clients wait, its cluster does
-// not. The disk is a file system within another, and that one is frozen. Needs root, losetup and fsfreeze.
+// Stalls a previously fast disk under `appendfsync always`. The node's clients must wait, but the node must
+// stay responsive on the cluster bus. The disk is a file system image inside another file system, which the
+// test freezes. Needs root, losetup and fsfreeze.
 import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +14,10 @@ import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
 
-/** @returns where it is mounted, for as long as what `directory` is on */
+/**
+ * Creates and mounts a file system image in `directory`, and returns the mount point. The mount lasts as long
+ * as the file system of `directory`.
+ */
 async function fileSystemIn(directory: string, megabytes: number): Promise<string> {
   const [image, mounted] = [join(directory, "image"), join(directory, "mounted")];
   await makeDisk(image, megabytes);
@@ -27,7 +31,7 @@ test("a stalled disk does not silence its node on the cluster's bus", async () =
   if (memory === undefined) return;
   const outer = await fileSystemIn(memory, 250);
   const inner = await fileSystemIn(outer, 150);
-  const dir = tempDir(scope); // nodes.conf is on a disk that goes on
+  const dir = tempDir(scope); // nodes.conf is on a disk that does not stall
   symlinkSync(inner, join(dir, "appendonlydir"));
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 1000 };
   const node = await startSlotmesh(scope, { ...flags, appendonly: "yes", appendfsync: "always" }, { dir });
@@ -37,7 +41,8 @@ test("a stalled disk does not silence its node on the cluster's bus", async () =
   await client.ok("CLUSTER", "MEET", "127.0.0.1", String(peer.port));
   const seen = async () => (await nodesOf(peer.port)).find(({ port }) => port === node.port);
   await eventually(async () => (await seen())?.slots.length === 1, 20_000, "they know each other");
-  // On a busy machine the disk may not look quick at the moment: then nobody would be held anyway.
+  // Repeat, because on a busy machine the node may measure the disk as slow, and then it never blocks on
+  // fsync anyway.
   for (let round = 0; round < 5; round++) {
     for (let i = 0; i < 500; i++) await client.ok("SET", `key ${i}`, "v");
     await command("fsfreeze", "-f", outer);
@@ -45,11 +50,11 @@ test("a stalled disk does not silence its node on the cluster's bus", async () =
     let isAnswered = false;
     const written = client.ok("SET", "key", "v").then(() => (isAnswered = true));
     try {
-      // Shorter than a client waits for its reply: the disk must go on before the test ends.
+      // Shorter than the client's reply timeout: the disk must be unfrozen before the test ends.
       await within(async () => ((await seen())?.pongAtMs ?? 0) > frozenAtMs + 1500, 20_000, "it answers");
       expect([(await seen())?.flags, isAnswered]).toEqual([["master"], false]);
     } finally {
-      await command("fsfreeze", "-u", outer); // nobody who waits for it could be ended
+      await command("fsfreeze", "-u", outer); // a process that waits for a frozen disk cannot be killed
     }
     await written;
   }

@@ -1,5 +1,6 @@
-// As test/sim/atomic-migration.test.ts, with 2000 seeds, and each misfortune in each phase with many. A failure names its seed:
-// SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how many.
+// The long version of test/sim/atomic-migration.test.ts: 2000 seeds of random faults, and 20 seeds for each
+// fault in each migration phase. A failure prints its seed. SLOTMESH_SEED sets the first seed, and
+// SLOTMESH_RUNS the number of seeds.
 import { expect, test } from "bun:test";
 import { runWithFaults } from "../sim/atomic-migration/chaos.ts";
 import { PHASES, runWithFault, FAULTS } from "../sim/atomic-migration/faults.ts";

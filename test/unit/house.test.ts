@@ -1,12 +1,13 @@
-// How the sources are laid out: which folder may import which, what the folders know of the outside world, and how many
-// files a folder holds. Imports of types count as well where they go against the order, but make no circle.
+// Checks the structure of the source tree: the import order between folders, that pure folders do no I/O, and
+// the number of files per folder. Type-only imports must follow the order too, but do not count towards
+// import cycles.
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
 
-/** A folder imports only those before it. */
+/** Import order: a folder may import only the folders listed before it. */
 const SRC = [
   "resp",
   "engine",
@@ -28,7 +29,7 @@ const ASSEMBLY =
   "base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap hyperloglog keys list hash set zset geo stream rdb host debug lua".split(
     " ",
   );
-/** What runs without a clock, a socket or a disk. */
+/** Folders that must not use clocks, randomness, sockets or the disk. */
 const PURE = new Set([
   "resp",
   "rdb",
@@ -63,7 +64,10 @@ function importsOf(file: string): Import[] {
   });
 }
 
-/** The folder right below `src/` or `assembly/`; undefined = the file stands beside the folders. */
+/**
+ * Returns the file's top-level folder under `src/` or `assembly/`, or undefined if the file is directly in
+ * one of those.
+ */
 const folderOf = (file: string): string | undefined => file.split("/").slice(1, -1)[0];
 
 const against = (top: string, order: readonly string[]): string[] =>
@@ -102,7 +106,7 @@ test("only the engine's face knows the engine, but for the numbers both agree on
   expect(strays).toEqual([]);
 });
 
-/** Folders that reach each other by imports, those of types left out. A folder and those within it are one affair. */
+/** Type-only imports, and imports between a folder and its subfolders, do not count. */
 test("no two folders import each other, however far around", () => {
   const edges = new Map<string, Set<string>>();
   for (const { from, to, isType } of imports) {
@@ -146,7 +150,7 @@ test("no folder holds more files than one can overlook", () => {
   expect(crowded).toEqual([]);
 });
 
-/** Of ECMAScript, and newer than Node 20, which runs the package too. */
+/** ECMAScript features that are missing from Node 20, which the package supports. */
 const TOO_NEW =
   /\b(Map|Object)\.groupBy\b|\bPromise\.(withResolvers|try)\b|\bArray\.fromAsync\b|\bRegExp\.escape\b|\bIterator\.from\b|\.(isSubsetOf|isSupersetOf|isDisjointFrom|symmetricDifference|intersection|difference|union)\(/;
 

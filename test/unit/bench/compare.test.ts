@@ -1,4 +1,4 @@
-// What two saved runs of the benchmarks have in common is shown side by side.
+// Tests the side-by-side comparison of two saved benchmark runs.
 import { expect, test } from "bun:test";
 import { compareRuns, type Saved } from "../../../bench/compare.ts";
 

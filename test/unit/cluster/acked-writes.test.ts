@@ -1,4 +1,5 @@
-// What nodes say to each other where writes are acknowledged by replicas, and whom that makes a master.
+// Tests failover with cluster-write-acks: the status messages that nodes exchange, and which replica is
+// promoted.
 import { describe, expect, test } from "bun:test";
 import { Heard } from "./heard.ts";
 import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
@@ -6,7 +7,10 @@ import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 const E = "e".repeat(40);
 const REPL_ID = "1".repeat(40);
 
-/** @param text epoch, offset and whether it is a holder */
+/**
+ * Delivers a status reply from the node `from`.
+ * @param text the epoch, the replication offset, and 1 if the replica is in sync
+ */
 function tell(node: Heard, from: string, question: string, text: string): void {
   node.hearOurs(from, "statusReply", `${question} ${REPL_ID} ${text}`);
 }
@@ -38,7 +42,7 @@ test("a master that was started anew hands nobody what little it has", () => {
 });
 
 describe("a replica whose master has failed", () => {
-  /** We are D; E has as much. */
+  /** Returns replica D just after its master B has failed. E is the sibling replica. */
   function candidate(): Heard {
     const node = new Heard(withReplicas(AS_REPLICA, B), { writeAcks: 1 });
     const acked = {

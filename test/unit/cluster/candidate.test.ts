@@ -1,4 +1,4 @@
-// When a replica of a failed master asks for votes, and what its voters have heard by then.
+// Tests when the replica of a failed master requests votes, and which messages it sends to the voters first.
 import { expect, test } from "bun:test";
 import { type BodyType } from "../../../src/cluster/bus/message.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
@@ -7,10 +7,10 @@ import { A, AS_REPLICA, B, C } from "./one-node.ts";
 
 const E = "e".repeat(40);
 const OFFSET = 100;
-/** We are D, with E a replica of B. */
+/** The node under test is D. D and E are replicas of B. */
 const TWO_REPLICAS = AS_REPLICA.replace("vars", `${E} 10.0.0.5:7005@17005 slave ${B} 0 0 2 connected\nvars`);
 
-/** What the node has sent to each of the others since the last look, PONGs and PINGs left out. */
+/** Returns the message types sent on each link since the last call, excluding PING and PONG. */
 function spoken(node: Heard): BodyType[][] {
   const byLink = new Map<number, BodyType[]>();
   for (const { link, message } of node.take("send")) {
@@ -20,7 +20,7 @@ function spoken(node: Heard): BodyType[][] {
   return [...byLink.values()];
 }
 
-/** A replica that has data, as has its sibling. */
+/** Returns a replica at OFFSET whose sibling replica has reported the given offset. */
 function replica(siblingsOffset: number): Heard {
   const node = new Heard(TWO_REPLICAS);
   const facts = {
@@ -72,7 +72,7 @@ test.each([
   (_, siblingsOffset, leastMs, mostMs) => {
     const node = replica(siblingsOffset);
     node.live(1900, [B, E]);
-    if (siblingsOffset < OFFSET) node.hear(E, pong([]), { offset: siblingsOffset }); // or it might have more by now
+    if (siblingsOffset < OFFSET) node.hear(E, pong([]), { offset: siblingsOffset }); // otherwise the sibling might have a higher offset by now
     node.hear(C, { type: "fail", node: B });
     node.live(100, [B, E]);
     const voting = node.state.election;
@@ -105,7 +105,7 @@ test.each([100, 60_000])("votes count in time, though the replica stood still fo
   const node = replica(OFFSET);
   node.hear(C, { type: "fail", node: B });
   expect(spoken(node).flat()).toContain("authRequest");
-  node.nowMs += sleptMs; // its master may be back since
+  node.nowMs += sleptMs; // the master may have recovered during the pause
   for (const voter of [A, C]) node.hear(voter, { type: "authAck" });
   expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
 });
@@ -117,7 +117,7 @@ test.each([100, 20_000])(
     node.ask({ type: "failover", how: "normal" });
     node.hear(B, pong([]), { offset: OFFSET, paused: true });
     expect(spoken(node).flat()).toContain("authRequest");
-    node.nowMs += sleptMs; // its master goes on meanwhile
+    node.nowMs += sleptMs; // after the timeout, the master resumes accepting writes
     for (const voter of [A, C]) node.hear(voter, { type: "authAck" });
     expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
   },

@@ -1,11 +1,11 @@
-// What a node takes another's word for, and what it then says of that other itself.
+// Tests that a node does not defend a peer's slots on the basis of an outdated slot claim.
 import { expect, test } from "bun:test";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { Heard, pong } from "./heard.ts";
 import { A, B, C } from "./one-node.ts";
 
-/** A is us. B had one slot when it was heard last, and C all others. */
+/** The node under test is A. In the last known state, B owns slot 1 and C owns all other slots. */
 const CONF = [
   `${A} 10.0.0.1:7001@17001 myself,master - 0 0 1 connected`,
   `${B} 10.0.0.2:7002@17002 master - 0 0 2 connected 1`,
@@ -22,7 +22,7 @@ function bitmap(...slots: readonly number[]): Uint8Array {
 
 test("a slot its owner does not claim is not defended for it, whatever else the owner claims", () => {
   const node = new Heard(CONF);
-  node.hear(B, pong([]), { slots: bitmap(2, 3) }); // both are C's, with a greater epoch
+  node.hear(B, pong([]), { slots: bitmap(2, 3) }); // C owns both slots, with a higher epoch
   node.take("send");
   node.hear(C, pong([]), { slots: bitmap(0, 1, 4), configEpoch: 1 });
   expect(node.take("send").filter(({ message }) => message.body.type === "update")).toEqual([]);

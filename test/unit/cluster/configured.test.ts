@@ -1,4 +1,4 @@
-// Configuration that changes at run time: what others see of this node follows it, and goes back with it.
+// Tests that a node's announced address follows runtime configuration changes, including their removal.
 import { expect, test } from "bun:test";
 import { describeNode, formatNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../../src/cluster/options.ts";
@@ -19,7 +19,7 @@ function configure(node: OneNode, options: Partial<ClusterOptions>): void {
 
 const place = (node: OneNode): string => describeNode(node.state, node.state.myself).split(" ")[1] ?? "";
 
-/** Host and port of this node in SLOTS and SHARDS. */
+/** Returns this node's `host:port` entries in CLUSTER SLOTS and CLUSTER SHARDS. */
 function told(node: OneNode): string[] {
   const slots = listSlots(node.state).flatMap(({ nodes }) => nodes.filter(({ id }) => id === A));
   const shards = listShards(node.state).flatMap(({ nodes }) => nodes.filter(({ id }) => id === A));

@@ -1,4 +1,5 @@
-// What packets may say, and what is refused although it is well formed; and how long strangers may hold a connection.
+// Tests the validation of cluster bus packets: well-formed packets with invalid contents, frame size limits,
+// and the timeout for connections from unknown peers.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { encodeMessage } from "../../../src/cluster/bus/codec.ts";
 import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../src/cluster/bus/frames.ts";
@@ -9,7 +10,7 @@ import { emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
 import { feed } from "../../support/frames.ts";
 
-// Thousands of nodes take their time on a busy machine.
+// The test with thousands of nodes is slow on a busy machine.
 setDefaultTimeout(30_000);
 
 const STRANGER = "1".repeat(40);
@@ -48,7 +49,7 @@ const ping = (gossip: readonly GossipEntry[] = [], hostname?: string): Body => (
   extensions: hostname === undefined ? {} : { hostname },
 });
 
-/** Tells a node of three masters something on a link of B's making; it goes through the codec. */
+/** Delivers a message through the codec, on an inbound link from B. */
 function hear(node: OneNode, header: Partial<Header>, body: Body): void {
   node.machine.step({ type: "accepted", link: -1, localIp: "10.0.0.1", remoteIp: "10.0.0.2" }, node.nowMs);
   const { messages } = feed(new FrameDecoder(), encodeMessage({ header: { ...HEADER, ...header }, body }));
@@ -117,7 +118,7 @@ test("the last epoch there is stays the last", () => {
   const last = Number.MAX_SAFE_INTEGER;
   const node = new OneNode(THREE_MASTERS.replace("currentEpoch 3", `currentEpoch ${last}`));
   expect(node.cluster("bumpepoch")).toBe("STILL 1");
-  hear(node, { currentEpoch: last, configEpoch: 1 }, ping()); // the same config epoch as ours
+  hear(node, { currentEpoch: last, configEpoch: 1 }, ping()); // a configEpoch collision with this node
   expect(node.state.currentEpoch).toBe(last);
   expect(parseNodesConf(formatNodesConf(node.state)).currentEpoch).toBe(last);
 });
@@ -145,7 +146,7 @@ test("peers and strangers cannot make it know more nodes than there is room for"
 
 test("a connection nobody known speaks on is closed after a while; one of a peer stays", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 15_000 });
-  hear(node, {}, ping()); // on -1, from B
+  hear(node, {}, ping()); // from B, on link -1
   for (const link of [-2, -3])
     node.machine.step({ type: "accepted", link, localIp: "10.0.0.1", remoteIp: "10.0.0.5" }, node.nowMs);
   const [message] = feed(
@@ -153,7 +154,7 @@ test("a connection nobody known speaks on is closed after a while; one of a peer
     encodeMessage({ header: { ...HEADER, sender: STRANGER }, body: ping() }),
   ).messages as [BusMessage];
   node.wait(20_000);
-  node.machine.step({ type: "partialData", link: -2 }, node.nowMs); // bytes are no message
+  node.machine.step({ type: "partialData", link: -2 }, node.nowMs); // an incomplete message does not reset the timeout
   node.machine.step({ type: "received", link: -3, message }, node.nowMs);
   const closed = (): number[] => node.take("disconnect").flatMap(({ link }) => (link < 0 ? [link] : []));
   expect(closed()).toEqual([]);

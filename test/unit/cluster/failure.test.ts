@@ -1,4 +1,5 @@
-// Single decisions about who is down, taken by one machine that hears what the test says.
+// Tests failure detection (PFAIL and FAIL) and failover voting, on one state machine that receives scripted
+// messages.
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL, FLAG_REPLICA, type Body } from "../../../src/cluster/bus/message.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
@@ -27,7 +28,7 @@ test("reports alone do not suffice, nor do those of replicas, nor old ones", () 
   node.hear(D, report(C, SUSPECTED));
   expect(node.saw(C)).toBe("well");
   node.live(1800, [C]);
-  expect(node.saw(C)).toBe("fail"); // B's report is younger than two timeouts
+  expect(node.saw(C)).toBe("fail"); // B's report is less than two node timeouts old
 
   const late = new Heard(THREE_MASTERS);
   late.live(1800, [C]);
@@ -84,7 +85,7 @@ test("a link that has lasted is made anew at once, one that breaks again at the 
 test("a node that stood still suspects nobody for what it did not hear meanwhile", () => {
   const node = new Heard(THREE_MASTERS);
   node.live(1000, []);
-  node.wait(700); // PINGs are out
+  node.wait(700); // PINGs are awaiting replies
   node.nowMs += 950;
   node.wait(100);
   expect([B, C, D].map((id) => node.saw(id))).toEqual(["well", "well", "well"]);
@@ -94,7 +95,7 @@ describe("a port that refuses", () => {
   const refused = (id: string, fastFail: boolean): Heard => {
     const node = new Heard(THREE_MASTERS);
     node.feed({ type: "configured", options: { ...node.state.options, fastFail } });
-    node.hear(D, pong([]), { offset: 1 }); // B's replica has its data
+    node.hear(D, pong([]), { offset: 1 }); // B's replica has data
     node.feed({ type: "unlinked", link: node.state.nodes.get(id)!.link! });
     node.wait(100);
     node.feed({ type: "unlinked", link: node.state.nodes.get(id)!.link!, isRefused: true });
@@ -219,7 +220,7 @@ describe("a vote", () => {
     expect(asked()).toEqual([4, 4, 4]);
     node.hearOurs(A, "deny", "4");
     node.live(300, []);
-    expect(asked()).toEqual([]); // two of three are enough
+    expect(asked()).toEqual([]); // the two remaining masters can still form a majority
     node.hearOurs(C, "deny", "4");
     node.live(300, []);
     expect(asked()).toEqual([5, 5, 5]);

@@ -1,5 +1,5 @@
-// A machine that is told anything at all: messages that are well formed but mad, events out of order, requests at the
-// wrong time. It must not throw, and must stay consistent with itself.
+// Fuzzes the cluster state machine with well-formed but nonsensical messages, out-of-order events and badly
+// timed requests. The state machine must not throw, and its state must stay consistent.
 import { expect, test } from "bun:test";
 import type { ClusterEvent } from "../../../src/cluster/events.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";

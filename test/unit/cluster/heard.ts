@@ -1,4 +1,5 @@
-// One machine that hears what a test says: every single decision can be brought about.
+// Test fixture: one cluster state machine whose peers are scripted by the test, so that a test can trigger
+// any single decision.
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
 import { KINDS } from "../../../src/cluster/failover/write-acks/messages.ts";
@@ -14,7 +15,10 @@ interface Said {
   readonly text: string;
 }
 
-/** A machine with links both ways to all it knows, and a voice for each of the others. */
+/**
+ * A node with an inbound and an outbound link to every known peer. Tests deliver messages on behalf of the
+ * peers.
+ */
 export class Heard extends OneNode {
   readonly #inbound = new Map<string, number>();
 
@@ -62,13 +66,16 @@ export class Heard extends OneNode {
     return this.feed({ type: "received", link: this.#inbound.get(id)!, message });
   }
 
-  /** Somebody says what only nodes of ours say. */
+  /** Delivers a slotmesh-specific message (a MODULE packet) from a peer. */
   hearOurs(from: string, kind: keyof typeof KINDS, text: string, change: Partial<Header> = {}): void {
     const payload = bytesOf(text);
     this.hear(from, { type: "module", moduleId: bytesOf("slotmesh"), kind: KINDS[kind], payload }, change);
   }
 
-  /** What this node has said of one such kind since the last look. */
+  /**
+   * Returns the slotmesh-specific messages of this kind sent since the last call. Clears all pending `send`
+   * effects.
+   */
   saidOurs(kind: keyof typeof KINDS): Said[] {
     return this.take("send").flatMap(({ link, message: { body } }) => {
       if (body.type !== "module" || body.kind !== KINDS[kind]) return [];
@@ -76,7 +83,7 @@ export class Heard extends OneNode {
     });
   }
 
-  /** Everybody but `silent` answers all PINGs for a while. */
+  /** Advances time by `forMs`. After each tick, every connected peer that is not in `silent` sends a PONG. */
   live(forMs: number, silent: readonly string[]): void {
     for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.wait(100);
@@ -98,7 +105,7 @@ export function pong(gossip: readonly GossipEntry[]): Body {
   return { type: "pong", gossip, extensions: {} };
 }
 
-/** A PONG that tells of one node. */
+/** Returns a PONG with one gossip entry. */
 export function report(id: string, flags: number, pongReceivedAtSec = 0): Body {
   const entry = {
     id,

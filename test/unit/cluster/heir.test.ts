@@ -1,4 +1,4 @@
-// What a master does with its slots when its replica has taken its place.
+// Tests what a master does with its slots and keys after its replica was promoted in its place.
 import { expect, test } from "bun:test";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
@@ -8,7 +8,10 @@ import { A, B, D, THREE_MASTERS } from "./one-node.ts";
 
 const SLOT = 5;
 
-/** A has keys, and the node that takes its slots up to `last` from it, whether or not that was its replica. */
+/**
+ * Returns master A, which has keys in SLOT, after another node has claimed slots 0 to `last`. The claimant is
+ * A's replica D if `isReplica` is true, and master B otherwise.
+ */
 function replaced(heir: boolean, last: number): Heard {
   const node = new Heard(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
   node.live(3000, []);

@@ -1,4 +1,4 @@
-// Interned texts: a peer that makes up ids must not fill the memory with them.
+// Tests string interning of node IDs. A peer that sends made-up IDs must not be able to fill the memory.
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { intern } from "../../../src/cluster/interning.ts";

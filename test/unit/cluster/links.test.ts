@@ -1,4 +1,4 @@
-// What a node does when two connections with another node of ours become one.
+// Tests the merging of the two links between a pair of slotmesh nodes into one.
 import { expect, test } from "bun:test";
 import type { LinkId } from "../../../src/cluster/bus/message.ts";
 import { Heard, pong } from "./heard.ts";

@@ -1,4 +1,5 @@
-// One machine without a network: what it answers, what it wants done. For tests of single decisions.
+// Test fixture: one cluster state machine without a network. It collects replies and effects, so that tests
+// can check single decisions.
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { createMachine, type ClusterMachine } from "../../../src/cluster/machine.ts";
 import { parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
@@ -13,7 +14,7 @@ export const B = "b".repeat(40);
 export const C = "c".repeat(40);
 export const D = "d".repeat(40);
 
-/** A is us, master of 0-5460; B and C are masters of the rest, D is a replica of B. Linked with nobody. */
+/** nodes.conf of A, the master of slots 0-5460. B and C are the other masters, and D is a replica of B. */
 export const THREE_MASTERS = [
   `${A} 10.0.0.1:7001@17001 myself,master - 0 1 1 connected 0-5460`,
   `${B} 10.0.0.2:7002@17002,b.example master - 0 1 2 connected 5461-10922`,
@@ -23,12 +24,12 @@ export const THREE_MASTERS = [
   "",
 ].join("\n");
 
-/** D is us, the replica of B. */
+/** The same cluster's nodes.conf for D, the replica of B. */
 export const AS_REPLICA = THREE_MASTERS.replace("myself,master", "master").replace(" slave", " myself,slave");
 
 export class OneNode {
   readonly machine: ClusterMachine;
-  /** Number of keys by slot. */
+  /** Number of keys in each slot. */
   readonly keys = new Map<number, number>();
   nowMs = START_MS;
   effects: ClusterEffect[] = [];
@@ -44,7 +45,7 @@ export class OneNode {
     this.effects.push(...this.machine.start(START_MS));
   }
 
-  /** As if the last look at the cluster had found it so. */
+  /** Forces cluster_state to ok or fail. */
   declare(ok: boolean): void {
     (this.machine.state as ClusterState).ok = ok;
   }
@@ -53,7 +54,9 @@ export class OneNode {
     return this.machine.state;
   }
 
-  /** CLUSTER as a client would say it. @returns the status, or the error with a minus before it */
+  /**
+   * Runs a CLUSTER subcommand that changes state. Returns the status reply, or the error prefixed with "-".
+   */
   cluster(line: string): string {
     const [subcommand = "", ...args] = line.split(" ");
     const request = parseRequest(subcommand.toLowerCase(), args);
@@ -67,7 +70,7 @@ export class OneNode {
     return answer;
   }
 
-  /** Lets time pass, tick by tick. */
+  /** Advances time in ticks of 100 ms. */
   wait(forMs: number): void {
     for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += 100;
@@ -75,7 +78,7 @@ export class OneNode {
     }
   }
 
-  /** Links with everybody known, as if all had answered. */
+  /** Completes every pending connection attempt, and discards the other pending effects. */
   linkAll(): void {
     for (const effect of this.effects.splice(0)) {
       if (effect.type !== "connect") continue;

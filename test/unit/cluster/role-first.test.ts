@@ -1,5 +1,6 @@
-// A master that lost its last slot becomes a replica of the node that took it. Others that hear of the role before they hear
-// of the claim take the slot for nobody's, which stops the cluster: so it tells of its role a little later.
+// A master that loses its last slot becomes a replica of the new owner, but delays announcing its new role. A
+// peer that learned of the role before the new owner's claim would see the slot as unassigned and report the
+// cluster as down.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../../src/cluster/node.ts";
 import { Heard } from "./heard.ts";
@@ -12,7 +13,7 @@ test("a master without slots speaks of its new role when the one that took the l
   expect(node.cluster(`SETSLOT 0 NODE ${B}`)).toBe("OK");
   expect(isMaster(node.state.myself)).toBe(false);
   expect(node.take("send")).toEqual([]);
-  // Its copy of the new master's data is there at once, which is else announced.
+  // The full sync finishes at once, which would normally trigger an announcement.
   for (const offset of [0, 14]) {
     const facts = { offset, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
     node.feed({ type: "replication", facts });

@@ -22,7 +22,7 @@ const keys = (present: number, missing: number): Partial<RouteRequest> => ({
 
 function up(text = THREE_MASTERS, options: Partial<ClusterOptions> = {}): OneNode {
   const node = new OneNode(text, options);
-  node.wait(2200); // what a master that comes back with slots waits for nodes that do not answer
+  node.wait(2200); // the startup delay of a restarted master with slots whose peers do not respond
   expect(node.state.ok).toBe(true);
   return node;
 }
@@ -136,7 +136,7 @@ test("serveHere and servesAsking agree with route, for every slot and through ev
     node.wait(100);
     agree();
   }
-  expect(agree()).toBe(1); // 6000: what nobody owns is not served
+  expect(agree()).toBe(1); // only 6000: slot 6001 is unassigned, so it is not served
   expect(node.machine.serveHere).toBe(serveHere);
   node.declare(false);
   expect(servesAsking(node.state, 6000)).toBe(false);

@@ -1,5 +1,5 @@
-// What is kept from one change of slots to the next is what would be worked out from nothing: the text of a node's
-// slots, the table of slots served here, and who owns what after a claim.
+// Checks incrementally maintained slot state against a full recomputation: each node's slot text in CLUSTER
+// NODES, the table of served slots, and slot ownership after a claim.
 import { expect, test } from "bun:test";
 import type { BusMessage, SlotBitmap } from "../../../src/cluster/bus/message.ts";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
@@ -14,13 +14,13 @@ import { Random } from "../../support/random.ts";
 import { A, B, C, OneNode, THREE_MASTERS } from "./one-node.ts";
 
 const SLOTS = 16_384;
-/** Where changes come about, besides anywhere: first and last, and around the ends of bytes, words and shares. */
+/** Slots that are picked more often: the first, the last, and those at byte, word and shard boundaries. */
 const PLACES = [0, 1, 7, 8, 31, 32, 63, 64, 5460, 5461, 10_922, 10_923, 16_351, 16_352, 16_375, 16_383];
 
 const anySlot = (random: Random): number =>
   random.below(2) === 0 ? PLACES[random.below(PLACES.length)]! : random.below(SLOTS);
 
-/** The runs of slots a node owns, going by the owner of each slot. */
+/** Computes a node's slot ranges from the owner of each slot. */
 function runsOf(state: ClusterState, node: ClusterNode): string[] {
   const runs: string[] = [];
   for (let slot = 0; slot < SLOTS; slot++) {
@@ -55,7 +55,7 @@ test("the text of slots and the table of slots served are those of the moment, w
   for (let round = 0; round < 200; round++) {
     const slot = anySlot(random);
     const what = random.below(8);
-    // What a promise that could not be saved leaves behind.
+    // A checkpoint rollback, as after a failed save of nodes.conf.
     const undo =
       what === 0 ? takeCheckpoint(state) : what === 1 ? takeSlotCheckpoint(state, slot) : undefined;
     if (what === 0 || what === 2) changeMany();
@@ -108,7 +108,7 @@ function pong(node: ClusterNode, configEpoch: number, currentEpoch: number, slot
   };
 }
 
-/** A bitmap as a packet holds it: a part of more bytes, at any place. */
+/** Returns a copy of the bitmap as a view at offset `at` of a larger buffer, as in a received packet. */
 function withinPacket(bitmap: SlotBitmap, at: number): SlotBitmap {
   const packet = new Uint8Array(at + bitmap.length + 3).fill(255);
   packet.set(bitmap, at);
@@ -135,7 +135,7 @@ test("a claim does to each slot what the rule says, however little of it is new"
     }
     if (random.below(10) === 0) state.slots.assign(anySlot(random), state.myself);
     const configEpoch = Math.max(1, sender.configEpoch + random.below(4) - 2);
-    if (configEpoch === state.myself.configEpoch) continue; // a collision is another matter
+    if (configEpoch === state.myself.configEpoch) continue; // epoch collisions are out of scope here
 
     const epochOf = (one: ClusterNode): number =>
       one === sender ? Math.max(one.configEpoch, configEpoch) : one.configEpoch;

@@ -1,4 +1,5 @@
-// Nodes and messages may hold the same bitmap: no change of the one may show in the other.
+// Tests copy-on-write of slot bitmaps. A node and a message may share a bitmap, and a change to one must not
+// affect the other.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { adoptSlots, shareSlots } from "../../../src/cluster/slot-table.ts";

@@ -1,4 +1,5 @@
-// What strangers can make a node keep: each MEET would make it a node and a connection.
+// Tests the limit on handshakes from unknown peers. Without it, each MEET would allocate a node entry and a
+// connection.
 import { expect, test } from "bun:test";
 import { FLAG_MASTER, type BusMessage } from "../../../src/cluster/bus/message.ts";
 import { A, OneNode, THREE_MASTERS } from "./one-node.ts";
@@ -39,7 +40,7 @@ test("strangers that introduce themselves without end are met a few at a time, t
   expect(node.state.nodes.size - known).toBe(answered);
   expect(answered).toBeLessThan(200);
   expect(node.state.peerCount).toBe(known - 1);
-  node.wait(2000); // their handshakes come to nothing
+  node.wait(2000); // the handshakes time out
   expect(node.state.nodes.size).toBe(known);
   expect(hear(2001)).toBe(1);
   expect(node.state.myself.id).toBe(A);

@@ -1,5 +1,6 @@
-// nodes.conf that cannot be saved: a promise is taken back as if it had never been made, what was learned holds, and
-// nothing is promised until it can be saved again.
+// Tests failures to save nodes.conf. A decision that must be durable (a vote, a new epoch, an operator's
+// change) is rolled back, and no further one is made until a save succeeds. Information received from peers
+// is kept.
 import { describe, expect, test } from "bun:test";
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import type { Body, BusMessage } from "../../../src/cluster/bus/message.ts";
@@ -10,7 +11,10 @@ import { A, AS_REPLICA, B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";
 
 const FULL = "No space left on device";
 
-/** All a machine knows, as text, but for whether a bitmap is shared, and `slotsVersion`, which says only that slots may have changed. */
+/**
+ * Serializes the state for comparison. Omits `areSlotsShared` and `slotsVersion`, which can differ between
+ * equivalent states.
+ */
 function picture(state: Readonly<ClusterState>): string {
   const { replication, links, slots, election, manual, ...rest } = state;
   const nodes = [...state.nodes.values()].map((node) => {
@@ -24,7 +28,10 @@ function picture(state: Readonly<ClusterState>): string {
   return JSON.stringify({ ...all, assigned: slots.assigned });
 }
 
-/** What a shell does when the save a step hangs on fails. */
+/**
+ * Reports to the state machine that the current step's save failed, as the server would. Returns the
+ * resulting effects.
+ */
 function fail(node: OneNode): readonly ClusterEffect[] {
   expect(node.effects.splice(0)[0]).toMatchObject({ type: "persist", sync: true });
   return node.machine.step({ type: "saveFailed", reason: FULL, ofStep: true }, node.nowMs);
@@ -33,7 +40,7 @@ function fail(node: OneNode): readonly ClusterEffect[] {
 const sent = (effects: readonly ClusterEffect[]): Body["type"][] =>
   effects.flatMap((effect) => (effect.type === "send" ? [effect.message.body.type] : []));
 
-/** A node that has links to all, with nothing left to do. */
+/** Returns a node that is linked to all peers and has no pending effects. */
 function settled(text: string): OneNode {
   const node = new OneNode(text, { nodeTimeoutMs: 60_000 });
   node.linkAll();
@@ -48,7 +55,7 @@ const STANDINGS = {
   replica: AS_REPLICA,
   new: "",
   importing: THREE_MASTERS.replace("0-5460", `0-5460 [6000-<-${B}]`),
-  // What it does not own, B does.
+  // A owns only slot 1, and B has A's other slots.
   "last slot": THREE_MASTERS.replace("0-5460", "1").replace("5461-10922", "0 2-10922"),
 };
 
@@ -85,7 +92,8 @@ describe("a request that cannot be saved changes nothing", () => {
     expect(sent(effects)).toEqual([]);
     expect(effects.map(({ type }) => type).toSorted()).toEqual(["log", "persist", "routesChanged"]);
 
-    // While the disk is known to be full it is refused at once; afterwards it is done as ever.
+    // The request is rejected at once while the disk is known to be full, and succeeds after the next
+    // successful save.
     expect(node.cluster(line)).toBe(`-ERR error saving the cluster node config: ${FULL}`);
     expect(picture(node.state)).toBe(before);
     node.machine.step({ type: "saved" }, node.nowMs);
@@ -175,7 +183,7 @@ test("of two masters with one epoch, the one that cannot save stays where it is"
   const collide = (): void =>
     hear(node, B, null, { type: "ping", gossip: [], extensions: {} }, { configEpoch: 1 });
   collide();
-  expect(sent(fail(node))).toEqual(["pong"]); // the answer was given before the promise
+  expect(sent(fail(node))).toEqual(["pong"]); // the PONG was created before the epoch changed
   expect(node.state.myself.configEpoch).toBe(1);
   node.machine.step({ type: "saved" }, node.nowMs);
   collide();

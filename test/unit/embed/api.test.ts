@@ -1,4 +1,4 @@
-// The package's declarations are the text of api.ts: it says what index.ts is, and can stand alone.
+// api.ts is published as the package's type declarations, so it must match index.ts and have no imports.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type * as api from "../../../src/embed/api.ts";

@@ -7,7 +7,7 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
-/** A file of the operator's that may be run, whatever is in it. */
+/** Creates an executable file with this content and returns its path. */
 function script(text: string): string {
   const path = join(tempDir(scope), "script");
   writeFileSync(path, text);
@@ -33,7 +33,7 @@ test("one that cannot be started ends with code 2, whatever the reason", async (
 });
 
 test("a slotmesh that a script starts does not end with the standard input it has not got", async () => {
-  process.env["SLOTMESH_TETHERED"] = "1"; // as for a sentinel of `slotmesh cluster`
+  process.env["SLOTMESH_TETHERED"] = "1"; // as in a sentinel started by `slotmesh cluster`
   try {
     expect(await ending([script('#!/bin/sh\nexit "${SLOTMESH_TETHERED:-0}"\n')])).toEqual({
       code: 0,

@@ -1,9 +1,9 @@
-// Timers of one period share one of the runtime's.
+// Tests periodic timers. Timers with the same period share one runtime timer.
 import { expect, test } from "bun:test";
 import { every, type Timer } from "../../../src/io/clock.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 
-/** Calls `run` every 5 ms, `times` times. */
+/** Calls `run` every 5 ms, `count` times. */
 async function times(count: number, run: () => void): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   let left = count;

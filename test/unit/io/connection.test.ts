@@ -1,4 +1,5 @@
-// How a connection hands on what its socket delivers: in order, in pieces, and not all at once when that takes long.
+// Tests Connection: received data is delivered in order, in chunks, and over several event-loop iterations if
+// the handler is slow. Also covers the send queue and graceful close.
 import { expect, test } from "bun:test";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { connect, Connection, listen, openSockets } from "../../../src/io/sockets.ts";
@@ -6,7 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 
 type RawSocket = ConstructorParameters<typeof Connection>[0];
 
-/** A socket that notes what is asked of it, and takes `room.bytes` of each write. */
+/** Returns a socket that records the calls made to it, and accepts at most `capacity.bytes` per write. */
 function fakeSocket(room = { bytes: Infinity }): { raw: RawSocket; asked: string[] } {
   const asked: string[] = [];
   const note =
@@ -42,7 +43,10 @@ interface Heard {
   readonly isClosed: () => boolean;
 }
 
-/** @param ms what each piece takes */
+/**
+ * Returns a connection whose handler records the received data.
+ * @param ms time that the handler spends on each chunk
+ */
 function hear(ms: number, received?: (connection: Connection) => void): Heard {
   const { raw, asked } = fakeSocket();
   const connection = new Connection(raw);
@@ -98,7 +102,7 @@ test("nothing more is handed on once its user has closed it, or the peer is gone
   const lengths = [own.all().length, gone.all().length];
   expect(lengths[0]).toBe(16_384);
   expect(lengths[1]).toBeLessThan(bytes.length);
-  // The turns that were asked for come, and find nothing.
+  // Let the already scheduled deliveries run. They must deliver nothing.
   for (let i = 0; i < 3; i++) await new Promise((resolve) => void setImmediate(resolve));
   expect([own.all().length, gone.all().length]).toEqual(lengths);
 });
@@ -204,7 +208,7 @@ test("a connection that comes up after its domain has failed is closed", async (
   await expect(attempt).rejects.toThrow("no connection");
   await eventually(() => accepted === 1 && closed === 1, 5000, "its peer sees it come and go");
   listener.stop();
-  expect(openSockets.count).toBeLessThanOrEqual(before); // other tests of this process may have left some that close now
+  expect(openSockets.count).toBeLessThanOrEqual(before); // sockets left by other tests in this process may close in the meantime
 });
 
 test("what a peer does not take goes out in order, and small replies that wait take no more than they are long", () => {
@@ -230,7 +234,7 @@ test("what a peer does not take goes out in order, and small replies that wait t
   }
   expect(connection.queuedBytes).toBe(sent.reduce((sum, { length }) => sum + length, 0));
   writes = 0;
-  room.bytes = 10_007; // each write is cut short
+  room.bytes = 10_007; // forces partial writes
   while (connection.queuedBytes > 0) connection.onDrain();
   expect(writes).toBeLessThan(150);
   expect(Buffer.concat(written).equals(Buffer.concat(sent))).toBe(true);
@@ -267,7 +271,7 @@ test("who comes to use a connection late is told of what came before, and of its
     closed: () => void heard.push("closed"),
   };
   connection.handler = user;
-  expect(heard).toEqual([]); // not in the middle of whoever sets it
+  expect(heard).toEqual([]); // the setter must not call the handler synchronously
   await eventually(() => heard.length === 2, 5000, "it is told");
   expect(heard).toEqual(["10 bytes", "closed"]);
 

@@ -1,4 +1,5 @@
-// What is not there, and what cannot be told: only the first may be taken for absent.
+// Tests the file system helpers. A path counts as missing only if it does not exist, not if checking it
+// fails.
 import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, unlink, writeFileSync } from "node:fs";
 import { join } from "node:path";

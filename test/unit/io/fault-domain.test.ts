@@ -1,4 +1,4 @@
-// A domain that is paused: nothing runs in it, and what happened meanwhile is heard of afterwards.
+// Tests pausing a fault domain: no callback runs during the pause, and postponed callbacks run on resume.
 import { expect, test } from "bun:test";
 import { after, every, pause, soon } from "../../../src/io/clock.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";

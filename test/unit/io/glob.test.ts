@@ -1,4 +1,4 @@
-// Patterns for files, beside what the shell's glob makes of them.
+// Compares file pattern expansion with bash's globbing.
 import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { expand } from "../../../src/io/glob.ts";

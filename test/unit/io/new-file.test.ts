@@ -51,7 +51,7 @@ test("a symbolic link stays, and what it leads to is replaced, there or not", ()
   }
 });
 
-/** Pieces of many sizes, below and above what is gathered for one write. */
+/** Writes chunks of sizes below and above the write buffer's size. Returns the expected content. */
 function fill(file: NewFile): Buffer {
   const pieces = [1, 1000, 262_143, 262_144, 262_145, 3, 700_000, 5].map((length, i) =>
     Uint8Array.from({ length }, (_, at) => (at * 31 + i) & 255),
@@ -59,7 +59,7 @@ function fill(file: NewFile): Buffer {
   for (const piece of pieces) {
     const lent = piece.slice();
     file.write(lent);
-    lent.fill(0); // it is the writer's again
+    lent.fill(0); // the caller may reuse the buffer after write()
   }
   return Buffer.concat(pieces);
 }

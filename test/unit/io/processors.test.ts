@@ -1,4 +1,5 @@
-// Threads on which the runtime compiles have less weight than clients, and others stay as they are. Linux tells how they are scheduled.
+// Checks that the runtime's JIT compiler threads get a lower priority and that other threads are unchanged.
+// Reads the nice values from Linux's /proc.
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { pause } from "../../../src/io/clock.ts";
@@ -6,7 +7,7 @@ import { deprioritizeJitThreads } from "../../../src/io/scheduling.ts";
 
 const THREADS = "/proc/self/task";
 
-/** Some work that is worth compiling: the threads begin when there is something to do. */
+/** Runs a hot loop, because the JIT threads start only when there is code to compile. */
 function compileSomething(): number {
   let sum = 0;
   const add = (i: number): void => void (sum += i % 7);
@@ -14,7 +15,7 @@ function compileSomething(): number {
   return sum;
 }
 
-/** How nice the threads of each name are. */
+/** Returns the nice values of this process's threads, by thread name. */
 function niceness(): Map<string, Set<number>> {
   const found = new Map<string, Set<number>>();
   for (const thread of readdirSync(THREADS)) {
@@ -28,7 +29,7 @@ function niceness(): Map<string, Set<number>> {
 test.skipIf(!existsSync(THREADS))("threads that compile give way, and no others", async () => {
   compileSomething();
   const before = niceness();
-  await pause(300); // it looks for them so often, and another test may have had it look just now
+  await pause(300); // the thread scan is rate-limited, and another test may just have triggered it
   deprioritizeJitThreads();
   const after = niceness();
   expect([...(after.get("JITWorker") ?? [])]).toEqual([10]);

@@ -30,13 +30,13 @@ test("a spool is closed with the domain it was made in, and once", async () => {
     const make = (): Spool => domain.within(() => new Spool(directory));
     make().close();
     const allClosed = (): Promise<unknown> => eventually(() => filesOpenIn(directory) === 0, 10_000);
-    await allClosed(); // on another thread
+    await allClosed(); // the close happens on another thread
     const spool = make();
     spool.write(Uint8Array.of(1));
     expect(filesOpenIn(directory)).toBe(1);
     domain.fail("why");
     expect(filesOpenIn(directory)).toBe(0);
-    const another = new Spool(directory); // with the number that is free now
+    const another = new Spool(directory); // reuses the freed file descriptor
     expect(() => spool.write(Uint8Array.of(2))).toThrow(DiskError);
     spool.close();
     expect(filesOpenIn(directory)).toBe(1);

@@ -1,4 +1,4 @@
-// The sockets of Bun and those of node:net, held to one contract.
+// Checks that the Bun and node:net socket transports implement the same contract.
 import { describe, expect, test } from "bun:test";
 import { codeOf } from "../../../src/io/reason.ts";
 import { listen } from "../../../src/io/sockets.ts";
@@ -11,7 +11,7 @@ import { run } from "../../support/process.ts";
 
 const HOST = "127.0.0.1";
 
-/** One side of a connection: what it was told, and its socket once there is one. */
+/** One side of a connection. It records the socket and its events. */
 class Side implements SocketEvents<string> {
   socket: RawSocket<string> | undefined;
   readonly heard: string[] = [];
@@ -72,13 +72,13 @@ describe.each([
     const bytes = Uint8Array.from({ length: 32 * 1024 * 1024 }, (_, i) => (i * 31) >> 3);
     let sent = 0;
     const send = (): void => {
-      // What was taken is copied: the memory may change at once.
+      // The transport copies the bytes that it accepts, so the buffer may be overwritten at once.
       const part = bytes.slice(sent);
       const taken = server.socket!.write(part, 0, part.length);
       part.fill(0);
       sent += taken;
     };
-    // The system goes on moving bytes to the peer for a moment, and then takes no more.
+    // Write until the kernel's buffers are full.
     for (let before = -1; sent > before; send()) before = sent;
     expect(sent).toBeLessThan(bytes.length);
     client.socket!.resume();
@@ -134,7 +134,7 @@ test("who breaks off before it is accepted harms nobody", async () => {
     accepted++;
     return undefined;
   });
-  // Another process, as within this one each is accepted in time.
+  // Connect from another process: within this one, each connection would be accepted before its reset.
   const script = `
     const socket = (port) => new Promise((done) => Bun.connect({ hostname: "${HOST}", port, socket: {
       open: (each) => each.terminate(), close: done, data() {}, error() {}, connectError: done } }).catch(done));

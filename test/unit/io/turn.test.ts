@@ -1,4 +1,5 @@
-// What is gathered during a turn of the event loop, and in which order it is written.
+// Tests WriteBatch: which writes are buffered during an event-loop iteration, and the order in which they are
+// flushed.
 import { expect, test } from "bun:test";
 import { type Outlet, WriteBatch } from "../../../src/io/write-batch.ts";
 
@@ -78,7 +79,7 @@ test("a peer that talks alone does not wait, until another one talks too", async
   await endOfTurn();
   send(turn, a, "1");
   expect(a.written).toEqual(["0", "1"]);
-  // Sooner or later a turn is gathered again; from the first that two share on, all are.
+  // A periodic batched iteration detects the second peer. From then on, every iteration is batched.
   for (let i = 0; i < 100; i++) {
     send(turn, a, "a");
     send(turn, b, "b");

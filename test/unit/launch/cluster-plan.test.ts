@@ -1,4 +1,4 @@
-// What `slotmesh cluster` makes of its command line.
+// Tests the command-line parsing of `slotmesh cluster`.
 import { afterAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

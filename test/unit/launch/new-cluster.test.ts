@@ -1,4 +1,5 @@
-// Nodes that are told of each other before they run: a cluster from the start, in which each pair makes one connection.
+// Tests the generated nodes.conf files of a new cluster. The nodes know each other from the start, and each
+// pair opens one connection.
 import { expect, test } from "bun:test";
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { createMachine } from "../../../src/cluster/machine.ts";

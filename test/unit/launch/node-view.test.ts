@@ -1,4 +1,4 @@
-// What is read from CLUSTER NODES, and when nodes count as one whole cluster.
+// Tests the parsing of CLUSTER NODES and the check that a cluster is fully formed.
 import { expect, test } from "bun:test";
 import { checkView, isBlank, parseView, signatureOf, splitSlots } from "../../../src/launch/node-view.ts";
 

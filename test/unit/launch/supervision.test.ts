@@ -1,4 +1,5 @@
-// When a node that crashed is started again: not too often, and not while its replica is to take its place.
+// Tests when the supervisor restarts a crashed node: at a limited rate, and not while its replica is expected
+// to take over.
 import { expect, test } from "bun:test";
 import { parseView } from "../../../src/launch/node-view.ts";
 import { RestartLimiter } from "../../../src/launch/restarts.ts";

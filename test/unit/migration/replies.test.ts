@@ -3,7 +3,10 @@ import { RestoreReplies } from "../../../src/migration/replies.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** The answers to so many requests, before any came. */
+/**
+ * Returns a parser that expects replies to `preludes` AUTH or SELECT requests and `restores` RESTORE
+ * requests.
+ */
 function asked(preludes: number, restores: number): RestoreReplies {
   const replies = new RestoreReplies();
   replies.expect(preludes, restores);

@@ -1,4 +1,5 @@
-// The source of slots that move whole: what it makes of a target that does not answer, or not what it was asked.
+// Tests the source's state machine of an atomic slot migration, with a target that does not reply or replies
+// unexpectedly.
 import { expect, test } from "bun:test";
 import type { TransferStatus } from "../../../src/cluster/requests/ownership-transfer.ts";
 import { SlotExport, type ExportEffect, type ExportEvent } from "../../../src/migration/slot-export.ts";
@@ -6,7 +7,7 @@ import { SlotExport, type ExportEffect, type ExportEvent } from "../../../src/mi
 const ID = "1".repeat(40);
 const SOURCE = "a".repeat(40);
 
-/** A source and its clock. */
+/** A source state machine with a simulated clock. */
 class Source {
   nowMs = 0;
   readonly machine: SlotExport;
@@ -32,7 +33,7 @@ class Source {
     return effects;
   }
 
-  /** Up to the moment at which the target is told to take the slots. */
+  /** Advances the migration until the source has asked the target to take ownership. */
   tellToTake(): this {
     this.step({ type: "connected" });
     this.hear("+OK");

@@ -1,10 +1,11 @@
-// The target of slots that move whole: it takes them only where the source still waits for that.
+// Tests the target's state machine of an atomic slot migration. The target may take ownership only while the
+// source is still waiting for it.
 import { expect, test } from "bun:test";
 import { SlotImport } from "../../../src/migration/slot-import.ts";
 
 const GRACE_MS = 1000;
 
-/** All keys are here, and the source was told so at 0. */
+/** Returns a target that has all keys and reported this to the source at time 0. */
 function follow(): SlotImport {
   const machine = new SlotImport(GRACE_MS, 0);
   machine.step({ type: "copied" }, 0);

@@ -9,7 +9,7 @@ const text = (reply: Uint8Array): string => new TextDecoder().decode(reply);
 const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
 function merged(merge: Merge, replies: readonly string[], keys = NO_KEYS): string {
   const merger = new Merger();
-  // They come in any order.
+  // Shard replies can arrive in any order, so add them in reverse.
   for (const [part, reply] of [...replies.entries()].toReversed())
     merger.add(bytes(reply), 0, bytes(reply).length, part);
   try {

@@ -1,5 +1,5 @@
-// SCAN through shards that come, go and fail over meanwhile. Each shard is a list of buckets whose order depends on the server, as
-// with redis-server, which hashes by a secret of each process.
+// Tests the proxy's SCAN while shards are added, removed and failed over. The key order of a simulated shard
+// depends on its server, as with redis-server, whose hash seed differs for each process.
 import { expect, test } from "bun:test";
 import { ShardOrder } from "../../../src/proxy/shard-scan.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -19,7 +19,7 @@ const shard = (random: Random, name: string): Shard => ({
   keys: random.shuffle(keysOf(name)),
 });
 
-/** One step of a whole iteration. @returns the next cursor */
+/** Runs one SCAN step and returns the next cursor. */
 function step(shards: readonly Shard[], cursor: bigint, seen: Set<string>): bigint {
   const order = new ShardOrder(shards);
   const stop = order.positionAt(cursor);
@@ -55,7 +55,8 @@ test("whatever shards come and go meanwhile, the keys of those that stay are all
 });
 
 test("shards whose marks are the same are walked both", () => {
-  // So many names share their 12 bits with others, and with one address for all of them the rest too.
+  // With 5000 names, the 12-bit name hashes collide. All shards have the same address, so the address hashes
+  // collide too.
   const shards = Array.from({ length: 5000 }, (_, i) => ({
     name: `shard${i}`,
     address: "",

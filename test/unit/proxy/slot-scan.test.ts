@@ -1,4 +1,4 @@
-// SCAN through a cluster between whose masters slots move meanwhile.
+// Tests the proxy's SCAN over a cluster while slots move between masters.
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import {
@@ -13,7 +13,7 @@ import { type Random, seeded } from "../../support/random.ts";
 const STEP_MS = 400;
 const NOW_MS = 1_700_000_000_000;
 
-/** Keys are as many as slots, one in each; a master shows its own in an order of its own, ten at a time. */
+/** A simulated cluster with one key per slot. Each master scans its keys in a different order. */
 class Model {
   readonly owners: string[];
   readonly movedAtMs = new Float64Array(SLOT_COUNT);
@@ -29,7 +29,7 @@ class Model {
 
   masterOf = (slot: number): string => this.owners[slot]!;
 
-  /** Some slots in a row go to another master, as when a cluster is resharded, or one master's all, as after a failover. */
+  /** Moves up to 500 consecutive slots to a random master, as in a resharding. */
   move(nowMs: number): void {
     const to = this.random.pick(this.#masters);
     const from = this.random.below(SLOT_COUNT);
@@ -42,7 +42,10 @@ class Model {
     this.movedAtMs[slot] = nowMs;
   }
 
-  /** The master's own SCAN: its cursor is a place in an order of all slots that only this master has. */
+  /**
+   * Simulates one SCAN call on a master. The cursor is a position in that master's own permutation of all
+   * slots.
+   */
   scan(master: string, own: bigint, seen: Set<number>): bigint {
     const factor = 2 * master.charCodeAt(0) + 1;
     const end = Math.min(SLOT_COUNT, Number(own) + 512);

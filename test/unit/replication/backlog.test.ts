@@ -3,7 +3,7 @@ import { Backlog } from "../../../src/replication/backlog.ts";
 import { BLOCK_SIZE, type LogReader } from "../../../src/log/shared-bytes.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-/** What stands at an offset of the random log. */
+/** Returns the expected byte at an offset in the randomized test. */
 const byteAt = (offset: number): number => (offset * 7 + (offset >> 8)) & 255;
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
@@ -55,7 +55,7 @@ describe("the mutation log", () => {
     expect(drain(log, slow)).toBe(expected);
     drain(log, fast);
     expect(log.start).toBe(log.end);
-    // All blocks but the spare ones went back.
+    // All blocks except the spare ones have been freed.
     expect(log.memoryBytes).toBeLessThanOrEqual(17 * 65536);
   });
 

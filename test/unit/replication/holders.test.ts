@@ -17,7 +17,7 @@ const replica = (digit: string, ackOffset = 0, session = "0".repeat(8)): Replica
   ackOffset,
 });
 
-/** A master that says who the holders are in remarks of 10 bytes. */
+/** A simulated master. Each announcement of its in-sync replicas adds 10 bytes to the replication stream. */
 class Master {
   readonly gone = new Set<string>();
   readonly writes: CommitTracker;
@@ -31,7 +31,10 @@ class Master {
     );
   }
 
-  /** @returns the holders' digits when others are chosen */
+  /**
+   * Updates the set of in-sync replicas. Returns the first character of each member's ID, or undefined if the
+   * set is unchanged.
+   */
   choose(copies: number, followers: readonly ConnectedReplica[]): string | undefined {
     const holders = this.writes.nextSet(copies, followers);
     if (holders === undefined) return undefined;
@@ -97,8 +100,8 @@ describe("a write", () => {
     const [a, b, c] = [replica("a", 10), replica("b", 10), replica("c")];
     master.choose(1, [a, b]);
     master.heldTo([a, b]);
-    expect(master.choose(1, [a, b, c])).toBe("abc"); // the stream says so up to 20
-    c.ackOffset = 100; // of a and b both might elect each other still
+    expect(master.choose(1, [a, b, c])).toBe("abc"); // the announcement ends at offset 20
+    c.ackOffset = 100; // a or b could still be elected under the previous set
     expect(master.heldTo([a, b, c])).toBe(10);
     b.ackOffset = 20;
     expect(master.heldTo([a, b, c])).toBe(100);
@@ -113,7 +116,7 @@ describe("a write", () => {
     expect(master.choose(1, [b])).toBe("b");
     expect(master.heldTo([b])).toBe(10);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
-    expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // a will hear of b
+    expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // a will receive the announcement that lists b
     master.gone.add(idOf("a"));
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(true);
     expect(master.heldTo([b])).toBe(100);
@@ -125,7 +128,7 @@ describe("a write", () => {
     master.choose(1, [a]);
     master.choose(0, [b]);
     expect(master.choose(1, [b])).toBe("b");
-    expect(master.heldTo([b])).toBe(0); // a still believes that it has everything
+    expect(master.heldTo([b])).toBe(0); // a still considers itself in sync
     a.ackOffset = 20;
     expect(master.heldTo([a, b])).toBe(100);
   });
@@ -144,9 +147,9 @@ describe("a write", () => {
     const names = ["a", "b", "c"].map((digit) => [idOf(digit), "0".repeat(8)] as const);
     master.writes.onPromoted({ requiredAcks: 2, epoch: 7, sessions: new Map(names) }, 100);
     master.end = 100;
-    const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master, and one that is new
+    const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master and a new node
     expect(master.choose(2, [d, e])).toBe("de");
-    expect(master.heldTo([d, e])).toBe(0); // b and c may have heard nothing of it
+    expect(master.heldTo([d, e])).toBe(0); // b and c may not know about the promotion
     const b = replica("b", 110);
     expect(master.heldTo([d, e, b])).toBe(200);
   });

@@ -4,12 +4,15 @@ import type { ReplicaEffect } from "../../../src/replication/replica-events.ts";
 
 const ID = "c".repeat(40);
 const MARK = "m".repeat(40);
-/** Bytes kept while a copy is loaded. */
+/** Maximum bytes of the replication stream that are buffered while the RDB loads. */
 const HELD_LIMIT = 80_000;
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
-/** A machine, its surroundings and a clock; what it does is told in short words. */
+/**
+ * A replica state machine with a simulated environment and clock. The methods return its effects as short
+ * strings.
+ */
 class Bench {
   around = {
     isLoading: false,
@@ -48,7 +51,7 @@ class Bench {
     this.nowMs += ms;
     return words(this.machine.step({ type: "tick" }, this.nowMs));
   }
-  /** As far as PSYNC. */
+  /** Runs the handshake up to PSYNC. */
   ask(): string[] {
     this.follow();
     this.connected();
@@ -139,7 +142,7 @@ describe("a replica", () => {
     expect(bench.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
     bench.connected();
     expect(bench.hear("+PONG\r\n")[0]).toBe("send AUTH copier secret");
-    // An old master that does not know an option is followed all the same.
+    // The handshake continues if an old master rejects a REPLCONF option.
     expect(bench.hear("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
   });
 
@@ -182,7 +185,7 @@ describe("a replica", () => {
     `+FULLRESYNC ${ID}`,
     `+FULLRESYNC ${"z".repeat(40)} 5`,
     "+FULLRESYNC",
-    `+CONTINUE ${ID}`, // there is nothing to go on from
+    `+CONTINUE ${ID}`, // the replica has no history to continue
     "+CONTINUE",
     "+OK",
     "*3",
@@ -219,7 +222,7 @@ describe("a replica", () => {
     expect(bench.tickAfter(100)).toEqual(["send REPLCONF ACK 42"]);
     expect(words(bench.machine.step({ type: "acknowledge" }, bench.nowMs))).toEqual(["send REPLCONF ACK 42"]);
     expect(bench.tickAfter(999)).toEqual([]);
-    bench.around.syncedOffset = 41; // it keeps an append-only file
+    bench.around.syncedOffset = 41; // the replica has an AOF
     expect(bench.tickAfter(1)).toEqual(["send REPLCONF ACK 42 FACK 41"]);
   });
 

@@ -1,4 +1,5 @@
-// The `sentinel` lines of a configuration file: read in any order, written back whole, and refused with a reason.
+// Tests the `sentinel` directives of a configuration file: parsing in any order, rewriting, and error
+// messages.
 import { expect, test } from "bun:test";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// What anybody can send a sentinel: nothing of it may be believed that could not be true, or spoil the file.
+// Tests the handling of hello messages, which any client can send. A sentinel must ignore impossible values,
+// and no input may corrupt its configuration file.
 import { expect, test } from "bun:test";
 import { readingOrder, readLine, writeLines } from "../../../src/sentinel/configuration.ts";
 import { handleHello } from "../../../src/sentinel/hello.ts";
@@ -51,14 +52,14 @@ test("of a name it is found out first which server that is", () => {
   const hello = `10.0.0.2,26379,${OTHER},1,m,db.example,6379,1`;
   const hear = () => machine.runRequest((turn) => handleHello(turn, hello), 0).effects;
   hear();
-  expect(master.configEpoch).toBe(0); // names are no addresses here
+  expect(master.configEpoch).toBe(0); // resolve-hostnames is off
   state.settings.resolvesHostnames = true;
   expect(hear()).toContainEqual({ type: "resolve", host: "db.example" });
   expect(master.configEpoch).toBe(0);
   machine.step({ type: "resolved", host: "db.example", ip: "10.0.0.1" }, 0);
   const told = hear().flatMap((effect) => (effect.type === "event" ? [effect.name] : []));
   expect(master.configEpoch).toBe(1);
-  expect(told).not.toContain("+switch-master"); // it is the same server
+  expect(told).not.toContain("+switch-master"); // the name resolves to the current master
   expect(master.replicas.size).toBe(0);
 });
 

@@ -1,4 +1,4 @@
-// The queue of scripts, and the scripts that docs/sentinel/ has ready, as far as they only print what they would do.
+// Tests Sentinel's script queue, and the example scripts in docs/sentinel/, mostly in their dry-run mode.
 import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -92,7 +92,7 @@ describe("ready-made scripts", () => {
     const names = Array.from({ length: 8 }, (_, i) => `master${i}`);
     writeFileSync(CONFIGURATION, names.map((name) => `   - 10.0.0.1:6379:1 ${name}\n`).join(""));
     const env = { HOSTS, CONFIGURATION, RESTART: "true", PATH: `${dir}:${process.env["PATH"]}` };
-    writeFileSync(join(dir, "pkill"), "#!/bin/sh\n", { mode: 0o755 }); // nobody's dnsmasq is disturbed
+    writeFileSync(join(dir, "pkill"), "#!/bin/sh\n", { mode: 0o755 }); // a stub, so that no real dnsmasq is signalled
     await Promise.all(
       ["dnsmasq-hosts.sh", "nutcracker.sh"].flatMap((script) =>
         names.map((name) => run(["sh", `${ROOT}docs/sentinel/${script}`, name, ...call.slice(1)], { env })),

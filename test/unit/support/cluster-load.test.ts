@@ -1,5 +1,5 @@
-// The load's own judge: what it must find on servers that lose, mix up and move keys. Beside real redis-servers, so that
-// nothing of ours can hide a mistake of the checker.
+// Tests the load generator's consistency checker: it must detect lost, stale and wrong values, and follow
+// migrating slots. The tests use real redis-servers, so that a slotmesh bug cannot hide a bug in the checker.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { ClusterLoad } from "../../support/cluster-load.ts";
@@ -31,7 +31,7 @@ test("who served a slot is asked first when it is asked again", async () => {
   const ports = servers.map(({ port }) => port);
   const router = new Router({ ports, nodesMayDie: false }, tally);
   scope.defer(() => router.close());
-  // The second node, whose turn is next, would take it: it is in no cluster.
+  // Round-robin would pick the second node next, which is not in cluster mode and would accept the request.
   for (let i = 0; i < 2; i++) await router.request(slotOf("key"), ["INCR", "key"], false);
   const outcome = await router.request(slotOf("key"), ["GET", "key"], true);
   expect(outcome.type === "reply" && plain(outcome.reply)).toBe("2");
@@ -60,7 +60,7 @@ describe("on one node", () => {
     await ownAllSlots(server);
   });
 
-  /** A load that has run and stands still. */
+  /** Runs a load for a few hundred requests and pauses it. */
   async function hold(): Promise<Held> {
     const client = await server.connect();
     await client.ok("FLUSHALL");
@@ -149,7 +149,7 @@ test("follows slots that redis-cli moves, and counts how", async () => {
   await load.start();
   const ends = [first, third].map((server) => nodes.find(({ port }) => port === server!.port)!.id);
   const isAsked = async (): Promise<boolean> => {
-    // One key at a time, so that slots stay open for some time.
+    // Migrate one key at a time, so that the slots stay open for a while.
     const flags = { from: ends[0]!, to: ends[1]!, slots: moving.length, pipeline: 1 };
     const words = Object.entries(flags).flatMap(([name, value]) => [`--cluster-${name}`, value]);
     await redisCli(["--cluster", "reshard", first!.address, ...words, "--cluster-yes"]);

@@ -1,4 +1,5 @@
-// When the loss of keys is put down to a redis-server that heard too soon, and when it is not.
+// Tests the detection of the race between `redis-cli --cluster fix` and gossip, in which a redis-server
+// deletes keys before `fix` can move them.
 import { describe, expect, test } from "bun:test";
 import {
   ATTEMPTS,
@@ -47,7 +48,9 @@ test("a fix gave up when it shows that a slot was nobody's already", () => {
 describe("a case", () => {
   const tags: Tag[] = Array.from({ length: ATTEMPTS + 1 }, (_, slot) => ({ tag: `t${slot}`, slot }));
 
-  /** @returns slots it was run with, and what came of it */
+  /**
+   * Runs a case whose first `raceCount` attempts hit the race. Returns the slots used and the final result.
+   */
   async function run(overtaken: number): Promise<[number[], readonly { hadGossipRace: boolean }[]]> {
     const slots: number[] = [];
     const ended = await retryOnGossipRace(tags, ({ slot }) => {

@@ -1,4 +1,5 @@
-// The judge must see a difference that is there; two redis-servers that part in known ways are the proof.
+// Checks that the conformance harness detects real differences, using two redis-servers that differ in known
+// ways.
 import { beforeAll, describe, expect, test } from "bun:test";
 import {
   exceptFields,

@@ -1,5 +1,6 @@
-// Thousands of packets that chance or malice made of real ones, on links of strangers and of peers. Whatever comes in, the
-// machine throws nothing, holds what is bounded, keeps its promises, and its nodes.conf says what it knows.
+// Fuzzes the cluster bus with thousands of mutated real packets, on links from known and unknown peers. For
+// any input, the state machine must not throw, buffers and epochs must stay bounded, and nodes.conf must
+// match the state.
 import { expect, test } from "bun:test";
 import { Profiles } from "../../../../src/cluster/bus/compact/profiles.ts";
 import { CompactReader } from "../../../../src/cluster/bus/compact/reader.ts";
@@ -17,7 +18,7 @@ const packets = recordedPackets();
 const SENDER_AT = 40;
 const HANDSHAKE = 32;
 
-/** A node that knows the senders of the recording. */
+/** Returns a node that knows all senders of the recorded packets. */
 function acquainted(): OneNode {
   const ids = [...new Set(packets.map((packet) => packet.toString("latin1", SENDER_AT, SENDER_AT + 40)))];
   const line = (id: string, i: number): string =>
@@ -27,7 +28,7 @@ function acquainted(): OneNode {
   return new OneNode(self + ids.map(line).join("") + vars, { nodeTimeoutMs: 2000 });
 }
 
-/** nodes.conf, read again, says what the state does. */
+/** Checks that writing and parsing nodes.conf reproduces the node's state. */
 function expectSaved(node: OneNode): void {
   const { state } = node;
   const saved = parseNodesConf(formatNodesConf(state));
@@ -37,7 +38,7 @@ function expectSaved(node: OneNode): void {
   ]; // prettier-ignore
   const known = [...state.nodes.values()].filter((seen) => (seen.flags & HANDSHAKE) === 0);
   const expected = known.map((seen) => {
-    const flags = seen.flags & ~(128 | 256); // MEET and MIGRATE_TO are not kept
+    const flags = seen.flags & ~(128 | 256); // the MEET and MIGRATE_TO flags are not saved
     const masterId = (seen.flags & 2) === 0 ? null : seen.masterId;
     const own = seen === state.myself ? state.options.hostname : seen.hostname;
     return told({

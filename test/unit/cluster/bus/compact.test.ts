@@ -1,5 +1,6 @@
-// Compact frames: what comes out is what went in, whatever was told before; nothing is told twice; and who does not know them
-// never sees one.
+// Tests compact frames, the delta-encoded cluster bus format between slotmesh nodes. Every message must
+// decode correctly regardless of earlier messages, unchanged data must not be resent, and a peer without
+// support must never receive one.
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { pack } from "msgpackr/pack";
@@ -53,7 +54,7 @@ const heartbeat = (type: "ping" | "pong" | "meet", gossip: readonly GossipEntry[
   body: { type, gossip, extensions: {} },
 });
 
-/** Both ends of a link; the first made it. */
+/** The codecs at both ends of a link. `caller` opened the connection. */
 class Ends {
   readonly caller: LinkCodec;
   readonly called: LinkCodec;
@@ -63,7 +64,10 @@ class Ends {
     this.called = new LinkCodec(new SharedCodec(calledSpeaks), false);
   }
 
-  /** @returns the bytes on the wire; what arrives is what was sent, but for the offer */
+  /**
+   * Sends a message and checks that it arrives unchanged, apart from the offer to use compact frames. Returns
+   * the encoded frame.
+   */
   say(from: LinkCodec, said: BusMessage, isKnown = true): Uint8Array {
     const frame = from.encode(said, isKnown);
     const to = from === this.caller ? this.called : this.caller;
@@ -75,7 +79,7 @@ class Ends {
     return frame;
   }
 
-  /** Both have found out what the other speaks. */
+  /** Exchanges a PING and a PONG, which negotiates the format. */
   greet(): this {
     this.say(this.caller, heartbeat("ping"));
     this.say(this.called, heartbeat("pong"));

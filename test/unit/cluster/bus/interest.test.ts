@@ -1,4 +1,5 @@
-// What a node tells of its subscriptions: never less than there are, and little more.
+// Tests the summary of Pub/Sub subscriptions (the interest) that a node sends to its peers. It must have no
+// false negatives and few false positives.
 import { describe, expect, test } from "bun:test";
 import {
   covers,

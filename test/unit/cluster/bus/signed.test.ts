@@ -1,4 +1,5 @@
-// Connections whose ends share a secret, with somebody between them who alters, repeats, drops and brings in what he likes.
+// Tests cluster bus connections that are signed with cluster-bus-secret, against a simulated man in the
+// middle who alters, replays, drops and injects data.
 import { Buffer } from "node:buffer";
 import { expect, test } from "bun:test";
 import { SignedConnection } from "../../../../src/cluster/bus/signed/connection.ts";
@@ -8,7 +9,10 @@ import { randomBytes } from "../../../../src/io/random.ts";
 
 const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
 
-/** One end: what it sent and nobody has carried yet, and what its user was told. */
+/**
+ * One end of an in-memory connection. It records the bytes that it has sent and the data that it has
+ * received.
+ */
 class End implements BusConnection, BusConnectionUser {
   readonly localAddress = "10.0.0.1";
   readonly remoteAddress = "10.0.0.2";
@@ -53,7 +57,7 @@ class End implements BusConnection, BusConnectionUser {
     this.signed.send(Buffer.from(text));
   }
 
-  /** What it has sent since it was asked last. */
+  /** Returns and clears the bytes sent since the last call. */
   take(): Buffer {
     return Buffer.concat(this.sent.splice(0));
   }
@@ -63,7 +67,7 @@ type Middle = (bytes: Buffer, from: End) => readonly Uint8Array[];
 
 const honest: Middle = (bytes) => [bytes];
 
-/** Carries what either end sends to the other until both are silent. */
+/** Delivers bytes in both directions, through `middle`, until neither end has more to send. */
 function carry(ends: readonly [End, End], middle = honest): void {
   for (let isSilent = false; !isSilent;) {
     isSilent = true;
@@ -80,7 +84,7 @@ function pair(ours: readonly string[] = ["secret"], theirs = ours): [End, End] {
   return [new End(true, ...ours), new End(false, ...theirs)];
 }
 
-/** A pair that has proved who they are. */
+/** Returns two ends that have completed authentication. */
 function acquainted(): [End, End] {
   const ends = pair();
   carry(ends);
@@ -128,7 +132,7 @@ test("one that is given up ends too when the peer turns out to be a stranger", (
   const [a, b] = pair(["secret"], ["guess"]);
   a.say("last words");
   a.signed.finish();
-  b.signed.finish(); // nothing was said here
+  b.signed.finish(); // this end has no queued data
   expect(b.isClosed).toBeTrue();
   a.signed.received(new Uint8Array(20));
   expect([a.isClosed, a.reason]).toEqual([true, undefined]);
@@ -138,7 +142,7 @@ test.each([
   ["who connected", 0, 99],
   ["who accepted", 1, 83],
 ] as const)("no byte of %s can be altered, neither of the greeting nor later", (_, side, length) => {
-  /** Both say two words; on the way one byte of this side's is altered. */
+  /** Sends two words in each direction, and flips a bit in the byte at `place` of this side's output. */
   const talk = (place: number): [End, End] => {
     const ends = pair();
     let at = place;
@@ -158,7 +162,8 @@ test.each([
     const ends = talk(place);
     const victim = ends[1 - side]!;
     expect(["", "first"]).toContain(victim.heard);
-    // A piece that pretends to be longer is waited for: what follows shows that it is none.
+    // An increased length field makes the receiver wait for more data. Supply it, so that the signature check
+    // runs.
     if (ends.every(({ reason }) => reason === undefined)) victim.signed.received(new Uint8Array(0x1_0000));
     expect(ends.some(({ reason }) => reason !== undefined)).toBeTrue();
   }

@@ -15,7 +15,7 @@ import {
 } from "../../../../src/cluster/bus/slot-bitmap.ts";
 
 const slot = fc.nat(16_383);
-/** Sets as clusters have them: a few runs, with holes. */
+/** Generates a few slot ranges as [start, length], like the slot sets of real clusters. */
 const runs = fc.array(fc.tuple(slot, fc.nat(3000)), { maxLength: 6 });
 
 function bitmapOf(slots: Iterable<number>): Uint8Array {
@@ -56,7 +56,7 @@ test("a bitmap holds what a set holds", () => {
   );
 });
 
-/** A set as a packet holds it: a part of more bytes, at any place. */
+/** Returns a copy of the bitmap as a view at offset `at` of a larger buffer, as in a received packet. */
 function within(bitmap: Uint8Array, at: number): Uint8Array {
   const packet = new Uint8Array(at + bitmap.length + 3).fill(255);
   packet.set(bitmap, at);

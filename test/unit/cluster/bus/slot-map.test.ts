@@ -1,10 +1,13 @@
-// Sets and maps of slots do as a Set and a Map of numbers do, but for the order.
+// Tests SlotMap against a Map. The two must behave the same, except that SlotMap iterates in slot order.
 import { expect, test } from "bun:test";
 import { SlotMap } from "../../../../src/cluster/bus/slot-map.ts";
 import { pickSeed, Random } from "../../../support/random.ts";
 
 const STEPS = 20_000;
-/** Few, so that many steps meet a slot that is there already; the ends of bytes and of the table among them. */
+/**
+ * A small set, so that many steps hit an existing slot. It includes byte boundaries and the first and last
+ * slot.
+ */
 const SLOTS = [0, 1, 7, 8, 9, 31, 32, 4095, 16_376, 16_382, 16_383];
 
 test("a map of slots holds what a Map would, after any steps", () => {

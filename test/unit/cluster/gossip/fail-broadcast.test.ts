@@ -1,15 +1,16 @@
-// When a node that has seen the quorum for a failure broadcasts it, by its rank.
+// Tests the delay before a node broadcasts FAIL after it has seen the quorum. The delay depends on the node's
+// rank: its position after the failed node in node ID order.
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL } from "../../../../src/cluster/bus/message.ts";
 import { Heard, pong, report } from "../heard.ts";
 
 const COUNT = 40;
 const idOf = (index: number): string => (index + 1).toString(16).padStart(40, "0");
-/** Three masters; the first is the one that fails, and one other node is its replica. */
+/** Indexes of the three masters. The first master fails, and it has one replica. */
 const MASTERS = [20, 21, 22];
 const SLOTS = ["0-5460", "5461-10922", "10923-16383"];
 const [DEAD, SECOND, THIRD] = MASTERS.map(idOf) as [string, string, string];
-/** The node at this rank behind the one that fails. */
+/** Returns the ID of the node with this rank. */
 const behind = (rank: number): string => idOf((MASTERS[0]! + rank) % COUNT);
 const HEIR = behind(4);
 
@@ -21,7 +22,10 @@ function lineOf(index: number, myself: string): string {
   return `${idOf(index)} 10.0.0.${index + 1}:7001@17001 ${flags} 0 1 ${epoch} connected ${slots ?? ""}`.trim();
 }
 
-/** A node of this rank that has just seen the quorum. @param silent who else has not answered for long */
+/**
+ * Returns a node of this rank that has just seen the quorum.
+ * @param silent other nodes that have timed out
+ */
 function agreedAt(rank: number, silent: readonly string[] = []): Heard {
   const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, behind(rank)));
   const node = new Heard(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`);
@@ -31,14 +35,14 @@ function agreedAt(rank: number, silent: readonly string[] = []): Heard {
   return node;
 }
 
-/** Who has been sent FAIL since the last look. */
+/** Returns the nodes to which FAIL was sent since the last call. */
 const told = (node: Heard): (string | undefined)[] =>
   node
     .take("send")
     .filter(({ message }) => message.body.type === "fail")
     .map(({ link }) => node.state.links.get(link)?.node?.id);
 
-/** @returns after how many milliseconds it broadcasts; undefined = not within a second */
+/** Returns the milliseconds until the node broadcasts FAIL, or undefined if it does not within a second. */
 function waitOf(node: Heard): number | undefined {
   for (let waitedMs = 0; waitedMs <= 1000; waitedMs += 100) {
     if (told(node).includes(THIRD)) return waitedMs;
@@ -53,7 +57,7 @@ test.each([
   [9, 100],
   [16, 100],
   [17, 200],
-  [32, 200], // its id is smaller than that of the failed node: ids form a ring
+  [32, 200], // this node's ID is lower than the failed node's: ranks wrap around
   [33, 300],
 ])("the node of rank %d broadcasts after %d ms", (rank, waitMs) => {
   expect(waitOf(agreedAt(rank))).toBe(waitMs);
@@ -67,7 +71,7 @@ test("whose wait is over tells everybody, once", () => {
   const node = agreedAt(9);
   node.effects = [];
   node.live(1000, [DEAD]);
-  expect(told(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed one may be up
+  expect(told(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed node may be up
 });
 
 describe("a node that waits", () => {

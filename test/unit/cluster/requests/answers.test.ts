@@ -1,4 +1,5 @@
-// CLUSTER's changing subcommands: texts and checks as redis-server 7.0.15 gives them, and what they lead to.
+// Tests the CLUSTER subcommands that change state: their effects, and their validation and error texts, which
+// match redis-server 7.0.15.
 import { describe, expect, test } from "bun:test";
 import type { ClusterEffect } from "../../../../src/cluster/events.ts";
 import { describeNodes } from "../../../../src/cluster/nodes-conf.ts";

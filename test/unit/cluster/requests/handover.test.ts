@@ -1,4 +1,5 @@
-// Slots that change hands whole, as the cluster machines of both ends see it.
+// Tests the ownership transfer of an atomic slot migration in the cluster state machines of the source and
+// the target. The source freezes the slots (stops serving them) while the transfer is in progress.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/ownership-transfer.ts";
@@ -8,7 +9,7 @@ import { Heard, pong } from "../heard.ts";
 import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];
-/** A master that comes back holds back until then. */
+/** Long enough for a restarted master to finish its startup delay. */
 const BACK_MS = 2500;
 
 function start(text = THREE_MASTERS): OneNode {
@@ -50,7 +51,7 @@ test("slots that are held are let go whether that can be saved or not", () => {
 
 test("nothing is held for a target that has failed, nor by a node that is cut off", () => {
   const node = start();
-  node.wait(20_000); // nobody answers
+  node.wait(20_000); // no peer responds
   expect(hold(node)).toEqual({ error: "ERR The node is cut off from the cluster" });
   const other = start(THREE_MASTERS.replace("master - 0 1 3", "master,fail - 0 1 3"));
   expect(hold(other, C)).toEqual({ error: "ERR Target node has failed" });
@@ -84,7 +85,7 @@ test("slots that a target may be taking are not claimed once our own epoch has r
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
   node.wait(BACK_MS);
-  /** Whether our next message claims the slots. */
+  /** Bumps the epoch, and returns true if the node's next message claims the slots. */
   const claims = (): boolean => {
     node.ask({ type: "bumpEpoch" });
     node.take("send");
@@ -94,7 +95,7 @@ test("slots that a target may be taking are not claimed once our own epoch has r
   expect(claims()).toBe(true);
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch: 5 })).toEqual({ status: "OK" });
   expect(claims()).toBe(false);
-  // The target's claim holds all the same.
+  // The target's claim still wins.
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 5 });
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });

@@ -1,4 +1,5 @@
-// What clients will wait for is gone through beforehand: as it would happen, and without a trace.
+// Tests the dry run of an ownership transfer, which precedes the step that clients have to wait for. It must
+// give the same replies as the real requests and change nothing.
 import { expect, test } from "bun:test";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import { dryRun } from "../../../../src/cluster/requests/dry-run.ts";

@@ -1,4 +1,4 @@
-// What CLUSTER's reading subcommands tell, from one known state.
+// Tests the replies of the read-only CLUSTER subcommands for a known state.
 import { expect, test } from "bun:test";
 import {
   countReports,

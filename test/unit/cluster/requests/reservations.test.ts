@@ -1,4 +1,5 @@
-// Epochs for slots that change hands whole: who asks whom for a vote, and who gets none.
+// Tests epoch reservations: before the target of an atomic slot migration takes the slots, a majority of
+// masters must vote for its new epoch.
 import { describe, expect, test } from "bun:test";
 import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { byteText } from "../../../../src/resp/byte-text.ts";
@@ -10,7 +11,7 @@ const WAITING = { error: "ERR The masters have not voted yet" };
 
 const wanted = (from: string, slots: readonly number[]): string => from + byteText(bitmapOf(slots));
 
-/** A, whose peers are ours but for those that are named. */
+/** Returns node A. Its peers are slotmesh nodes, except that those in `foreign` are redis-servers. */
 function start(text = THREE_MASTERS, foreign: readonly string[] = []): Heard {
   const node = new Heard(text);
   for (const { id } of node.state.peers()) {
@@ -35,7 +36,7 @@ describe("a node that takes slots", () => {
     const asked = [B, C].map((to) => ({ to, text: wanted(B, SLOTS) }));
     expect(node.saidOurs("reserve")).toEqual(asked);
     expect(take(node, 4)).toEqual({ error: "EPOCH" });
-    node.hearOurs(D, "grant", "4"); // a replica
+    node.hearOurs(D, "grant", "4"); // a replica's vote does not count
     node.hearOurs(C, "grant", "3");
     expect(node.take("epochReserved")).toEqual([]);
     node.hearOurs(C, "grant", "4");
@@ -71,7 +72,7 @@ describe("a node that takes slots", () => {
   test("so does one that takes slots back where the others that could vote have failed", () => {
     const node = start(THREE_MASTERS, [C]);
     node.hear(C, { type: "fail", node: B });
-    expect(reserve(node)).toEqual(WAITING); // a replica of that one has the first word
+    expect(reserve(node)).toEqual(WAITING); // the failed master's replica has priority
     node.live(2000, [B]);
     expect(reserve(node)).toEqual({ status: "4" });
   });
@@ -89,13 +90,13 @@ test("whoever takes slots back from a master that failed gives way to its replic
   expect(node.state.lastVoteEpoch).toBe(5);
   expect(reserve()).toEqual(WAITING);
   expect(node.saidOurs("reserve")).toEqual([]);
-  node.live(2000, [B]); // that one has not won
+  node.live(2000, [B]); // the replica has not won its election
   expect(reserve()).toEqual(WAITING);
   expect(node.saidOurs("reserve").length).toBe(1);
 });
 
 describe("a master that is asked for its vote", () => {
-  /** Whom A votes for when B asks for its vote to take these slots. */
+  /** Delivers B's reservation request for these slots of `from`. Returns true if A grants its vote. */
   function voteFor(node: Heard, from: string, slots: readonly number[], epoch = 4): boolean {
     node.effects = [];
     node.hearOurs(B, "reserve", wanted(from, slots), { currentEpoch: epoch });
@@ -124,7 +125,7 @@ describe("a master that is asked for its vote", () => {
       const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${replaced}`));
       node.hear(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 4 });
       expect(voteFor(node, C, [11_000], 5)).toBe(false);
-      node.live(2100, []); // nobody has won
+      node.live(2100, []); // the election ends without a winner
       expect(voteFor(node, C, [11_000], 6)).toBe(true);
     }
   });
@@ -154,7 +155,7 @@ describe("a master that is asked for its vote", () => {
       return node.take("send").some(({ message }) => message.body.type === "authAck");
     };
     ask(B, 4);
-    node.ask({ type: "reserveEpoch", slots: [11_000], from: C }); // 5
+    node.ask({ type: "reserveEpoch", slots: [11_000], from: C }); // reserves epoch 5
     expect(votesForReplica(6)).toBe(false);
     node.hearOurs(B, "cancelReservation", "3");
     node.ask({ type: "cancelReservations", slots: [11_000], from: C });

@@ -1,4 +1,4 @@
-// A file that only grows, by whole pieces, and what is known to be on disk of it.
+// Tests AppendFile: all-or-nothing appends, and tracking of the bytes that have been synced to disk.
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// What was synced of a growing file outlives a crash of the machine, in the file or in its journal.
+// Checks that every synced byte of an AppendFile survives a machine crash, either in the file itself or in
+// its sync journal.
 import { expect, test as anyTest } from "bun:test";
 import {
   copyFileSync,
@@ -34,13 +35,13 @@ import { tempDir } from "../../../support/temp.ts";
 const scope = fileScope();
 /** No journal is used where the temporary directory is on NFS, FUSE or 9P. */
 const test = anyTest.skipIf([0x6969, 0x65735546, 0x1021997].includes(statfsSync(tmpdir()).type));
-/** Where the journal's records begin, and the bytes before what one holds. */
+/** Offset of the journal's first record, and size of a record header in bytes. */
 const [FIRST_AT, HEAD] = [64, 24];
-/** The most bytes that the journal takes at once. */
+/** Maximum payload of one journal record, in bytes. */
 const MOST = 32_768 - HEAD;
 
 const ALL = Buffer.from(Array.from({ length: 4_000_000 }, (_, i) => 97 + (i % 23)));
-/** What a file holds from one place to another, if it was written in order. */
+/** Returns the expected file content in the range [from, to). */
 const textOf = (from: number, to: number): Buffer<ArrayBuffer> => ALL.subarray(from, to);
 
 function grow(file: AppendFile, length: number): void {
@@ -51,7 +52,10 @@ function sync(file: AppendFile): void {
   file.syncWithin(Infinity, (problem) => expect(problem).toBeUndefined());
 }
 
-/** Its journal is of no use before the disk has it. */
+/**
+ * Appends and syncs until the file uses its journal. The journal is not used until it has itself been synced
+ * to disk.
+ */
 function untilJournaled(file: AppendFile): Promise<unknown> {
   return eventually(() => {
     grow(file, 10);
@@ -89,7 +93,7 @@ test("whatever the machine's crash leaves, all that was synced is there again", 
     expect(restored).toBeGreaterThan(10);
   }));
 
-/** A file whose journal has a record that is not on disk in the file itself. */
+/** Returns a file with data that has been synced only to the journal. */
 async function journaled(): Promise<AppendFile> {
   const file = new AppendFile(join(tempDir(scope), "file"), true, true);
   await untilJournaled(file);
@@ -97,8 +101,10 @@ async function journaled(): Promise<AppendFile> {
 }
 
 /**
- * A file of which some records are in the journal alone, as a crash of the machine leaves the two.
- * @param isSameRun the machine has not crashed: somebody has cut the file
+ * Creates a file and its journal as a machine crash leaves them: the last three records exist only in the
+ * journal.
+ * @param isSameRun keeps the current boot ID, as if a user had truncated the file and the machine had not
+ * crashed
  */
 async function crashed(
   isSameRun = false,

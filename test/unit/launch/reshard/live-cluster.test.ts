@@ -1,4 +1,4 @@
-// How an operator calls a node, and where a replica is placed.
+// Tests how the resharding commands identify nodes and choose a master for a replica.
 import { expect, test } from "bun:test";
 import { findNode, namesOf, parseAddress } from "../../../../src/launch/reshard/live-cluster.ts";
 import { placeReplicas } from "../../../../src/launch/reshard/replicas.ts";
@@ -6,7 +6,10 @@ import { type NodeLine, parseView } from "../../../../src/launch/node-view.ts";
 
 const id = (letter: string): string => letter.repeat(40);
 
-/** `a 10.0.0.1:7001 master 0-5`, with a letter for an id and for its master's. */
+/**
+ * Builds nodes from lines like `a 10.0.0.1:7001 master 0-5`. A letter stands for a node ID. A replica has its
+ * master's letter in place of `master`.
+ */
 function nodes(...lines: string[]): readonly NodeLine[] {
   const text = lines.map((line, i) => {
     const [name = "", address = "", role = "", ...slots] = line.split(" ");
@@ -57,7 +60,7 @@ test("a replica goes to the master that has fewest, on another host if there is 
     );
     return names.map((name) => found.get(id(name)) ?? "nobody");
   };
-  // A master without slots needs none.
+  // A master without slots needs no replica.
   expect(placed(spread, "c")).toEqual([a]);
   const crowded = nodes(
     "a h1:1 master 0-9",

@@ -1,4 +1,4 @@
-// What the commands for a running cluster make of their command line.
+// Tests the command-line parsing of `add-node`, `drain` and `rebalance`.
 import { expect, test } from "bun:test";
 import { OperatorError } from "../../../../src/launch/command-line/operator-error.ts";
 import type { Operation } from "../../../../src/launch/command-line/commands.ts";

@@ -1,4 +1,5 @@
-// Which slots move where: what is true of every plan, whatever the masters hold, and what the usual ones look like.
+// Tests the resharding planner: the plans for common cases, and invariants that hold for any slot
+// distribution.
 import { describe, expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { rangesOf, rangeText, type SlotRange } from "../../../../src/cluster/bus/slot-bitmap.ts";
@@ -34,7 +35,10 @@ const range = (start: number, end: number): SlotRange => ({ start, end });
 const shown = (moves: readonly SlotMove[]): string[] =>
   moves.map(({ source, target, slots }) => `${source}>${target} ${rangesOf(slots).map(rangeText).join(" ")}`);
 
-/** Who owns which slots after the moves. Throws where a slot is not its giver's, or no longer. */
+/**
+ * Returns the masters with their slots after the moves. Throws if a source does not own a slot, or if a slot
+ * moves twice.
+ */
 function after(masters: readonly Master[], moves: readonly SlotMove[]): Master[] {
   const owners = new Map<number, string>();
   for (const { id, slots } of masters)
@@ -98,7 +102,7 @@ describe("by number of slots", () => {
       ...uneven.map((each) => master(each.id, each.slots, { role: "give" })),
       master("d", [], { role: "take" }),
     ];
-    // 5461 for each of a, b and d: c has less and is left alone.
+    // a, b and d end up with about 5333 slots each. c has fewer and is not touched.
     expect(counts(after(joined, planMoves(joined, ALIKE)))).toEqual([5333, 5334, 384, 5333]);
     const leaving = without("b", uneven);
     expect(counts(after(leaving, planMoves(leaving, ALIKE)))).toEqual([10_000, 0, 6384]);
@@ -113,10 +117,10 @@ test("a slot with most of the keys stays where it is, and the others even out ar
   expect(Math.abs(countSlots(all[1]!.slots) - countSlots(all[2]!.slots))).toBeLessThanOrEqual(1);
 });
 
-/** The load of a slot that outweighs many others. */
+/** The load of a slot that outweighs many other slots. */
 const GIANT = 1_000_000;
 
-/** A cluster of some masters, its slots dealt out in runs, with weights and rights as they come. */
+/** Generates random masters, with slot ranges, weights and roles, and a random load for each slot. */
 function draw(random: Random): { masters: Master[]; loads: Float64Array } {
   const count = 2 + random.below(9);
   const dealt = Array.from({ length: count }, (): SlotRange[] => []);
@@ -161,13 +165,17 @@ test("every plan: each slot keeps one owner and moves once at most, nobody gives
       if (role === "give") expect(takers.has(id), told).toBe(false);
       if (weight === 0) expect(slots, told).toEqual([]);
     }
-    // The average the plan goes by is that of the masters that take part.
+    // The tolerance is twice the average slot load, because the planner averages only over the masters that
+    // take part.
     const average = loadOf([range(0, SLOT_COUNT - 1)], loads) / SLOT_COUNT;
     expect(gainOfOneMore(ended, loads), told).toBeLessThanOrEqual(2 * average);
   }
 });
 
-/** By how much one slot more could still make two masters more even, for their weights. The one with a giant is as it must be. */
+/**
+ * Returns the most that moving one more slot could improve the weighted balance between two masters. Ignores
+ * the master with the GIANT slot, which cannot be balanced.
+ */
 function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number {
   const giant = loads.indexOf(GIANT);
   const all = masters.filter(
@@ -179,7 +187,8 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
     const own = giver.slots.flatMap(({ start, end }) => [...loads.subarray(start, end + 1)]);
     for (const taker of all) {
       if (giver === taker || giver.role === "take" || taker.role === "give") continue;
-      // So much would leave both with the same for their weights, and twice that as far apart as they are.
+      // Moving a load of `wanted` would balance the two. Moving twice as much would only reverse the
+      // imbalance.
       const wanted =
         (held.get(giver)! * taker.weight - held.get(taker)! * giver.weight) / (giver.weight + taker.weight);
       for (const load of own) gain = Math.max(gain, Math.min(load, 2 * wanted - load));

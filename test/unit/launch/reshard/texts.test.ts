@@ -1,4 +1,4 @@
-// What the operator reads while slots move.
+// Tests the plan and progress output of the resharding commands.
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import type { Master } from "../../../../src/launch/reshard/slot-plan.ts";
