@@ -34,7 +34,7 @@ function expectNothingLost(report: Report): void {
 }
 
 test(
-  "of masters that are killed",
+  "no acknowledged write is lost when masters are killed",
   async () => {
     // On a single machine this rarely loses a write: the kernel still delivers what a killed master has sent.
     await failOver(0, "killed");
@@ -44,7 +44,7 @@ test(
 );
 
 test.skipIf(!canBreakNetwork)(
-  "of masters that are cut off",
+  "no acknowledged write is lost when masters are partitioned",
   async () => {
     // The run without acknowledgements proves that the clients can detect a loss.
     await failOver(0, "cut off", ({ lost, stale }) => expect(lost + stale).toBeGreaterThan(0));

@@ -9,7 +9,7 @@ import { seeded } from "../support/random.ts";
 const scope = fileScope();
 
 test(
-  "killed two hundred times",
+  "the AOF survives 200 kills under load",
   () =>
     seeded((random) =>
       killUnderLoad(scope, { policies: ["always", "everysec", "always", "no"], rounds: 200, random }),
@@ -18,7 +18,7 @@ test(
 );
 
 test(
-  "on a machine that loses power thirty times",
+  "the AOF survives 30 power losses under load",
   () =>
     seeded(async (random) => {
       const disk = await PowerLossDisk.mount(scope);

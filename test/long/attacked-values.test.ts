@@ -7,7 +7,7 @@ const CASES = Number(process.env["SLOTMESH_CASES"] ?? 200_000);
 const HOUR_MS = 3_600_000;
 
 test(
-  "RESTORE bears what is wrong",
+  "RESTORE handles malformed payloads safely",
   async () => {
     expect(await runFuzzer("restore", CASES)).toBeGreaterThan(CASES / 10);
   },
@@ -15,7 +15,7 @@ test(
 );
 
 test(
-  "a file bears what is wrong",
+  "the RDB loader handles malformed files safely",
   async () => {
     expect(await runFuzzer("file", CASES / 4)).toBeGreaterThan(CASES / 60);
   },

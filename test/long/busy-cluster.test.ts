@@ -21,7 +21,7 @@ const SUSPENDED_MS = 5000;
 const RUNS_MS = 20_000;
 
 test(
-  `no master is replaced in ${MINUTES} minutes of full load, with a node timeout of ${TIMEOUT_MS} ms`,
+  `no failover happens in ${MINUTES} minutes of full load, with a node timeout of ${TIMEOUT_MS} ms`,
   async () => {
     const servers = await startNodes(scope, { ours: 6 }, { "cluster-node-timeout": TIMEOUT_MS });
     await createWithCli(servers, 1);

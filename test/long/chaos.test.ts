@@ -9,7 +9,7 @@ const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 10_000);
 const HOUR_MS = 3_600_000;
 
 test(
-  "everything at once, for a minute each",
+  "the cluster survives a simulated minute of random faults with each seed",
   () => {
     const failures: string[] = [];
     for (let seed = FIRST; seed < FIRST + RUNS; seed++) {

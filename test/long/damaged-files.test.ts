@@ -8,7 +8,7 @@ const CASES = Number(process.env["SLOTMESH_CASES"] ?? 50_000);
 const HOUR_MS = 3_600_000;
 
 test(
-  "a dump is never loaded",
+  "a corrupted RDB file is never loaded",
   async () => {
     expect(await runFuzzer("damage", CASES)).toBe(0);
   },
@@ -16,7 +16,7 @@ test(
 );
 
 test(
-  "an append-only file is loaded or refused, and never with a base whose checksum is wrong",
+  "a corrupted AOF is loaded or rejected, and never loaded if its base file has a wrong checksum",
   async () => {
     expect(await runFuzzer("aof", CASES)).toBeGreaterThan(CASES / 20);
   },

@@ -17,7 +17,7 @@ describe.each([
   const scope = fileScope();
 
   test.each(["source", "target"] as const satisfies readonly Victim[])(
-    "the %s is killed",
+    "resharding recovers when the %s is killed",
     (victim) =>
       seeded(async (random) => {
         const reshards = await Reshards.begin(scope, start, random);
@@ -29,8 +29,8 @@ describe.each([
           kills.reduce((total, killed) => total + read(killed), 0);
         console.log(
           `${name}, ${victim} killed ${KILLS} times (seed ${random.seed}): ${sum(({ fixes }) => fixes)} fixes, ` +
-            `${sum(({ unreplicated }) => unreplicated)} acknowledged writes nobody living held, ` +
-            `failover after ${Math.max(...kills.map(({ failoverMs }) => Math.round(failoverMs)))} ms at most`,
+            `${sum(({ unreplicated }) => unreplicated)} acknowledged writes that no surviving node had, ` +
+            `longest failover ${Math.max(...kills.map(({ failoverMs }) => Math.round(failoverMs)))} ms`,
         );
         expect(kills.length).toBe(KILLS);
       }),

@@ -19,7 +19,7 @@ describe.each(VICTIMS)("the %s is", (victim) => {
 
   for (const blow of FAULTS)
     test.skipIf(!canBreakNetwork && blow.startsWith("cut off"))(
-      `${blow}, and the move ends by itself`,
+      `${blow}, and the migration ends without intervention`,
       () =>
         seeded(async (random) => {
           const moves = sound ?? (await MigrationFaults.begin(scope, random));
@@ -33,8 +33,8 @@ describe.each(VICTIMS)("the %s is", (victim) => {
           const forgone = struck.reduce((sum, each) => sum + each.unreplicated, 0);
           const longestMs = Math.round(Math.max(...struck.map(({ endedAfterMs }) => endedAfterMs)));
           console.log(
-            `the ${victim} ${blow} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; over after ${longestMs} ms ` +
-              `at most, ${forgone} acknowledged writes nobody living held`,
+            `the ${victim} was ${blow} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; ended after ${longestMs} ms ` +
+              `at most, ${forgone} acknowledged writes that no surviving node had`,
           );
           expect(struck.length).toBe(KILLS);
         }),

@@ -7,7 +7,7 @@ import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-test("SIGINT once more ends the node, and nothing is left of the unfinished file", async () => {
+test("SIGINT during the shutdown save exits the node and removes the unfinished file", async () => {
   const server = await startSlotmesh(scope, { save: "3600 1" });
   const client = await server.connect();
   const pairs = (from: number): string[] =>
@@ -16,10 +16,10 @@ test("SIGINT once more ends the node, and nothing is left of the unfinished file
   const toldAtMs = Date.now();
   server.child.kill("SIGTERM");
   const isUnfinished = (): boolean => readdirSync(server.dir).some((name) => name.includes("tmp"));
-  await eventually(isUnfinished, 10_000, "the save has begun");
+  await eventually(isUnfinished, 10_000, "the save has started");
   server.child.kill("SIGSTOP");
   // Two signals within a second count as one.
-  await eventually(() => Date.now() - toldAtMs > 1100, 5000, "a second is over");
+  await eventually(() => Date.now() - toldAtMs > 1100, 5000, "one second has passed");
   server.child.kill("SIGINT");
   server.child.kill("SIGCONT");
   expect((await server.child.exited).code).toBe(1);

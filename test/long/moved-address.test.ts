@@ -115,7 +115,7 @@ async function outageMs(master: Child, canWrite: () => Promise<boolean>): Promis
 }
 
 test.skipIf(!isPossible)(
-  "a virtual address follows the master",
+  "a virtual IP address moves to the new master",
   async () => {
     const master = startServer("a");
     const replica = startServer("b", "--replicaof", `${HOSTS.a} 6379`);
@@ -135,7 +135,7 @@ test.skipIf(!isPossible)(
 );
 
 test.skipIf(!isPossible)(
-  "a name in DNS follows the master",
+  "a DNS name moves to the new master",
   async () => {
     const hosts = join(tempDir(scope), "hosts");
     writeFileSync(hosts, `${HOSTS.a} ${NAME}\n`);

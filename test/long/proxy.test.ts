@@ -40,7 +40,7 @@ print("all well")
 `;
 
 test.skipIf(!hasRedisPy)(
-  "redis-py works as with one server",
+  "redis-py works through the proxy as it does with a single server",
   async () => {
     const shards = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
     const proxy = await startProxy(scope, { hash_tag: "{}", servers: serverLines(shards) });
@@ -50,7 +50,7 @@ test.skipIf(!hasRedisPy)(
   60_000,
 );
 
-test("before a cluster: a node that has left it and serves every slot alone gets nothing", async () => {
+test("the proxy sends no writes to a node that has left the cluster and serves all slots alone", async () => {
   const { servers, nodes } = await startCluster(scope, { ours: 6 }, 1);
   const leaver = nodes.find(({ flags }) => flags.includes("slave"))!;
   const proxy = await startProxy(scope, { cluster: [`127.0.0.1:${leaver.port}`, servers[0]!.address] });

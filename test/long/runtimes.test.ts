@@ -9,7 +9,7 @@ import { ROOT } from "../support/servers.ts";
 const LIMIT_MS = 1_200_000;
 
 test.each(["deno", "node"] as const)(
-  "under %s a server answers as redis-server does, in all that is compared",
+  "under %s, the server passes the whole conformance suite",
   async (runtime) => {
     const ended = await run(
       [process.execPath, "test", "--timeout", "60000", "--parallel=2", "--no-isolate", "./test/conformance/"],
@@ -27,13 +27,10 @@ const WARM = 20;
 const FILES = 10;
 const GROWTH_BYTES = 24 * 1024 * 1024;
 
-test.each(RUNTIMES)(
-  "under %s fifty clusters in one process leave no file and no memory behind",
-  async (runtime) => {
-    const samples = await manyClusters(runtime, 50);
-    expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(FILES);
-    const level = Math.max(...samples.slice(0, WARM).map(({ bytes }) => bytes));
-    const last = Math.min(...samples.slice(-10).map(({ bytes }) => bytes));
-    expect(last - level).toBeLessThan(GROWTH_BYTES);
-  },
-);
+test.each(RUNTIMES)("under %s, 50 clusters in one process leak no files and no memory", async (runtime) => {
+  const samples = await manyClusters(runtime, 50);
+  expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(FILES);
+  const level = Math.max(...samples.slice(0, WARM).map(({ bytes }) => bytes));
+  const last = Math.min(...samples.slice(-10).map(({ bytes }) => bytes));
+  expect(last - level).toBeLessThan(GROWTH_BYTES);
+});

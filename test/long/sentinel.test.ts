@@ -9,7 +9,7 @@ import { MASTER, replaceMaster, startReplicated, watch } from "../support/sentin
 
 const scope = fileScope();
 
-test("2000 seeds of misfortune", () => {
+test("the fault simulation passes with 2000 seeds", () => {
   expect(failuresOf(pickSeed(), 2000)).toEqual([]);
 }, 900_000);
 
@@ -35,7 +35,7 @@ while True:
 `;
 
 test.skipIf(!hasRedisPy)(
-  "redis-py writes on through a failover",
+  "redis-py resumes writing after a failover",
   async () => {
     const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
     const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);

@@ -26,7 +26,7 @@ async function fileSystemIn(directory: string, megabytes: number): Promise<strin
   return mounted;
 }
 
-test("a stalled disk does not silence its node on the cluster's bus", async () => {
+test("a node with a stalled disk keeps responding on the cluster bus", async () => {
   const memory = await smallDisk(scope, 300);
   if (memory === undefined) return;
   const outer = await fileSystemIn(memory, 250);
@@ -40,7 +40,7 @@ test("a stalled disk does not silence its node on the cluster's bus", async () =
   await client.ok("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
   await client.ok("CLUSTER", "MEET", "127.0.0.1", String(peer.port));
   const seen = async () => (await nodesOf(peer.port)).find(({ port }) => port === node.port);
-  await eventually(async () => (await seen())?.slots.length === 1, 20_000, "they know each other");
+  await eventually(async () => (await seen())?.slots.length === 1, 20_000, "the peer knows the node's slots");
   // Repeat, because on a busy machine the node may measure the disk as slow, and then it never blocks on
   // fsync anyway.
   for (let round = 0; round < 5; round++) {
@@ -51,7 +51,11 @@ test("a stalled disk does not silence its node on the cluster's bus", async () =
     const written = client.ok("SET", "key", "v").then(() => (isAnswered = true));
     try {
       // Shorter than the client's reply timeout: the disk must be unfrozen before the test ends.
-      await within(async () => ((await seen())?.pongAtMs ?? 0) > frozenAtMs + 1500, 20_000, "it answers");
+      await within(
+        async () => ((await seen())?.pongAtMs ?? 0) > frozenAtMs + 1500,
+        20_000,
+        "the node replies to PINGs",
+      );
       expect([(await seen())?.flags, isAnswered]).toEqual([["master"], false]);
     } finally {
       await command("fsfreeze", "-u", outer); // a process that waits for a frozen disk cannot be killed

@@ -11,7 +11,7 @@ const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 2000);
 const HOUR_MS = 3_600_000;
 
 test(
-  "everything at once",
+  "atomic slot migrations survive random faults",
   () => {
     let begun = 0;
     for (let seed = FIRST; seed < FIRST + RUNS; seed++) begun += runWithFaults(seed).begun;
@@ -21,7 +21,7 @@ test(
 );
 
 test.each(Object.entries(FAULTS))(
-  "%s, in the middle of a move",
+  "a fault in each phase of a migration: %s",
   (_, misfortune) => {
     for (const phase of PHASES)
       for (let seed = FIRST; seed < FIRST + RUNS / 100; seed++) runWithFault(seed, phase, misfortune);

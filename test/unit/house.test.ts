@@ -78,7 +78,7 @@ const against = (top: string, order: readonly string[]): string[] =>
     return order.indexOf(other) > order.indexOf(mine) ? [`${from} -> ${to}`] : [];
   });
 
-test("every import is of a file that is there", () => {
+test("every relative import resolves to a file", () => {
   expect(imports.length).toBeGreaterThan(2000);
   expect(imports.filter(({ to }) => !existsSync(`${ROOT}${to}`) && !to.includes("package.json"))).toEqual([]);
 });
@@ -87,18 +87,18 @@ describe.each([
   ["src/", SRC],
   ["assembly/", ASSEMBLY],
 ] as const)("%s", (top, order) => {
-  test("its folders have a place in the order", () => {
+  test("every folder is listed in the import order", () => {
     const folders = new Set(files.filter((file) => file.startsWith(top)).map(folderOf));
     folders.delete(undefined);
     expect([...folders].toSorted()).toEqual([...order].toSorted());
   });
 
-  test("a folder imports only those before it", () => {
+  test("a folder imports only the folders listed before it", () => {
     expect(against(top, order)).toEqual([]);
   });
 });
 
-test("only the engine's face knows the engine, but for the numbers both agree on", () => {
+test("src imports nothing from assembly except the shared constants", () => {
   const known = new Set(["assembly/abi.ts", "assembly/rdb/format.ts"]);
   const strays = imports.filter(
     ({ from, to }) => from.startsWith("src/") && to.startsWith("assembly/") && !known.has(to),
@@ -107,7 +107,7 @@ test("only the engine's face knows the engine, but for the numbers both agree on
 });
 
 /** Type-only imports, and imports between a folder and its subfolders, do not count. */
-test("no two folders import each other, however far around", () => {
+test("there is no import cycle between folders", () => {
   const edges = new Map<string, Set<string>>();
   for (const { from, to, isType } of imports) {
     const [a, b] = [dirname(from), dirname(to)];
@@ -130,7 +130,7 @@ test("no two folders import each other, however far around", () => {
   expect([...edges.keys()].filter((folder) => reached(folder).has(folder))).toEqual([]);
 });
 
-test("the pure folders name no clock, chance, socket, runtime or promise", () => {
+test("pure folders use no clock, randomness, timer, runtime API or await", () => {
   const named = files
     .filter((file) => file.startsWith("src/") && PURE.has(folderOf(file)!))
     .flatMap((file) =>
@@ -144,7 +144,7 @@ test("the pure folders name no clock, chance, socket, runtime or promise", () =>
   expect(named).toEqual([]);
 });
 
-test("no folder holds more files than one can overlook", () => {
+test("no folder has more than 25 files", () => {
   const counts = Map.groupBy(files, dirname);
   const crowded = [...counts].filter(([, held]) => held.length > FILES_MOST).map(([folder]) => folder);
   expect(crowded).toEqual([]);
@@ -154,7 +154,7 @@ test("no folder holds more files than one can overlook", () => {
 const TOO_NEW =
   /\b(Map|Object)\.groupBy\b|\bPromise\.(withResolvers|try)\b|\bArray\.fromAsync\b|\bRegExp\.escape\b|\bIterator\.from\b|\.(isSubsetOf|isSupersetOf|isDisjointFrom|symmetricDifference|intersection|difference|union)\(/;
 
-test("what runs in every runtime uses nothing that Node 20 lacks", () => {
+test("src uses no feature that Node 20 lacks", () => {
   const newer = files.filter((file) => file.startsWith("src/") && TOO_NEW.test(textOf(file)));
   expect(newer).toEqual([]);
 });

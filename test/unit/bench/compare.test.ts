@@ -12,7 +12,7 @@ const run = (results: Record<string, Record<string, number>>): Saved => ({
   ),
 });
 
-test("only what both have is compared, the later run by the earlier", () => {
+test("only figures present in both runs are compared, as the ratio of the later to the earlier", () => {
   const before = run({ wire: { "SET, P1": 200, "SET, P16": 5, errors: 0 }, memory: { "bytes a key": 100 } });
   const after = run({ wire: { "SET, P1": 300, "GET, P1": 7, errors: 0 }, start: { ms: 1 } });
   const [wire, ...others] = compareRuns(before, after);

@@ -20,8 +20,8 @@ const withReplicas = (text: string, master: string): string =>
     .replace(`slave ${B}`, `slave ${master}`)
     .replace("vars", `${E} 10.0.0.5:7005@17005 slave ${master} 0 0 2 connected\nvars`);
 
-describe("a master that was started anew", () => {
-  test("is replaced by the replica that has its stream, not by one that has more of the master's before", () => {
+describe("a restarted master", () => {
+  test("is replaced by the replica with the latest epoch, not by one with a higher offset from an earlier master", () => {
     const node = new Heard(withReplicas(THREE_MASTERS, A), { writeAcks: 1 });
     node.wait(100);
     const asked = node.saidOurs("statusRequest");
@@ -33,7 +33,7 @@ describe("a master that was started anew", () => {
   });
 });
 
-test("a master that was started anew hands nobody what little it has", () => {
+test("with cluster-write-acks, a restarted master ignores a manual failover request", () => {
   for (const writeAcks of [0, 1]) {
     const node = new Heard(withReplicas(THREE_MASTERS, A), { writeAcks });
     node.hear(D, { type: "mfStart" });
@@ -60,7 +60,7 @@ describe("a replica whose master has failed", () => {
     return node;
   }
 
-  test("stands once its sibling has said that it has no more", () => {
+  test("becomes a candidate once its sibling reports an offset that is not higher", () => {
     const node = candidate();
     const [asked] = node.saidOurs("statusRequest");
     expect(asked!.to).toBe(E);
@@ -69,7 +69,7 @@ describe("a replica whose master has failed", () => {
     expect(node.saidOurs("inSync").length).toBeGreaterThan(0);
   });
 
-  test("asks it again when its master turns out to have been alive for longer", () => {
+  test("discards the sibling's status when the master turns out to have been alive after it", () => {
     const node = candidate();
     tell(node, E, node.saidOurs("statusRequest")[0]!.text, "2 100 1");
     node.live(1500, [B]);
@@ -81,7 +81,7 @@ describe("a replica whose master has failed", () => {
     expect(node.saidOurs("inSync")).toEqual([]);
   });
 
-  test("does not go by what that one said while it slept, and that may hold no more", () => {
+  test("ignores a status reply that may have become stale while the replica was paused", () => {
     const node = candidate();
     const [asked] = node.saidOurs("statusRequest");
     node.nowMs += 60_000;

@@ -35,7 +35,7 @@ function replica(siblingsOffset: number): Heard {
   return node;
 }
 
-test("the best-placed replica asks as soon as it hears of the failure, and tells each voter of it first", () => {
+test("the best-ranked replica requests votes as soon as it receives FAIL, and first forwards the FAIL to each voter", () => {
   const node = replica(OFFSET - 1);
   node.hear(C, { type: "fail", node: B });
   const told = spoken(node);
@@ -43,7 +43,7 @@ test("the best-placed replica asks as soon as it hears of the failure, and tells
   for (const types of told) expect(types).toEqual(["fail", "authRequest"]);
 });
 
-test("a sibling that has more data and answers is given the time a redis-server takes", () => {
+test("a replica waits as long as redis-server would for a responsive sibling with a higher offset", () => {
   const node = replica(OFFSET + 1);
   node.hear(C, { type: "fail", node: B });
   for (let ms = 0; ms < 1400; ms += 100) {
@@ -55,7 +55,7 @@ test("a sibling that has more data and answers is given the time a redis-server 
   expect(spoken(node).flat()).toContain("authRequest");
 });
 
-test("a sibling that has more data and does not answer is not waited for", () => {
+test("a replica does not wait for an unresponsive sibling with a higher offset", () => {
   const node = replica(OFFSET + 1);
   node.live(1900, [B, E]);
   expect(node.saw(E)).toBe("pfail");
@@ -65,10 +65,10 @@ test("a sibling that has more data and does not answer is not waited for", () =>
 });
 
 test.each([
-  ["goes first", OFFSET - 1, 0, 250],
-  ["has a sibling before it", OFFSET + 1, 500, 1500],
+  ["ranks first", OFFSET - 1, 0, 250],
+  ["ranks behind a sibling", OFFSET + 1, 500, 1500],
 ])(
-  "after an election that nobody won, the rest of a candidate that %s",
+  "the backoff after an election without a winner fits a candidate that %s",
   (_, siblingsOffset, leastMs, mostMs) => {
     const node = replica(siblingsOffset);
     node.live(1900, [B, E]);
@@ -76,17 +76,17 @@ test.each([
     node.hear(C, { type: "fail", node: B });
     node.live(100, [B, E]);
     const voting = node.state.election;
-    if (voting.phase !== "voting") throw new Error(`it is ${voting.phase}`);
+    if (voting.phase !== "voting") throw new Error(`unexpected election phase: ${voting.phase}`);
     node.live(voting.endAtMs - node.nowMs - 99, [B, E]);
     node.nowMs = voting.endAtMs + 1;
     node.feed({ type: "tick" });
     const resting = node.state.election;
-    if (resting.phase !== "backoff") throw new Error(`it is ${resting.phase}`);
+    if (resting.phase !== "backoff") throw new Error(`unexpected election phase: ${resting.phase}`);
     expect(resting.untilMs - voting.endAtMs).toBeWithin(leastMs, mostMs);
   },
 );
 
-test("a sibling is asked for its offset while the master is silent, before anybody fails it", () => {
+test("a replica pings its sibling for the offset while the master is unresponsive, before any FAIL", () => {
   const node = replica(OFFSET);
   const { link } = node.state.nodes.get(B)!;
   node.feed({ type: "unlinked", link: link! });
@@ -101,17 +101,20 @@ test("a sibling is asked for its offset while the master is silent, before anybo
   expect(node.take("send").filter(({ message }) => message.body.type === "ping")).toEqual([]);
 });
 
-test.each([100, 60_000])("votes count in time, though the replica stood still for %d ms", (sleptMs) => {
-  const node = replica(OFFSET);
-  node.hear(C, { type: "fail", node: B });
-  expect(spoken(node).flat()).toContain("authRequest");
-  node.nowMs += sleptMs; // the master may have recovered during the pause
-  for (const voter of [A, C]) node.hear(voter, { type: "authAck" });
-  expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
-});
+test.each([100, 60_000])(
+  "votes count only before the election times out: replica paused for %d ms",
+  (sleptMs) => {
+    const node = replica(OFFSET);
+    node.hear(C, { type: "fail", node: B });
+    expect(spoken(node).flat()).toContain("authRequest");
+    node.nowMs += sleptMs; // the master may have recovered during the pause
+    for (const voter of [A, C]) node.hear(voter, { type: "authAck" });
+    expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
+  },
+);
 
 test.each([100, 20_000])(
-  "a manual failover is over in time, though the replica stood still for %d ms",
+  "a manual failover completes only before its timeout: replica paused for %d ms",
   (sleptMs) => {
     const node = replica(OFFSET);
     node.ask({ type: "failover", how: "normal" });

@@ -20,7 +20,7 @@ function bitmap(...slots: readonly number[]): Uint8Array {
   return claimed;
 }
 
-test("a slot its owner does not claim is not defended for it, whatever else the owner claims", () => {
+test("a slot that its owner no longer claims is not defended with UPDATE, whatever else the owner claims", () => {
   const node = new Heard(CONF);
   node.hear(B, pong([]), { slots: bitmap(2, 3) }); // C owns both slots, with a higher epoch
   node.take("send");
@@ -30,9 +30,9 @@ test("a slot its owner does not claim is not defended for it, whatever else the 
 });
 
 test.each([
-  ["in a packet that tells of no slots", { master: null }],
-  ["by a replica, who speaks for its master", { master: C, flags: FLAG_REPLICA }],
-])("an epoch told %s does not defend slots of before", (_, header) => {
+  ["in a packet without slot information", { master: null }],
+  ["from a replica, whose header describes its master,", { master: C, flags: FLAG_REPLICA }],
+])("an epoch received %s does not protect previously known slots", (_, header) => {
   const node = new Heard(CONF);
   const body = { type: "publish", channel: bitmap(), payload: bitmap() } as const;
   node.hear(B, body, { ...header, configEpoch: 9, currentEpoch: 9 });
@@ -40,7 +40,7 @@ test.each([
   expect(node.state.slots.owner(1)?.id).toBe(C);
 });
 
-test("nor does one told while the node was loading", () => {
+test("an epoch received during loading does not protect previously known slots", () => {
   const node = new Heard(CONF);
   node.feed({ type: "loading" });
   node.hear(B, pong([]), { slots: bitmap(), configEpoch: 9, currentEpoch: 9 });

@@ -29,7 +29,7 @@ function told(node: OneNode): string[] {
   ];
 }
 
-test("what is announced and taken back leaves nothing behind, in nodes.conf either", () => {
+test("removing the announced address restores the real one, in nodes.conf too", () => {
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
   const step = (event: Parameters<OneNode["machine"]["step"]>[0]) => node.machine.step(event, node.nowMs);
@@ -49,14 +49,14 @@ test("what is announced and taken back leaves nothing behind, in nodes.conf eith
   expect(node.take("persist")).not.toEqual([]);
 });
 
-test("where nobody has reached it yet, it does not know its address again", () => {
+test("removing the announced IP leaves the address unknown if no peer has connected yet", () => {
   const node = new OneNode(THREE_MASTERS, ANNOUNCED);
   expect(place(node)).toBe("203.0.113.9:9001@9101,nine.example");
   configure(node, {});
   expect(place(node)).toBe(":7001@17001");
 });
 
-test("an address it learned stays when another directive changes", () => {
+test("a learned address is kept when another directive changes", () => {
   const node = new OneNode(THREE_MASTERS);
   configure(node, { hostname: "one.example" });
   expect(place(node)).toBe("10.0.0.1:7001@17001,one.example");

@@ -57,21 +57,25 @@ function hear(node: OneNode, header: Partial<Header>, body: Body): void {
   node.effects.push(...node.machine.step({ type: "received", link: -1, message }, node.nowMs));
 }
 
-describe("a packet is refused whose", () => {
+describe("a packet is rejected if its", () => {
   test.each<[string, Partial<Header>, Body]>([
-    ["current epoch is far beyond ours", { currentEpoch: Number.MAX_SAFE_INTEGER }, ping()],
-    ["current epoch is 2^32 + 4 when ours is 3", { currentEpoch: 2 ** 32 + 4 }, ping()],
-    ["config epoch is far beyond ours", { configEpoch: 2 ** 48 }, ping()],
-    ["news of another is", {}, { type: "update", node: B, configEpoch: 2 ** 50, slots: emptyBitmap() }],
+    ["currentEpoch is far ahead of the node's", { currentEpoch: Number.MAX_SAFE_INTEGER }, ping()],
+    ["currentEpoch is 2^32 + 4 and the node's is 3", { currentEpoch: 2 ** 32 + 4 }, ping()],
+    ["configEpoch is far ahead of the node's epoch", { configEpoch: 2 ** 48 }, ping()],
+    [
+      "UPDATE body has an epoch far ahead of the node's",
+      {},
+      { type: "update", node: B, configEpoch: 2 ** 50, slots: emptyBitmap() },
+    ],
     ["address has a comma", { ip: "10.0.0.2,x" }, ping()],
-    ["address has a blank", { ip: "10.0.0.2 x" }, ping()],
-    ["address has an end of line", { ip: "x\nvars" }, ping()],
-    ["address has a byte beyond ASCII", { ip: "10.0.0.\xff" }, ping()],
+    ["address has a space", { ip: "10.0.0.2 x" }, ping()],
+    ["address has a newline", { ip: "x\nvars" }, ping()],
+    ["address has a non-ASCII byte", { ip: "10.0.0.\xff" }, ping()],
     ["address has a second port", { ip: "10.0.0.2:1@2" }, ping()],
     ["port is 0", { port: 0 }, ping()],
     ["bus port is 0", { busPort: 0 }, ping()],
-    ["host name has a comma", {}, ping([], "a,b")],
-    ["host name has an equals sign", {}, ping([], "shard-id=1")],
+    ["hostname has a comma", {}, ping([], "a,b")],
+    ["hostname has an equals sign", {}, ping([], "shard-id=1")],
   ])("%s", (_, header, body) => {
     const node = new OneNode(THREE_MASTERS);
     const before = formatNodesConf(node.state);
@@ -84,7 +88,7 @@ describe("a packet is refused whose", () => {
   });
 });
 
-test("a packet of an unknown kind is counted, and its link stays", () => {
+test("a packet of an unknown type is counted, and its link stays open", () => {
   const node = new OneNode(THREE_MASTERS);
   expect(describeInfo(node.state, 0)).not.toContain("unknown");
   hear(node, {}, { type: "unknown", code: 99 });
@@ -92,13 +96,13 @@ test("a packet of an unknown kind is counted, and its link stays", () => {
   expect(node.take("disconnect")).toEqual([]);
 });
 
-test("an epoch ahead of ours by less is taken over", () => {
+test("an epoch less than 2^32 ahead is adopted", () => {
   const node = new OneNode(THREE_MASTERS);
   hear(node, { currentEpoch: 2 ** 32 }, ping());
   expect(node.state.currentEpoch).toBe(2 ** 32);
 });
 
-test("hearsay of a node that says where it is in no way it can be kept is passed over, the rest is heard", () => {
+test("gossip entries with an invalid address are skipped, and the other entries are processed", () => {
   const node = new OneNode(THREE_MASTERS);
   const ids = ["2", "3", "4", "5", "6"].map((digit) => digit.repeat(40));
   const bad = [
@@ -114,7 +118,7 @@ test("hearsay of a node that says where it is in no way it can be kept is passed
   expect(node.state.nodes.get(STRANGER)?.ip).toBe("10.0.0.9");
 });
 
-test("the last epoch there is stays the last", () => {
+test("the maximum epoch is never incremented", () => {
   const last = Number.MAX_SAFE_INTEGER;
   const node = new OneNode(THREE_MASTERS.replace("currentEpoch 3", `currentEpoch ${last}`));
   expect(node.cluster("bumpepoch")).toBe("STILL 1");
@@ -123,7 +127,7 @@ test("the last epoch there is stays the last", () => {
   expect(parseNodesConf(formatNodesConf(node.state)).currentEpoch).toBe(last);
 });
 
-test("SET-CONFIG-EPOCH takes no epoch that peers would refuse", () => {
+test("SET-CONFIG-EPOCH rejects an epoch that peers would reject", () => {
   for (const epoch of ["4294967297", "9007199254740991", "9223372036854775807"])
     expect(new OneNode().cluster(`set-config-epoch ${epoch}`)).toBe(
       `-ERR Invalid config epoch specified: ${epoch}`,
@@ -131,7 +135,7 @@ test("SET-CONFIG-EPOCH takes no epoch that peers would refuse", () => {
   expect(new OneNode().cluster("set-config-epoch 4294967296")).toBe("OK");
 });
 
-test("peers and strangers cannot make it know more nodes than there is room for", () => {
+test("gossip and MEET cannot grow the node table beyond its limit", () => {
   const node = new OneNode(THREE_MASTERS);
   for (let from = 0; from < 6000; from += 1000) {
     const gossip = Array.from({ length: 1000 }, (_, i) => ({
@@ -141,10 +145,10 @@ test("peers and strangers cannot make it know more nodes than there is room for"
     hear(node, {}, ping(gossip));
   }
   expect(node.state.nodes.size).toBe(4096);
-  expect(node.cluster("meet 10.0.0.8 7008")).toBe("-ERR Too many nodes are known already");
+  expect(node.cluster("meet 10.0.0.8 7008")).toBe("-ERR Too many known nodes");
 });
 
-test("a connection nobody known speaks on is closed after a while; one of a peer stays", () => {
+test("a connection without messages from a known node times out, and a known peer's stays open", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 15_000 });
   hear(node, {}, ping()); // from B, on link -1
   for (const link of [-2, -3])
@@ -165,7 +169,7 @@ test("a connection nobody known speaks on is closed after a while; one of a peer
   expect(node.state.links.has(-1)).toBe(true);
 });
 
-describe("a frame is refused before it has come", () => {
+describe("an oversized frame is rejected from its first 16 bytes:", () => {
   const begun = (type: number, length: number, count = 0): Buffer => {
     const bytes = Buffer.alloc(16);
     bytes.write("RCmb");
@@ -176,13 +180,13 @@ describe("a frame is refused before it has come", () => {
     return bytes;
   };
   test.each([
-    ["a stranger's publication of 2 MB", begun(4, 2 << 20), UNKNOWN_PEER_FRAME_LIMIT],
-    ["anything of 4 GB", begun(4, 0xffffffff), undefined],
+    ["a 2 MB PUBLISH from an unknown peer", begun(4, 2 << 20), UNKNOWN_PEER_FRAME_LIMIT],
+    ["a frame of 4 GB", begun(4, 0xffffffff), undefined],
     ["a PING of 100 MB with three entries", begun(0, 100 << 20, 3), undefined],
     ["a FAIL of 3000 bytes", begun(3, 3000), undefined],
     ["an UPDATE of 5000 bytes", begun(7, 5000), undefined],
-    ["a request for votes with a tail", begun(5, 2257), undefined],
-    ["a type nobody knows, of 100 MB", begun(77, 100 << 20), undefined],
+    ["a vote request with a trailing byte", begun(5, 2257), undefined],
+    ["an unknown type of 100 MB", begun(77, 100 << 20), undefined],
   ])("%s", (_, bytes, limit) => {
     const decoder = new FrameDecoder();
     decoder.frameLimit = limit ?? decoder.frameLimit;
@@ -190,7 +194,7 @@ describe("a frame is refused before it has come", () => {
     expect(decoder.pendingBytes).toBe(0);
   });
 
-  test("but a peer's publication of 100 MB is awaited", () => {
+  test("but a 100 MB PUBLISH from a known peer is accepted", () => {
     const decoder = new FrameDecoder();
     expect(feed(decoder, begun(4, 100 << 20))).toEqual({ messages: [] });
     expect(decoder.pendingBytes).toBe(16);

@@ -8,7 +8,7 @@ import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 const SUSPECTED = FLAG_MASTER | FLAG_PFAIL;
 
-test("silence beyond the timeout makes a suspect, and a majority with it a failure that all are told of", () => {
+test("a node is marked PFAIL after the node timeout, then FAIL with a majority, and the FAIL is broadcast", () => {
   const node = new Heard(THREE_MASTERS);
   node.live(800, [C]);
   expect(node.saw(C)).toBe("well");
@@ -22,7 +22,7 @@ test("silence beyond the timeout makes a suspect, and a majority with it a failu
   expect(told[0]?.message.body).toEqual({ type: "fail", node: C });
 });
 
-test("reports alone do not suffice, nor do those of replicas, nor old ones", () => {
+test("FAIL needs a local PFAIL, and reports that are expired or from replicas do not count", () => {
   const node = new Heard(THREE_MASTERS);
   node.hear(B, report(C, SUSPECTED));
   node.hear(D, report(C, SUSPECTED));
@@ -41,7 +41,7 @@ test("reports alone do not suffice, nor do those of replicas, nor old ones", () 
   expect(old.saw(C)).toBe("pfail");
 });
 
-test("a report is taken back by the one who made it", () => {
+test("a reporter can withdraw its failure report", () => {
   const node = new Heard(THREE_MASTERS);
   node.hear(B, report(C, SUSPECTED));
   node.hear(B, report(C, FLAG_MASTER));
@@ -49,7 +49,7 @@ test("a report is taken back by the one who made it", () => {
   expect(node.saw(C)).toBe("pfail");
 });
 
-test("bytes that are no whole message yet are a sign of life", () => {
+test("receiving part of a message counts as activity", () => {
   const node = new Heard(THREE_MASTERS);
   const { link } = node.state.nodes.get(C)!;
   for (let i = 0; i < 10; i++) {
@@ -59,7 +59,7 @@ test("bytes that are no whole message yet are a sign of life", () => {
   expect(node.saw(C)).toBe("well");
 });
 
-test("a report finds out at once who is silent for us too", () => {
+test("a failure report triggers an immediate check of the reported node's timeout", () => {
   const node = new Heard(THREE_MASTERS);
   node.feed({ type: "unlinked", link: node.state.nodes.get(C)!.link! });
   node.live(1000, [C]);
@@ -69,7 +69,7 @@ test("a report finds out at once who is silent for us too", () => {
   expect(node.saw(C)).toBe("pfail");
 });
 
-test("a link that has lasted is made anew at once, one that breaks again at the next tick", () => {
+test("a stable link is reconnected at once, and after a second break only at the next tick", () => {
   const node = new Heard(THREE_MASTERS);
   const unlink = (): number => {
     node.feed({ type: "unlinked", link: node.state.nodes.get(C)!.link! });
@@ -82,7 +82,7 @@ test("a link that has lasted is made anew at once, one that breaks again at the 
   expect(node.take("connect").length).toBe(1);
 });
 
-test("a node that stood still suspects nobody for what it did not hear meanwhile", () => {
+test("a node that was paused marks no peer PFAIL for replies missed during the pause", () => {
   const node = new Heard(THREE_MASTERS);
   node.live(1000, []);
   node.wait(700); // PINGs are awaiting replies
@@ -91,7 +91,7 @@ test("a node that stood still suspects nobody for what it did not hear meanwhile
   expect([B, C, D].map((id) => node.saw(id))).toEqual(["well", "well", "well"]);
 });
 
-describe("a port that refuses", () => {
+describe("a refused connection", () => {
   const refused = (id: string, fastFail: boolean): Heard => {
     const node = new Heard(THREE_MASTERS);
     node.feed({ type: "configured", options: { ...node.state.options, fastFail } });
@@ -102,7 +102,7 @@ describe("a port that refuses", () => {
     return node;
   };
 
-  test("makes a suspect with cluster-fast-fail, and a failure once others agree", () => {
+  test("causes PFAIL with cluster-fast-fail, and FAIL once a majority agrees", () => {
     expect(refused(B, false).saw(B)).toBe("well");
     const node = refused(B, true);
     expect(node.saw(B)).toBe("pfail");
@@ -110,12 +110,12 @@ describe("a port that refuses", () => {
     expect(node.saw(B)).toBe("fail");
   });
 
-  test("says nothing of a master that has no replica", () => {
+  test("does not cause PFAIL for a master without replicas", () => {
     expect(refused(C, true).saw(C)).toBe("well");
   });
 });
 
-describe("FAIL is undone", () => {
+describe("FAIL is cleared", () => {
   const fails = (id: string): Heard => {
     const node = new Heard(THREE_MASTERS);
     node.live(200, [id]);
@@ -123,12 +123,12 @@ describe("FAIL is undone", () => {
     expect(node.saw(id)).toBe("fail");
     return node;
   };
-  test("at once for a replica that answers", () => {
+  test("at once for a replica that responds", () => {
     const node = fails(D);
     node.live(700, []);
     expect(node.saw(D)).toBe("well");
   });
-  test("for a master with slots only after two timeouts", () => {
+  test("only after two node timeouts for a master with slots", () => {
     const node = fails(C);
     node.live(1900, []);
     expect(node.saw(C)).toBe("fail");
@@ -137,7 +137,7 @@ describe("FAIL is undone", () => {
   });
 });
 
-test("a replica that says its master has failed is not believed while that one answers us, or others", () => {
+test("a replica's FAIL for its master is ignored while the master responds to this node or to others", () => {
   const claims = (live: (node: Heard) => void): string => {
     const node = new Heard(THREE_MASTERS);
     live(node);
@@ -154,7 +154,7 @@ test("a replica that says its master has failed is not believed while that one a
   expect(claims(answerOthers)).toBe("well");
 });
 
-test("a FAIL from a stranger, or about us, is ignored", () => {
+test("a FAIL from an unknown peer or about this node is ignored", () => {
   const node = new Heard(THREE_MASTERS);
   node.hear(B, { type: "fail", node: C }, { sender: "e".repeat(40) });
   node.hear(B, { type: "fail", node: A });
@@ -173,7 +173,7 @@ describe("a vote", () => {
   const votes = (node: Heard): number =>
     node.take("send").filter(({ message }) => message.body.type === "authAck").length;
 
-  test("is saved before it is sent, and given once an epoch", () => {
+  test("is saved before it is sent, and granted once per epoch", () => {
     const node = voter();
     node.hear(D, REQUEST, { currentEpoch: 4 });
     const at = node.effects.findIndex(
@@ -187,7 +187,7 @@ describe("a vote", () => {
     expect(votes(node)).toBe(0);
   });
 
-  test("for the same master goes to no other replica before two timeouts", () => {
+  test("is not granted to another replica of the same master within two node timeouts", () => {
     const E = "e".repeat(40);
     const node = new Heard(
       FAILED_B.replace("vars", `${E} 10.0.0.5:7005@17005 slave ${B} 0 0 2 connected\nvars`),
@@ -208,7 +208,7 @@ describe("a vote", () => {
     expect(votes(node)).toBe(1);
   });
 
-  test("that went to another is not waited for: a replica that cannot win an epoch any more asks in the next", () => {
+  test("that is denied is not awaited: a replica that can no longer win an epoch retries in the next", () => {
     const node = new Heard(AS_REPLICA);
     node.cluster("failover force");
     const asked = (): number[] =>
@@ -226,7 +226,7 @@ describe("a vote", () => {
     expect(asked()).toEqual([5, 5, 5]);
   });
 
-  test("that was given counts, though who gave it was asked twice and says that it has none left", () => {
+  test("still counts if the voter later denies a duplicate request", () => {
     const node = new Heard(AS_REPLICA);
     node.cluster("failover force");
     node.hear(A, { type: "authAck" }, { currentEpoch: 4 });
@@ -237,7 +237,7 @@ describe("a vote", () => {
     expect(isMaster(node.state.myself)).toBe(true);
   });
 
-  test("is refused for an old epoch, to a master, for a master that is up, and for slots others won", () => {
+  test("is refused for a stale epoch, to a master, for a healthy master, and for slots with a newer owner", () => {
     const old = voter();
     old.hear(D, REQUEST, { currentEpoch: 2 });
     expect(votes(old)).toBe(0);
@@ -255,7 +255,7 @@ describe("a vote", () => {
     expect(votes(outdated)).toBe(0);
   });
 
-  test("is not given by a new master in the epoch it won, which its old one may have voted in", () => {
+  test("is not granted by a new master in the epoch that it won, because its old master may have voted in it", () => {
     const E = "e".repeat(40);
     const replicaOfC = `${E} 10.0.0.5:7005@17005 slave ${C} 0 0 3 connected\n`;
     const node = new Heard(replicaOfC + AS_REPLICA);
@@ -268,7 +268,7 @@ describe("a vote", () => {
     expect(votes(node)).toBe(1);
   });
 
-  test("for its own replica is the last a master gives, unless that one does not take over", () => {
+  test("for a master's own replica blocks that master's other votes, until the failover times out", () => {
     const E = "e".repeat(40);
     const ownReplica = `${E} 10.0.0.5:7005@17005 slave ${A} 0 0 1 connected\n`;
     const node = new Heard(ownReplica + THREE_MASTERS);
@@ -281,7 +281,7 @@ describe("a vote", () => {
     expect(votes(node)).toBe(1);
   });
 
-  test("is not given by a replica, nor by a master without slots", () => {
+  test("is not granted by a replica or by a master without slots", () => {
     const replica = new Heard(AS_REPLICA);
     replica.hear(C, { type: "fail", node: B });
     replica.hear(C, REQUEST, { currentEpoch: 4, flags: FLAG_REPLICA, forceAck: true });
@@ -294,7 +294,7 @@ describe("a vote", () => {
   });
 });
 
-test("a candidate counts each voter once, and only votes of masters with slots at its epoch", () => {
+test("a candidate counts each voter once, and only votes from masters with slots in the election's epoch", () => {
   const node = new Heard(AS_REPLICA);
   const facts = { offset: 1, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
   node.feed({ type: "replication", facts });

@@ -79,11 +79,11 @@ function event(random: Random, links: readonly number[]): ClusterEvent {
     [3, () => ({ type: "linked", link, localIp: "10.0.0.1", remoteIp: "10.0.0.2" })],
     [2, () => ({ type: "accepted", link: -1 - random.below(20), localIp: "10.0.0.1", remoteIp: "10.0.0.5" })],
     [1, () => ({ type: "unlinked", link })],
-    [1, () => ({ type: "malformed", link, reason: "made up" })],
+    [1, () => ({ type: "malformed", link, reason: "injected error" })],
     [2, () => ({ type: "partialData", link })],
     [4, () => ({ type: "tick" })],
     [1, () => ({ type: "loaded" })],
-    [1, () => ({ type: "saveFailed", reason: "no room", ofStep: false })],
+    [1, () => ({ type: "saveFailed", reason: "disk full", ofStep: false })],
     [3, () => ({ type: "saved" })],
     [1, () => ({ type: "replication", facts: facts(random) })],
   ]);
@@ -156,7 +156,7 @@ test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) =
     const [save] = node.effects;
     if (save?.type === "persist" && save.sync && random.chance(0.3))
       node.effects = [
-        ...node.machine.step({ type: "saveFailed", reason: "no room", ofStep: true }, node.nowMs),
+        ...node.machine.step({ type: "saveFailed", reason: "disk full", ofStep: true }, node.nowMs),
       ];
     for (const effect of node.effects.splice(0)) {
       if (effect.type === "connect") links.add(effect.link);

@@ -24,7 +24,7 @@ function replaced(heir: boolean, last: number): Heard {
   return node;
 }
 
-test("one that is left a slot its heir had not heard of keeps no old copies of the others", () => {
+test("a master left with a slot that its promoted replica did not claim deletes its stale keys in the other slots", () => {
   const node = replaced(true, 5459);
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.owner(SLOT)?.id).toBe(D);
@@ -33,7 +33,7 @@ test("one that is left a slot its heir had not heard of keeps no old copies of t
   expect(node.take("deleteSlotKeys")).toMatchObject([{ slots: [SLOT] }]);
 });
 
-test("one whose slots another master takes keeps its keys, which may be the only ones", () => {
+test("a master whose slots another master takes keeps the keys, because they may be the only copies", () => {
   const node = replaced(false, 5459);
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.owner(SLOT)?.id).toBe(B);
@@ -42,13 +42,13 @@ test("one whose slots another master takes keeps its keys, which may be the only
   expect(node.take("deleteSlotKeys")).toEqual([]);
 });
 
-test("one whose heir takes all follows it", () => {
+test("a master whose promoted replica takes all slots becomes its replica", () => {
   const node = replaced(true, 5460);
   expect(isMaster(node.state.myself)).toBe(false);
   expect(node.state.myself.masterId).toBe(D);
 });
 
-test("one whose heir has handed slots on since keeps no old copies of these either", () => {
+test("a master also deletes stale keys in slots that its promoted replica has since migrated away", () => {
   const node = replaced(true, 5458);
   node.keys.set(5460, 3);
   const { slots } = node.header(B);

@@ -8,14 +8,14 @@ function liveStrings(): number {
   return heapStats().objectTypeCounts["string"]!;
 }
 
-test("equal ids are one string", () => {
+test("equal IDs share one string", () => {
   const before = liveStrings();
   const ids = Array.from({ length: 100_000 }, () => intern(Buffer.alloc(20, 7).toString("hex")));
   expect(liveStrings() - before).toBeLessThan(ids.length / 2);
   expect(new Set(ids)).toEqual(new Set(["07".repeat(20)]));
 });
 
-test("of 200 000 made-up ids each comes back as it was, and few are kept", () => {
+test("200 000 distinct IDs are returned unchanged, and only a bounded number is retained", () => {
   const before = liveStrings();
   let changed = 0;
   for (let i = 0; i < 200_000; i++) {

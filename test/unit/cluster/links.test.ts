@@ -4,7 +4,7 @@ import type { LinkId } from "../../../src/cluster/bus/message.ts";
 import { Heard, pong } from "./heard.ts";
 import { D, THREE_MASTERS } from "./one-node.ts";
 
-test("a node that has given up its connection is asked again: its last words there may be read after newer ones", () => {
+test("a peer that closed its own link is pinged again, because its last messages there may be read after newer ones", () => {
   const node = new Heard(THREE_MASTERS);
   const replica = node.state.nodes.get(D)!;
   const say = (link: LinkId, type: "ping" | "pong", offset: number): void => {

@@ -5,7 +5,7 @@ import type { ClusterState } from "../../../src/cluster/state.ts";
 
 const stateOf = (): ClusterState => new OneNode(THREE_MASTERS).machine.state as ClusterState;
 
-test("lists of nodes are as they were for whoever goes through them, and as they are for the next", () => {
+test("removing a node does not affect a running iteration, only later ones", () => {
   const state = stateOf();
   const seen: string[] = [];
   for (const node of state.nodes.all) {
@@ -16,7 +16,7 @@ test("lists of nodes are as they were for whoever goes through them, and as they
   expect(state.nodes.all.map(({ id }) => id)).toEqual([A, C, D]);
 });
 
-test("a node is a peer from the moment its id is known", () => {
+test("a node becomes a peer when its handshake completes", () => {
   const state = stateOf();
   const before = state.peers();
   const node = state.addNode("e".repeat(40), FLAG_HANDSHAKE, 0);

@@ -33,15 +33,15 @@ const FILE = [
   "",
 ].join("\n");
 
-test("a file is written as it was read", () => {
+test("parsing and formatting nodes.conf reproduces the file", () => {
   expect(formatNodesConf(recall(FILE).state)).toBe(FILE);
 });
 
-test("CLUSTER NODES says the same without the variables", () => {
+test("CLUSTER NODES matches nodes.conf without the vars line", () => {
   expect(describeNodes(recall(FILE).state)).toBe(FILE.split("\n").slice(0, 3).join("\n") + "\n");
 });
 
-test("what newer servers add after the host name is read over", () => {
+test("fields that newer Redis versions add after the hostname are ignored", () => {
   const newer = FILE.replace(
     "two.example",
     "two.example,shard-id=0123456789abcdef0123456789abcdef01234567,nodename=two",
@@ -49,12 +49,12 @@ test("what newer servers add after the host name is read over", () => {
   expect(formatNodesConf(recall(newer).state)).toBe(FILE);
 });
 
-test("an address may be IPv6, or have no bus port", () => {
+test("an address may be IPv6 and may omit the bus port", () => {
   const [node] = parseNodesConf(`${A} fe80::1:7001 myself,master - 0 0 0 connected\n${VARS}`).nodes;
   expect(node).toMatchObject({ ip: "fe80::1", port: 7001, busPort: 17_001 });
 });
 
-describe("what cannot be understood is refused with its line", () => {
+describe("an invalid file is rejected with the line number", () => {
   test.each([
     [1, "nonsense"],
     [1, `${A} 10.0.0.1:7001@17001 myself,master - 0 0 0`],
@@ -84,13 +84,13 @@ describe("what cannot be understood is refused with its line", () => {
   });
 });
 
-test("a file cut off anywhere is refused: votes and slots would be forgotten", () => {
+test("a file truncated at any point is rejected, because votes and slots would be lost", () => {
   for (let length = 1; length < FILE.length; length++) {
     expect(() => parseNodesConf(FILE.slice(0, length))).toThrow(NodesConfError);
   }
 });
 
-test("any text is either understood or refused as such", () => {
+test("arbitrary text is either parsed or rejected with NodesConfError", () => {
   const word = fc.constantFrom(
     A,
     B,
@@ -116,7 +116,7 @@ test("any text is either understood or refused as such", () => {
   );
 });
 
-test("a new node draws its identity from its own chance", () => {
+test("a new node's ID comes from the injected random source", () => {
   const empty = { nodes: [], currentEpoch: 0, lastVoteEpoch: 0, leaving: new Map() };
   const make = (seed: number): string => {
     const random = new Random(seed);

@@ -60,7 +60,8 @@ export class OneNode {
   cluster(line: string): string {
     const [subcommand = "", ...args] = line.split(" ");
     const request = parseRequest(subcommand.toLowerCase(), args);
-    if (request === undefined) throw new Error(`CLUSTER ${subcommand} changes nothing`);
+    if (request === undefined)
+      throw new Error(`CLUSTER ${subcommand} is not a subcommand that changes state`);
     return spell("error" in request ? request : this.ask(request));
   }
 

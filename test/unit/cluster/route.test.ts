@@ -32,7 +32,7 @@ function ask(node: OneNode, request: Partial<RouteRequest>): string {
   return verdict.type === "postponed" ? "postponed" : (refusalText(verdict) ?? "here");
 }
 
-test("a settled slot is served by its owner alone", () => {
+test("a stable slot is served only by its owner", () => {
   const node = up();
   expect(ask(node, { slot: 5460 })).toBe("here");
   expect(ask(node, { slot: 5461 })).toBe("MOVED 5461 10.0.0.2:7002");
@@ -42,7 +42,7 @@ test("a settled slot is served by its owner alone", () => {
   expect(ask(node, { slot: 5461, asking: true })).toBe("MOVED 5461 10.0.0.2:7002");
 });
 
-test("a slot without owner, and a cluster that is down", () => {
+test("an unassigned slot or a cluster that is down gives CLUSTERDOWN", () => {
   const node = new OneNode(THREE_MASTERS);
   node.cluster("delslots 9");
   node.declare(false);
@@ -58,7 +58,7 @@ test("a slot without owner, and a cluster that is down", () => {
   expect(ask(reading, { slot: 1, shardPubsub: true })).toBe("CLUSTERDOWN The cluster is down");
 });
 
-test("a replica serves reads of its master's slots to clients that said READONLY", () => {
+test("a replica serves reads of its master's slots after READONLY", () => {
   const node = up(AS_REPLICA);
   expect(ask(node, { slot: 6000 })).toBe("MOVED 6000 10.0.0.2:7002");
   expect(ask(node, { slot: 6000, readonly: true })).toBe("here");
@@ -67,8 +67,8 @@ test("a replica serves reads of its master's slots to clients that said READONLY
   expect(ask(node, { slot: 6000, shardPubsub: true })).toBe("here");
 });
 
-describe("a slot that moves", () => {
-  test("away: what is here is served, what is gone is asked for there, a mixture waits", () => {
+describe("during a key-by-key migration", () => {
+  test("the source serves present keys, replies ASK for missing keys, and TRYAGAIN for a mix", () => {
     const node = up();
     node.cluster(`setslot 7 migrating ${B}`);
     expect(ask(node, { slot: 7, ...keys(2, 0) })).toBe("here");
@@ -80,7 +80,7 @@ describe("a slot that moves", () => {
     expect(ask(node, { slot: 7, ...keys(0, 1), shardPubsub: true })).toBe("here");
   });
 
-  test("here: served to those who were sent, once all keys are here", () => {
+  test("the target serves requests after ASKING, and multi-key requests only if all keys are present", () => {
     const node = up();
     node.cluster(`setslot 6000 importing ${B}`);
     expect(ask(node, { slot: 6000, ...keys(1, 0) })).toBe("MOVED 6000 10.0.0.2:7002");
@@ -93,7 +93,7 @@ describe("a slot that moves", () => {
   });
 });
 
-test("clients are sent to the kind of endpoint that is preferred", () => {
+test("redirections use the preferred endpoint type", () => {
   expect(ask(up(THREE_MASTERS, { preferredEndpoint: "hostname" }), { slot: 6000 })).toBe(
     "MOVED 6000 b.example:7002",
   );
@@ -105,7 +105,7 @@ test("clients are sent to the kind of endpoint that is preferred", () => {
   );
 });
 
-test("serveHere and servesAsking agree with route, for every slot and through every change", () => {
+test("serveHere and servesAsking agree with route for every slot after every change", () => {
   const node = new OneNode(THREE_MASTERS, { requireFullCoverage: false });
   const agree = (): number => {
     let asking = 0;

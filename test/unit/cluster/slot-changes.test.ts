@@ -32,7 +32,7 @@ function runsOf(state: ClusterState, node: ClusterNode): string[] {
   return runs;
 }
 
-test("the text of slots and the table of slots served are those of the moment, whatever changed before", () => {
+test("the cached slot text and the routing table match the current state after any changes", () => {
   const random = new Random(7);
   const state = new ClusterState(A, DEFAULT_OPTIONS, () => random.unit(), 0);
   const others = [B, C].map((id) => state.addNode(id, FLAG_MASTER, 0));
@@ -115,7 +115,7 @@ function withinPacket(bitmap: SlotBitmap, at: number): SlotBitmap {
   return packet.subarray(at, at + bitmap.length);
 }
 
-test("a claim does to each slot what the rule says, however little of it is new", () => {
+test("a claim updates every slot as the ownership rule requires, however little it differs from the previous claim", () => {
   const random = new Random(11);
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 60_000 });
   node.linkAll();

@@ -8,7 +8,7 @@ import { B, C, OneNode, THREE_MASTERS } from "./one-node.ts";
 
 const stateOf = (): ClusterState => new OneNode(THREE_MASTERS).machine.state as ClusterState;
 
-test("a set that was shared stays as it was when the node's slots change", () => {
+test("a shared bitmap is unchanged when the node's slots change", () => {
   const { slots, nodes } = stateOf();
   const [b, c] = [nodes.get(B)!, nodes.get(C)!];
   const [told, heard] = [shareSlots(b), c.slots.slice()];
@@ -24,7 +24,7 @@ test("a set that was shared stays as it was when the node's slots change", () =>
   expect([b.slotCount, c.slotCount]).toEqual([5461, 5462]);
 });
 
-test("a set that is part of a longer frame is not kept, for the frame would be too", () => {
+test("a bitmap that is a view of a larger frame is not adopted, because it would keep the frame in memory", () => {
   const node = stateOf().nodes.get(B)!;
   const frame = new Uint8Array(3000);
   frame.set(node.slots, 100);

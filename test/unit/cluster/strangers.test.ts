@@ -26,7 +26,7 @@ function meet(number: number): BusMessage {
   return { header, body: { type: "meet", gossip: [], extensions: {} } };
 }
 
-test("strangers that introduce themselves without end are met a few at a time, the others when these are done", () => {
+test("a flood of MEETs starts a bounded number of handshakes, and more are accepted after those end", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 1000 });
   const hear = (number: number): number => {
     const event = { type: "received", link: LINK, message: meet(number) } as const;

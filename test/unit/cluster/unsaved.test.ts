@@ -102,7 +102,7 @@ describe("a request that cannot be saved changes nothing", () => {
   });
 });
 
-test("MEET and PUBLISH, which save nothing, go on", () => {
+test("MEET and PUBLISH still work, because they need no save", () => {
   const node = settled(THREE_MASTERS);
   node.cluster("bumpepoch");
   fail(node);
@@ -147,7 +147,7 @@ function hear(
   node.effects.push(...node.machine.step({ type: "received", link, message }, node.nowMs));
 }
 
-test("a vote that cannot be saved is not given, then or while nothing can be, and given once it can", () => {
+test("a vote is not granted while nodes.conf cannot be saved, and is granted once it can", () => {
   const node = settled(THREE_MASTERS);
   const ask = (): void => hear(node, D, B, { type: "authRequest" }, { currentEpoch: 4 });
   ask();
@@ -163,7 +163,7 @@ test("a vote that cannot be saved is not given, then or while nothing can be, an
   expect(formatNodesConf(node.state)).toContain("lastVoteEpoch 4");
 });
 
-test("an election that cannot be saved is not begun", () => {
+test("an election does not start until its epoch can be saved", () => {
   const node = settled(AS_REPLICA);
   const facts = { offset: 1, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
   node.machine.step({ type: "replication", facts }, node.nowMs);
@@ -178,7 +178,7 @@ test("an election that cannot be saved is not begun", () => {
   expect(sent(node.machine.step({ type: "saved" }, node.nowMs))).toContain("authRequest");
 });
 
-test("of two masters with one epoch, the one that cannot save stays where it is", () => {
+test("in an epoch collision, a master that cannot save keeps its epoch", () => {
   const node = settled(THREE_MASTERS);
   const collide = (): void =>
     hear(node, B, null, { type: "ping", gossip: [], extensions: {} }, { configEpoch: 1 });
@@ -190,7 +190,7 @@ test("of two masters with one epoch, the one that cannot save stays where it is"
   expect(node.state.myself.configEpoch).toBe(4);
 });
 
-test("that slots are lost holds whether it is saved or not", () => {
+test("the loss of a slot takes effect even if it cannot be saved", () => {
   const node = settled(THREE_MASTERS);
   const slots = node.state.nodes.get(C)!.slots.slice();
   addSlot(slots, 5);
@@ -206,7 +206,7 @@ test("that slots are lost holds whether it is saved or not", () => {
   expect(node.machine.serveHere[5]).toBe(0);
 });
 
-test("the reason is logged once, and that it is over", () => {
+test("the save failure and the recovery are each logged once", () => {
   const node = settled(THREE_MASTERS);
   const failed = { type: "saveFailed", reason: FULL, ofStep: false } as const;
   const logged = (event: Parameters<typeof node.machine.step>[0]): string[] =>

@@ -7,7 +7,7 @@ import { ROOT } from "../../support/servers.ts";
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : never;
 
-test("the library is what its declarations say", () => {
+test("the library's exports match its declarations", () => {
   const isSame: Same<typeof library.startServer, typeof api.startServer> &
     Same<typeof library.startCluster, typeof api.startCluster> &
     Same<typeof library.startSentinels, typeof api.startSentinels> = true;

@@ -18,12 +18,12 @@ function script(text: string): string {
 const ending = (command: readonly string[]): Promise<unknown> =>
   new Promise((resolve) => void startScript(command, resolve));
 
-test("how a script ended is told", async () => {
+test("a script's exit code and signal are reported", async () => {
   expect(await ending([script('#!/bin/sh\nexit "$1"\n'), "3"])).toEqual({ code: 3, signal: 0 });
   expect(await ending([script("#!/bin/sh\nkill -9 $$\n")])).toEqual({ code: 0, signal: 9 });
 });
 
-test("one that cannot be started ends with code 2, whatever the reason", async () => {
+test("a script that cannot be started reports exit code 2, whatever the reason", async () => {
   const unstarted = { code: 2, signal: 0 };
   expect(await ending(["/nosuch"])).toEqual(unstarted);
   expect(await ending([script("echo no first line that names a shell\n")])).toEqual(unstarted);
@@ -32,7 +32,7 @@ test("one that cannot be started ends with code 2, whatever the reason", async (
   expect(await ending(["/bin/true", "a".repeat(200_000)])).toEqual(unstarted);
 });
 
-test("a slotmesh that a script starts does not end with the standard input it has not got", async () => {
+test("a script does not inherit SLOTMESH_TETHERED, which would make a slotmesh that it starts exit with stdin", async () => {
   process.env["SLOTMESH_TETHERED"] = "1"; // as in a sentinel started by `slotmesh cluster`
   try {
     expect(await ending([script('#!/bin/sh\nexit "${SLOTMESH_TETHERED:-0}"\n')])).toEqual({

@@ -15,7 +15,7 @@ async function times(count: number, run: () => void): Promise<void> {
   timer.stop();
 }
 
-test("what is done equally often is done together, whoever stops or begins meanwhile", async () => {
+test("timers with the same period fire together, even as timers start and stop", async () => {
   const said: string[] = [];
   const one = every(5, () => said.push("one"));
   const two: Timer = every(5, () => {
@@ -28,7 +28,7 @@ test("what is done equally often is done together, whoever stops or begins meanw
   expect(said.join(" ")).toBe("one two | one | one | | |");
 });
 
-test("a node whose part fails ends alone", async () => {
+test("a timer that throws stops only its own fault domain", async () => {
   const faults: unknown[] = [];
   const domain = new FaultDomain((cause) => faults.push(cause));
   let count = 0;

@@ -63,37 +63,37 @@ function hear(ms: number, received?: (connection: Connection) => void): Heard {
   return { connection, asked, all: () => Buffer.concat(pieces), isClosed: () => isClosed };
 }
 
-test("a little is handed on at once, and more in order", async () => {
+test("a small chunk is delivered at once, and further data in order", async () => {
   const { connection, all } = hear(0);
   connection.onData(bytes.subarray(0, 100));
   expect(all().length).toBe(100);
   connection.onData(bytes.subarray(100));
-  await eventually(() => all().length === bytes.length, 10_000, "all has been handed on");
+  await eventually(() => all().length === bytes.length, 10_000, "all data is delivered");
   expect(all().equals(bytes)).toBe(true);
 });
 
-test("what takes long waits for the next turns, and so does all that comes behind it", async () => {
+test("with a slow handler, the socket is paused and the remaining data is delivered in later iterations", async () => {
   const { connection, asked, all } = hear(2);
   connection.onData(bytes.subarray(0, 150_000));
   expect(all().length).toBeLessThan(150_000);
   connection.onData(bytes.subarray(150_000, 150_010));
   connection.onData(bytes.subarray(150_010));
   expect(asked).toEqual(["pause"]);
-  await eventually(() => asked.includes("resume"), 10_000, "all has been handed on");
+  await eventually(() => asked.includes("resume"), 10_000, "all data is delivered");
   expect(all().equals(bytes)).toBe(true);
   expect(asked).toEqual(["pause", "resume"]);
 });
 
-test("the peer's end comes behind what it sent", async () => {
+test("the peer's EOF is reported after its data", async () => {
   const { connection, all, isClosed } = hear(2);
   connection.onData(bytes);
   connection.onEnd();
   expect(isClosed()).toBe(false);
-  await eventually(isClosed, 10_000, "it is closed");
+  await eventually(isClosed, 10_000, "the connection is closed");
   expect(all().equals(bytes)).toBe(true);
 });
 
-test("nothing more is handed on once its user has closed it, or the peer is gone", async () => {
+test("no data is delivered after either side has closed the connection", async () => {
   const own = hear(2, (connection) => connection.close());
   own.connection.onData(bytes);
   const gone = hear(2);
@@ -119,7 +119,7 @@ function open(room = { bytes: Infinity }): Written {
   return { connection, asked, room };
 }
 
-test("a peer that goes on sending to a connection that ends is borne for a megabyte", () => {
+test("a closing connection tolerates up to 1 MB of further input", () => {
   const { connection, asked } = open();
   connection.send(bytes.subarray(0, 10));
   connection.finish();
@@ -132,7 +132,7 @@ test("a peer that goes on sending to a connection that ends is borne for a megab
   expect(asked.at(-1)).toBe("end");
 });
 
-test("while the last replies go out nothing is read", () => {
+test("a closing connection does not read until its queued replies are sent", () => {
   const { connection, asked, room } = open({ bytes: 0 });
   connection.send(bytes);
   connection.finish();
@@ -146,7 +146,7 @@ test("while the last replies go out nothing is read", () => {
   expect(connection.isClosed).toBe(true);
 });
 
-test("few wait for their peers to close, and no socket is counted twice", () => {
+test("the number of connections waiting for the peer to close is bounded, and each socket is counted once", () => {
   const before = openSockets.count;
   const all = Array.from({ length: 200 }, () => open().connection);
   expect(openSockets.count).toBe(before + 200);
@@ -160,7 +160,7 @@ test("few wait for their peers to close, and no socket is counted twice", () => 
   expect(openSockets.count).toBe(before);
 });
 
-test("one that waits for its peer is closed as its own domain's, whoever is the one too many", () => {
+test("a lingering connection is closed in its own fault domain, even if another domain exceeded the limit", () => {
   const told: unknown[] = [];
   const domain = new FaultDomain((cause) => told.push(cause));
   const other = new FaultDomain(() => told.push("the other"));
@@ -170,19 +170,19 @@ test("one that waits for its peer is closed as its own domain's, whoever is the 
     received: () => {},
     closed: () => {
       closedIn = FaultDomain.current;
-      throw new Error("of its own");
+      throw new Error("handler error");
     },
   };
   oldest.finish();
   const all = other.within(() => Array.from({ length: 100 }, () => open().connection));
   for (const connection of all) other.run(() => connection.finish(), undefined, undefined);
   expect(closedIn).toBe(domain);
-  expect(told).toEqual([new Error("of its own")]);
+  expect(told).toEqual([new Error("handler error")]);
   expect(other.hasEnded).toBe(false);
   for (const connection of all) connection.close();
 });
 
-test("one that was made in time is there, however long this process stood still", async () => {
+test("a connection established in time succeeds even if the process stalled past the timeout", async () => {
   const listener = await listen("127.0.0.1", 0);
   for (let i = 0; i < 6; i++) {
     const connecting = connect("127.0.0.1", listener.port, 20);
@@ -193,7 +193,7 @@ test("one that was made in time is there, however long this process stood still"
   listener.stop();
 });
 
-test("a connection that comes up after its domain has failed is closed", async () => {
+test("a connection that is established after its fault domain has failed is closed", async () => {
   const before = openSockets.count;
   let accepted = 0;
   let closed = 0;
@@ -206,12 +206,12 @@ test("a connection that comes up after its domain has failed is closed", async (
   const attempt = domain.within(() => connect("127.0.0.1", listener.port, 5000));
   domain.fail("why");
   await expect(attempt).rejects.toThrow("no connection");
-  await eventually(() => accepted === 1 && closed === 1, 5000, "its peer sees it come and go");
+  await eventually(() => accepted === 1 && closed === 1, 5000, "the peer sees the connection open and close");
   listener.stop();
   expect(openSockets.count).toBeLessThanOrEqual(before); // sockets left by other tests in this process may close in the meantime
 });
 
-test("what a peer does not take goes out in order, and small replies that wait take no more than they are long", () => {
+test("queued output is sent in order, and small queued replies are coalesced", () => {
   const room = { bytes: 0 };
   const { raw } = fakeSocket(room);
   const written: Uint8Array[] = [];
@@ -259,7 +259,7 @@ test("the send queue copies a Buffer, and never writes into the sender's memory"
   expect(Buffer.concat(written).equals(Buffer.from(`${"a".repeat(20_000)}tail`))).toBe(true);
 });
 
-test("who comes to use a connection late is told of what came before, and of its end", async () => {
+test("a handler that is attached late receives the earlier data and the close", async () => {
   const { raw, asked } = fakeSocket();
   const connection = new Connection(raw);
   connection.onData(bytes.subarray(0, 10));
@@ -272,12 +272,12 @@ test("who comes to use a connection late is told of what came before, and of its
   };
   connection.handler = user;
   expect(heard).toEqual([]); // the setter must not call the handler synchronously
-  await eventually(() => heard.length === 2, 5000, "it is told");
+  await eventually(() => heard.length === 2, 5000, "the handler receives the data and the close");
   expect(heard).toEqual(["10 bytes", "closed"]);
 
   const gone = new Connection(fakeSocket().raw);
   gone.onClose();
   gone.handler = user;
-  await eventually(() => heard.length === 3, 5000, "it is told that it is closed already");
+  await eventually(() => heard.length === 3, 5000, "the handler receives the earlier close");
   expect(heard.at(-1)).toBe("closed");
 });

@@ -10,7 +10,7 @@ import { tempDir } from "../../support/temp.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 
-test("a file or directory is there, or the system says that it is not", () => {
+test("exists and listDirectory handle existing and missing paths", () => {
   const dir = tempDir(scope);
   writeFileSync(join(dir, "file"), "");
   mkdirSync(join(dir, "inner"));
@@ -25,7 +25,7 @@ test("a file or directory is there, or the system says that it is not", () => {
   expect(listDirectory(dir)).toEqual(["dangling", "file", "inner"]);
 });
 
-test("a directory goes whole, while another thread removes files in it", () => {
+test("removeDirectory succeeds while another thread deletes files in the directory", () => {
   for (let round = 0; round < 50; round++) {
     const dir = join(tempDir(scope), "dir");
     mkdirSync(dir);
@@ -37,7 +37,7 @@ test("a directory goes whole, while another thread removes files in it", () => {
   }
 });
 
-test("what cannot be reached is neither there nor absent", () => {
+test("an inaccessible path throws instead of counting as missing", () => {
   const dir = tempDir(scope);
   symlinkSync("loop", join(dir, "loop"));
   writeFileSync(join(dir, "file"), "");

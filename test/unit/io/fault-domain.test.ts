@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { after, every, pause, soon } from "../../../src/io/clock.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 
-test("what comes to a paused domain runs when it goes on, in order, unless it was taken back", async () => {
+test("callbacks postponed by a pause run in order on resume, unless they were cancelled", async () => {
   const domain = new FaultDomain(() => {});
   const told: string[] = [];
   const begin = (): void => {
@@ -15,7 +15,7 @@ test("what comes to a paused domain runs when it goes on, in order, unless it wa
     every(1, () => told.push("every"));
   };
   domain.run(begin, undefined, undefined);
-  const taken = domain.within(() => after(2, () => told.push("taken back")));
+  const taken = domain.within(() => after(2, () => told.push("cancelled")));
   domain.pause();
   domain.pause();
   domain.run((what) => told.push(what), "run", undefined);
@@ -28,7 +28,7 @@ test("what comes to a paused domain runs when it goes on, in order, unless it wa
   domain.abort();
 });
 
-test("a domain that is ended while it is paused has missed nothing", () => {
+test("a domain that is aborted while paused drops its postponed callbacks", () => {
   const domain = new FaultDomain(() => {});
   domain.pause();
   domain.run(() => expect.unreachable(), undefined, undefined);

@@ -27,7 +27,7 @@ const PATTERNS = [
   "a.conf/*",
 ];
 
-test("a pattern names what the shell says it names", async () => {
+test("a pattern expands to the same paths as in bash", async () => {
   const dir = tempDir(scope);
   mkdirSync(`${dir}/sub`);
   for (const file of FILES) writeFileSync(`${dir}/${file}`, "");

@@ -28,7 +28,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-test("the last text written counts beside the text it follows, and beside no other", () => {
+test("the latest record is valid only for the main file content that it was written for", () => {
   expect(readJournal(path, "old")).toBeUndefined();
   for (const text of [
     "new",
@@ -47,7 +47,7 @@ test("the last text written counts beside the text it follows, and beside no oth
   }
 });
 
-test("nothing counts once the file says it all", () => {
+test("clear() invalidates the record", () => {
   journal.write("new", "old");
   journal.clear();
   expect(readJournal(path, "old")).toBeUndefined();
@@ -55,7 +55,7 @@ test("nothing counts once the file says it all", () => {
   expect(readJournal(path, "old")).toBe("newer");
 });
 
-test("a record that is not whole is none: cut anywhere, or any byte of it another", () => {
+test("a record that is truncated or corrupted at any byte is ignored", () => {
   const text = "some lines\nof text\n";
   journal.write(text, "old");
   const whole = readFileSync(journalOf(path));
@@ -72,12 +72,12 @@ test("a record that is not whole is none: cut anywhere, or any byte of it anothe
   }
 });
 
-test("what the disk refuses is a DiskError", () => {
+test("a failed write throws DiskError", () => {
   mkdirSync(journalOf(path));
   expect(() => journal.write("new", "old")).toThrow(DiskError);
 });
 
-test("it is closed with its domain, and removed when nothing of it counts any more", () => {
+test("a journal is closed when its fault domain fails, and deleted by remove()", () => {
   const domain = new FaultDomain(() => {});
   const owned = domain.within(() => new Journal(path));
   owned.write("new", "old");

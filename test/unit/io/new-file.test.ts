@@ -28,7 +28,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-test("no device gives its place to a file", () => {
+test("a device file is never replaced", () => {
   symlinkSync("/dev/null", path);
   expect(() => new NewFile(path, false)).toThrow("Not a regular file");
   expect(() => replaceFile(path, "text")).toThrow("Not a regular file");
@@ -36,7 +36,7 @@ test("no device gives its place to a file", () => {
   expect(statSync(path).isCharacterDevice()).toBe(true);
 });
 
-test("a symbolic link stays, and what it leads to is replaced, there or not", () => {
+test("a symbolic link is kept, and its target is created or replaced", () => {
   mkdirSync(join(directory, "elsewhere"));
   symlinkSync("elsewhere/file", path);
   for (const text of ["first", "second"]) {
@@ -67,8 +67,8 @@ function fill(file: NewFile): Buffer {
 const later = (file: NewFile): Promise<DiskError | undefined> =>
   new Promise((done) => file.finishLater(done));
 
-describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
-  test("is whole in its place when finished, and not seen before", () => {
+describe.each([true, false])("a NewFile (durable: %p)", (isDurable) => {
+  test("replaces the old file only on finish()", () => {
     writeFileSync(path, "old");
     const file = new NewFile(path, isDurable);
     const all = fill(file);
@@ -79,7 +79,7 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
     expect(readdirSync(directory)).toEqual(["file"]);
   });
 
-  test("the same without waiting", async () => {
+  test("replaces the old file on finishLater()", async () => {
     writeFileSync(path, "old");
     const file = new NewFile(path, isDurable);
     const all = fill(file);
@@ -88,7 +88,7 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
     expect(readdirSync(directory)).toEqual(["file"]);
   });
 
-  test("the disk may begin ahead, and the end still covers everything", async () => {
+  test("is complete after background syncs during writing", async () => {
     const file = new NewFile(path, isDurable);
     const piece = new Uint8Array(1 << 20).fill(7);
     for (let i = 0; i < 40; i++) {
@@ -99,7 +99,7 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
     expect(readFileSync(path).length).toBe(40 << 20);
   });
 
-  test("given up, it leaves the old file and nothing else", () => {
+  test("leaves only the old file when abandoned", () => {
     writeFileSync(path, "old");
     const file = new NewFile(path, isDurable);
     fill(file);
@@ -108,7 +108,7 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
     expect(readFileSync(path, "utf8")).toBe("old");
   });
 
-  test("given up while the disk is at it, nobody is told of its end", async () => {
+  test("does not call the completion callback when abandoned during its final sync", async () => {
     const file = new NewFile(path, isDurable);
     fill(file);
     let told = 0;
@@ -120,28 +120,31 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
     expect(readdirSync(directory)).toEqual(["other"]);
   });
 
-  test.each([false, true])("ends with the domain it was begun in, at its end: %p", async (isFinishing) => {
-    writeFileSync(path, "old");
-    const domain = new FaultDomain(() => {});
-    let told = 0;
-    const file = domain.within(() => {
-      const begun = new NewFile(path, isDurable);
-      fill(begun);
-      if (isFinishing && isDurable) begun.finishLater(() => told++);
-      return begun;
-    });
-    expect(filesOpenIn(directory)).toBe(1);
-    domain.fail("why");
-    expect(readdirSync(directory)).toEqual(["file"]);
-    await eventually(() => filesOpenIn(directory) === 0, 5000, "it is closed");
-    writeFileSync(`${path}.tmp-${process.pid}`, "of the next");
-    file.abandon();
-    expect(readdirSync(directory).length).toBe(2);
-    expect(readFileSync(path, "utf8")).toBe("old");
-    expect(told).toBe(0);
-  });
+  test.each([false, true])(
+    "is abandoned when its fault domain fails (while finishing: %p)",
+    async (isFinishing) => {
+      writeFileSync(path, "old");
+      const domain = new FaultDomain(() => {});
+      let told = 0;
+      const file = domain.within(() => {
+        const begun = new NewFile(path, isDurable);
+        fill(begun);
+        if (isFinishing && isDurable) begun.finishLater(() => told++);
+        return begun;
+      });
+      expect(filesOpenIn(directory)).toBe(1);
+      domain.fail("why");
+      expect(readdirSync(directory)).toEqual(["file"]);
+      await eventually(() => filesOpenIn(directory) === 0, 5000, "the file is closed");
+      writeFileSync(`${path}.tmp-${process.pid}`, "of the next");
+      file.abandon();
+      expect(readdirSync(directory).length).toBe(2);
+      expect(readFileSync(path, "utf8")).toBe("old");
+      expect(told).toBe(0);
+    },
+  );
 
-  test("once finished it is no longer its domain's", async () => {
+  test("is not affected by its fault domain once finished", async () => {
     const domain = new FaultDomain(() => {});
     const file = domain.within(() => new NewFile(path, isDurable));
     const all = fill(file);
@@ -150,10 +153,10 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
     domain.fail("why");
     expect(readFileSync(path).equals(all)).toBe(true);
     expect(readdirSync(directory).length).toBe(2);
-    await eventually(() => filesOpenIn(directory) === 0, 5000, "it is closed");
+    await eventually(() => filesOpenIn(directory) === 0, 5000, "the file is closed");
   });
 
-  test("what cannot take its place says so", async () => {
+  test("reports a failed rename as a DiskError", async () => {
     mkdirSync(join(path, "x"), { recursive: true });
     const first = new NewFile(path, isDurable);
     expect(() => first.finish()).toThrow(DiskError);
@@ -167,7 +170,7 @@ describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
   });
 });
 
-test("its name is on disk too when it is finished", async () => {
+test("finishing syncs the file, renames it and then syncs the directory", async () => {
   const calls: string[] = [];
   const note = (file: number): void =>
     void calls.push(fs.fstatSync(file).isDirectory() ? "sync of the directory" : "sync");
@@ -189,7 +192,7 @@ test("its name is on disk too when it is finished", async () => {
   });
 });
 
-test("a sync ahead that fails is not forgotten: the next one would pass", async () => {
+test("a failed background sync is reported, even though the next sync would succeed", async () => {
   writeFileSync(path, "old");
   let failures = 1;
   const fsync = ((file, done) => {
@@ -206,6 +209,6 @@ test("a sync ahead that fails is not forgotten: the next one would pass", async 
   expect([failures < 0, readFileSync(path, "utf8")]).toEqual([true, "old"]);
 });
 
-test("a directory that is not there", () => {
+test("a missing directory is an error", () => {
   expect(() => new NewFile(join(directory, "none", "file"), true)).toThrow(/No such file or directory/);
 });

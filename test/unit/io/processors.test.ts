@@ -26,7 +26,7 @@ function niceness(): Map<string, Set<number>> {
   return found;
 }
 
-test.skipIf(!existsSync(THREADS))("threads that compile give way, and no others", async () => {
+test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized", async () => {
   compileSomething();
   const before = niceness();
   await pause(300); // the thread scan is rate-limited, and another test may just have triggered it

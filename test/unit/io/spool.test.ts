@@ -7,7 +7,7 @@ import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { eventually } from "../../support/eventually.ts";
 import { filesOpenIn } from "../../support/open-files.ts";
 
-test("a spool gives back what was put into it, in pieces, and leaves no file", () => {
+test("a spool returns the written data in chunks and leaves no file behind", () => {
   const directory = mkdtempSync(join(tmpdir(), "slotmesh-spool-"));
   try {
     const spool = new Spool(directory);
@@ -23,7 +23,7 @@ test("a spool gives back what was put into it, in pieces, and leaves no file", (
   }
 });
 
-test("a spool is closed with the domain it was made in, and once", async () => {
+test("a spool is closed exactly once when its fault domain fails", async () => {
   const directory = mkdtempSync(join(tmpdir(), "slotmesh-spool-"));
   try {
     const domain = new FaultDomain(() => {});
@@ -49,6 +49,6 @@ test("a spool is closed with the domain it was made in, and once", async () => {
   }
 });
 
-test("a directory that is not there is a DiskError", () => {
+test("a missing directory throws DiskError", () => {
   expect(() => new Spool("/nowhere/at/all")).toThrow(DiskError);
 });

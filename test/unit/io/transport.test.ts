@@ -36,11 +36,11 @@ async function pair(transport: Transport): Promise<{ server: Side; client: Side;
   const [server, client] = [new Side(), new Side()];
   const listener = await transport.listen(HOST, 0, "served", server);
   await transport.connect(HOST, listener.port, "asked", client).ended;
-  await eventually(() => server.socket !== undefined, 5000, "it was accepted");
+  await eventually(() => server.socket !== undefined, 5000, "the connection is accepted");
   return { server, client, stop: () => listener.stop() };
 }
 
-test("node:net is given no path of a unix socket that Node would cut off", async () => {
+test("the node:net transport rejects a Unix socket path that Node would truncate", async () => {
   const path = `/tmp/${"x".repeat(120)}`;
   const side = new Side();
   const refusal = expect.objectContaining({ code: "EINVAL" });
@@ -52,21 +52,21 @@ describe.each([
   ["Bun", bunTransport],
   ["node:net", nodeTransport],
 ])("%s", (_name, transport) => {
-  test("both sides know whose they are and where the other is", async () => {
+  test("both sockets have their user data and the peer's address", async () => {
     const { server, client, stop } = await pair(transport);
     expect([server.heard, client.heard]).toEqual([["open served"], ["open asked"]]);
     expect(client.socket!.remotePort).toBe(server.socket!.localPort);
     expect(client.socket!.localPort).toBe(server.socket!.remotePort);
     expect(server.socket!.remoteAddress).toBe(HOST);
     client.socket!.end();
-    await eventually(() => server.heard.includes("end"), 5000, "the end is heard");
+    await eventually(() => server.heard.includes("end"), 5000, "the server sees EOF");
     server.socket!.end();
-    await eventually(() => server.heard.includes("close"), 5000, "the close is heard");
+    await eventually(() => server.heard.includes("close"), 5000, "the server sees the close");
     expect(client.socket!.write(new Uint8Array(1), 0, 1)).toBe(-1);
     stop();
   });
 
-  test("a peer that does not read is written to no further; when it reads, all comes in order", async () => {
+  test("writes stall while the peer does not read, and all data arrives in order once it does", async () => {
     const { server, client, stop } = await pair(transport);
     client.socket!.pause();
     const bytes = Uint8Array.from({ length: 32 * 1024 * 1024 }, (_, i) => (i * 31) >> 3);
@@ -84,11 +84,11 @@ describe.each([
     client.socket!.resume();
     while (sent < bytes.length) {
       const drained = server.heard.length;
-      await eventually(() => server.heard.length > drained, 5000, "it takes more");
+      await eventually(() => server.heard.length > drained, 5000, "the socket drains");
       send();
     }
     server.socket!.end();
-    await eventually(() => client.heard.includes("end"), 5000, "all has come");
+    await eventually(() => client.heard.includes("end"), 5000, "all data has arrived");
     expect(client.received.equals(bytes)).toBe(true);
     client.socket!.end();
     stop();
@@ -104,18 +104,18 @@ describe.each([
     stop();
   });
 
-  test("who has ended one side may still read", async () => {
+  test("a half-closed socket can still read", async () => {
     const { server, client, stop } = await pair(transport);
     client.socket!.shutdown();
-    await eventually(() => server.heard.includes("end"), 5000, "the end is heard");
+    await eventually(() => server.heard.includes("end"), 5000, "the server sees EOF");
     server.socket!.write(Buffer.from("late"), 0, 4);
     server.socket!.end();
-    await eventually(() => client.heard.includes("close"), 5000, "both have ended");
+    await eventually(() => client.heard.includes("close"), 5000, "both sides have closed");
     expect(client.received.toString()).toBe("late");
     stop();
   });
 
-  test("a port that is taken, and one where nobody listens", async () => {
+  test("a port in use gives EADDRINUSE, and a port without a listener gives ECONNREFUSED", async () => {
     const { port, stop } = await transport.listen(HOST, 0, "", new Side());
     const taken = await transport.listen(HOST, port, "", new Side()).catch((error: unknown) => codeOf(error));
     expect(taken).toBe("EADDRINUSE");
@@ -127,7 +127,7 @@ describe.each([
   });
 });
 
-test("who breaks off before it is accepted harms nobody", async () => {
+test("connections that are reset before accept do not break the listener", async () => {
   const listener = await listen(HOST, 0);
   let accepted = 0;
   listener.serve(() => {
@@ -146,7 +146,7 @@ test("who breaks off before it is accepted harms nobody", async () => {
   listener.stop();
 });
 
-test("who connects before anything is served waits, and is served what it sent meanwhile", async () => {
+test("a client that connects before serve() waits, and its early data is delivered", async () => {
   const listener = await listen(HOST, 0);
   const early = await Client.open(listener.port);
   const gone = await Client.open(listener.port);
@@ -157,7 +157,7 @@ test("who connects before anything is served waits, and is served what it sent m
     received: (chunk) => void received.push(Buffer.from(chunk).toString()),
     closed: () => {},
   }));
-  await eventually(() => received.join("") === "early", 5000, "it is served");
+  await eventually(() => received.join("") === "early", 5000, "the early data is delivered");
   listener.stop();
   early.close();
 });

@@ -18,7 +18,7 @@ function send(turn: WriteBatch, peer: Peer, text: string): void {
   if (!turn.take(peer, bytes, from, to)) peer.write(bytes, from, to);
 }
 
-test("nothing is written before the end of the turn, and what one peer is sent in a row goes in one write", async () => {
+test("writes wait for the end of the iteration, and consecutive writes to one peer are merged", async () => {
   const turn = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   send(turn, a, "1");
@@ -37,7 +37,7 @@ test("nothing is written before the end of the turn, and what one peer is sent i
   ]);
 });
 
-test("bytes may be reused at once", async () => {
+test("the caller may reuse its buffer at once", async () => {
   const turn = new WriteBatch();
   const peer = new Peer();
   const bytes = Buffer.from("first");
@@ -47,7 +47,7 @@ test("bytes may be reused at once", async () => {
   expect(peer.written).toEqual(["first"]);
 });
 
-test("a long run, and more than there is room for, stay in order", async () => {
+test("order is kept for a large write and when the batch overflows", async () => {
   const turn = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   const long = "l".repeat(20_000);
@@ -62,7 +62,7 @@ test("a long run, and more than there is room for, stay in order", async () => {
   expect(b.written.join("")).toBe(part.repeat(40));
 });
 
-test("flush writes what there is, once", async () => {
+test("flush() writes the buffered data exactly once", async () => {
   const turn = new WriteBatch();
   const peer = new Peer();
   send(turn, peer, "now");
@@ -72,7 +72,7 @@ test("flush writes what there is, once", async () => {
   expect(peer.written).toEqual(["now"]);
 });
 
-test("a peer that talks alone does not wait, until another one talks too", async () => {
+test("writes to a single active peer are not batched, until a second peer becomes active", async () => {
   const turn = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   send(turn, a, "0");

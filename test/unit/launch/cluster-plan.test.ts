@@ -13,7 +13,7 @@ afterAll(() => scope.close());
 const plan = (line: string) => planCluster(line.split(" ").filter(Boolean));
 
 describe("flags", () => {
-  test("three masters with a replica each from port 8001 on, unless told otherwise", () => {
+  test("the default is three masters with one replica each, starting at port 8001", () => {
     expect(plan("")).toMatchObject({
       masters: 3,
       replicas: 1,
@@ -31,7 +31,7 @@ describe("flags", () => {
     });
   });
 
-  test("everything else goes to every node, in its order", () => {
+  test("other flags are passed to every node as directives, in order", () => {
     const { directives } = plan("--maxmemory 1gb --masters 4 --bind 127.0.0.1 ::1");
     expect(directives.slice(0, 2)).toEqual(["--maxmemory 1gb", "--bind 127.0.0.1 ::1"]);
     expect(directives).toContain("--cluster-enabled yes");
@@ -58,7 +58,7 @@ describe("flags", () => {
     expect(readFileSync(path, "utf8")).toBe("hz 20\n");
   });
 
-  test("a password is what replicas tell their masters too, unless another is said", () => {
+  test("requirepass also sets masterauth, unless masterauth is given", () => {
     const asked = plan("--requirepass secret");
     expect(asked.password).toEqual(Buffer.from("secret"));
     expect(asked.directives.join(" ")).toContain("--masterauth secret");
@@ -70,7 +70,7 @@ describe("flags", () => {
     expect(bytes.directives).toContain("--masterauth \"\\xff 'x'\"");
   });
 
-  test("nodes are reached where they listen", () => {
+  test("the host to connect to is derived from bind and cluster-announce-ip", () => {
     expect(plan("--bind 127.0.0.2 127.0.0.1").host).toBe("127.0.0.2");
     expect(plan("--bind -::1").host).toBe("::1");
     expect(plan("--bind 0.0.0.0").host).toBe("127.0.0.1");
@@ -82,32 +82,35 @@ describe("flags", () => {
 test.each([
   ["--masters", /--masters needs a value/],
   ["--masters=", /--masters needs a value/],
-  ["--masters 0", /--masters wants a number from 1 to 65535, not '0'/],
+  ["--masters 0", /--masters must be a number from 1 to 65535, not '0'/],
   ["--masters three", /not 'three'/],
-  ["--replicas -1", /--replicas wants a number from 0 to 65535, not '-1'/],
+  ["--replicas -1", /--replicas must be a number from 0 to 65535, not '-1'/],
   ["--replicas 1.5", /not '1.5'/],
-  ["--port 99999", /--port wants a number/],
+  ["--port 99999", /--port must be a number/],
   ["--port 55531", /bus ports up to 65536; the highest/],
-  ["--master 3", /--master is neither a flag of cluster nor a directive.*: did you mean '--masters'\?/],
+  [
+    "--master 3",
+    /--master is neither a flag of slotmesh cluster nor a directive.*: did you mean '--masters'\?/,
+  ],
   ["--mastres=3", /: did you mean '--masters'\?/],
   ["--maxmemory lots", /maxmemory "lots"/],
-  ["-", /read no directives from standard input/],
+  ["-", /cannot read directives from standard input/],
   ["--cluster-enabled no", /cluster-enabled yes/],
-  ["--cluster-port 9000", /cluster-port would be the same for all nodes/],
-  ["--daemonize yes", /daemonize is not for the nodes of one command/],
-  ["--rename-command INFO facts", /the nodes need info by that name/],
+  ["--cluster-port 9000", /cluster-port must be different on each node/],
+  ["--daemonize yes", /manages its nodes itself and does not support daemonize/],
+  ["--rename-command INFO facts", /the nodes use info, which must not be renamed/],
   ["--rename-command GTE x", /did you mean 'get'/],
   ["/no/such/redis.conf", /can't open config file '\/no\/such\/redis.conf'/],
-])("%s is refused in clear words", (line, message) => {
+])("%s is rejected with a clear message", (line, message) => {
   expect(() => plan(line)).toThrow(message);
 });
 
-test("the last bus port may be the highest there is", () => {
+test("the last bus port may be 65535", () => {
   expect(plan("--port 55530 --masters 6 --replicas 0").ports.at(-1)).toBe(55535);
 });
 
 describe("--sentinels", () => {
-  test("a master, a replica and sentinels 20000 ports higher, cluster mode off", () => {
+  test("plans a master, a replica and sentinels 20000 ports higher, with cluster mode off", () => {
     const asked = plan("--sentinels 3");
     expect(asked).toMatchObject({ masters: 1, replicas: 1, ports: [6379, 6380] });
     expect(asked.sentinelPorts).toEqual([26_379, 26_380, 26_381]);
@@ -116,9 +119,11 @@ describe("--sentinels", () => {
     expect(plan("").sentinelPorts).toEqual([]);
   });
 
-  test("ports that are none, or shared, are refused", () => {
+  test("invalid or overlapping ports are rejected", () => {
     expect(() => plan("--sentinels 3 --port 50000")).toThrow("the highest is 65535");
-    expect(() => plan("--sentinels 3 --sentinel-port 6380")).toThrow("share ports");
-    expect(() => plan("--sentinels x")).toThrow("--sentinels wants a number");
+    expect(() => plan("--sentinels 3 --sentinel-port 6380")).toThrow(
+      "the ports of servers and sentinels overlap",
+    );
+    expect(() => plan("--sentinels x")).toThrow("--sentinels must be a number");
   });
 });

@@ -20,7 +20,7 @@ const confsOf = (nodes: number, masters: number): readonly string[] =>
     () => random.unit(),
   );
 
-test("all remember the same whole cluster, each itself in it, with epochs that differ", () => {
+test("all files describe the same complete cluster, each for its own node, with distinct epochs", () => {
   const confs = confsOf(7, 3);
   const views = confs.map((text) => parseView(text.slice(0, text.indexOf("vars")).replaceAll("dis", "")));
   const ids = new Set(views.map(({ myself }) => myself.id));
@@ -35,7 +35,7 @@ test("all remember the same whole cluster, each itself in it, with epochs that d
   expect(views.slice(0, 3).map(({ myself }) => myself.configEpoch)).toEqual([1, 2, 3]);
 });
 
-test("of two nodes that never heard each other one connects, and the other when nobody came", () => {
+test("one node of each new pair connects at once, and the other only if no connection arrives", () => {
   const machines = confsOf(6, 3).map((text, i) => {
     const options = { ...DEFAULT_OPTIONS, port: 7001 + i, busPort: 17_001 + i };
     const keyspace = { countKeysInSlot: () => 0, isEmpty: () => true };

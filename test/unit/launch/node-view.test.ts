@@ -12,7 +12,7 @@ const whole = [
   "",
 ].join("\n");
 
-test("a line tells who, where, what and which slots", () => {
+test("a line gives the node's ID, address, role and slots", () => {
   const { myself, nodes } = parseView(whole);
   expect(myself).toMatchObject({ id: A, ip: "127.0.0.1", port: 7001, busPort: 17001, configEpoch: 1 });
   expect(myself.slots).toEqual([
@@ -25,14 +25,14 @@ test("a line tells who, where, what and which slots", () => {
   expect(nodes[2]).toMatchObject({ ip: "::1", port: 7003, masterId: A, slots: [] });
 });
 
-test("text that is no CLUSTER NODES names the line", () => {
+test("invalid CLUSTER NODES output throws an error that names the problem", () => {
   expect(() => parseView("nonsense")).toThrow("nonsense");
   expect(() => parseView(whole.replace("myself,", ""))).toThrow("myself");
 });
 
 const all = new Set([A, B, C]);
 
-test("a whole view has no flaw; each thing missing is named", () => {
+test("checkView accepts a complete view and names each problem otherwise", () => {
   expect(checkView(parseView(whole), all)).toBeUndefined();
   expect(checkView(parseView(whole), new Set([...all, "d"]))).toBe("127.0.0.1:7001 knows 3 of 4 nodes");
   expect(checkView(parseView(whole.replace("0-99 ", "0-98 ")), all)).toContain("16383 of 16384");
@@ -40,13 +40,13 @@ test("a whole view has no flaw; each thing missing is named", () => {
   expect(checkView(parseView(whole.replace("2 connected", "2 disconnected")), all)).toContain("no link");
 });
 
-test("nodes that joined later may be away, but not half met", () => {
+test("nodes that joined later may be down, but must not be in handshake", () => {
   const view = (flags: string): string => whole.replace(` slave ${A}`, ` ${flags} ${A}`);
   expect(checkView(parseView(view("slave,fail")), new Set([A, B]))).toBeUndefined();
   expect(checkView(parseView(view("handshake")), new Set([A, B]))).toContain("handshake");
 });
 
-test("views are the same story whatever the order and the speaker", () => {
+test("a view's signature does not depend on the line order or the reporting node", () => {
   const [first, second, third] = whole.split("\n");
   const other = [third, second!.replace("master", "myself,master"), first!.replace("myself,", "")].join("\n");
   expect(signatureOf(parseView(other))).toBe(signatureOf(parseView(whole)));
@@ -60,18 +60,21 @@ test("a node that was never part of a cluster is blank", () => {
   expect(isBlank(parseView(whole))).toBe(false);
 });
 
-test.each([1, 2, 3, 5, 6, 7, 12, 1000, 16384])("%d masters share out all slots without a gap", (masters) => {
-  const ranges = splitSlots(masters);
-  expect(ranges.length).toBe(masters);
-  expect(ranges[0]?.start).toBe(0);
-  expect(ranges.at(-1)?.end).toBe(16383);
-  for (const [i, { start, end }] of ranges.entries()) {
-    expect(end).toBeGreaterThanOrEqual(start);
-    if (i > 0) expect(start).toBe(ranges[i - 1]!.end + 1);
-  }
-});
+test.each([1, 2, 3, 5, 6, 7, 12, 1000, 16384])(
+  "splitting among %d masters covers all slots without gaps",
+  (masters) => {
+    const ranges = splitSlots(masters);
+    expect(ranges.length).toBe(masters);
+    expect(ranges[0]?.start).toBe(0);
+    expect(ranges.at(-1)?.end).toBe(16383);
+    for (const [i, { start, end }] of ranges.entries()) {
+      expect(end).toBeGreaterThanOrEqual(start);
+      if (i > 0) expect(start).toBe(ranges[i - 1]!.end + 1);
+    }
+  },
+);
 
-test("three masters get what redis-cli gives them", () => {
+test("three masters get the same ranges as with redis-cli", () => {
   expect(splitSlots(3).map(({ start, end }) => `${start}-${end}`)).toEqual([
     "0-5460",
     "5461-10922",

@@ -5,7 +5,7 @@ import { parseView } from "../../../src/launch/node-view.ts";
 import { RestartLimiter } from "../../../src/launch/restarts.ts";
 import { awaitsTakeover } from "../../../src/launch/takeover.ts";
 
-test("so many times within so long, counted anew as time goes on", () => {
+test("restarts are limited within a sliding window", () => {
   const restarts = new RestartLimiter(3, 10_000);
   expect([0, 1, 9999, 9999].map((atMs) => restarts.tryRestart(atMs))).toEqual([true, true, true, false]);
   expect([10_000, 10_000, 10_001, 10_002].map((atMs) => restarts.tryRestart(atMs))).toEqual([
@@ -21,17 +21,22 @@ const line = (id: string, port: number, flags: string, master: string, slots: st
 const other = line("c", 3, "myself,master", "-", "10-16383");
 
 test.each([
-  [true, "its replica lives", line("a", 1, "master", "-", "0-9"), line("b", 2, "slave", "a", "")],
-  [true, "and it is seen dead", line("a", 1, "master,fail", "-", "0-9"), line("b", 2, "slave", "a", "")],
-  [false, "its replica is dead", line("a", 1, "master", "-", "0-9"), line("b", 2, "slave,fail", "a", "")],
-  [false, "it has none", line("a", 1, "master", "-", "0-9"), line("b", 2, "slave", "c", "")],
+  [true, "its replica is up", line("a", 1, "master", "-", "0-9"), line("b", 2, "slave", "a", "")],
+  [
+    true,
+    "its replica is up and the master is marked FAIL",
+    line("a", 1, "master,fail", "-", "0-9"),
+    line("b", 2, "slave", "a", ""),
+  ],
+  [false, "its replica is down", line("a", 1, "master", "-", "0-9"), line("b", 2, "slave,fail", "a", "")],
+  [false, "it has no replica", line("a", 1, "master", "-", "0-9"), line("b", 2, "slave", "c", "")],
   [
     false,
-    "its replica has its slots",
+    "its replica already owns its slots",
     line("a", 1, "master,fail", "-", ""),
     line("b", 2, "master", "-", "0-9"),
   ],
-  [false, "it is a replica itself", line("a", 1, "slave", "b", ""), line("b", 2, "master", "-", "0-9")],
-])("%p: %s", (isAwaited, _, ...lines) => {
+  [false, "it is a replica", line("a", 1, "slave", "b", ""), line("b", 2, "master", "-", "0-9")],
+])("awaitsTakeover is %p for a node if %s", (isAwaited, _, ...lines) => {
   expect(awaitsTakeover(parseView([...lines, other].join("\n")), 1)).toBe(isAwaited);
 });

@@ -5,7 +5,7 @@ import { formatControlRecord, parseControlRecord } from "../../../src/migration/
 
 const NODE = "0123456789abcdef".repeat(3).slice(0, 40);
 
-test("remarks about slots are read as they were written", () => {
+test("control records about slots survive formatting and parsing", () => {
   const slots = [0, 1, 2, 7, 16382, 16383];
   const text = formatControlRecord({ type: "arrived", slots });
   expect(text).toBe("slotmesh:arrived 0-2 7 16382-16383");
@@ -19,7 +19,7 @@ test("remarks about slots are read as they were written", () => {
   });
 });
 
-test("databases that no client gets into are read as they were selected", () => {
+test("the control record that selects a staging database parses back to that database", () => {
   for (const database of [IMPORTING_DATABASE, EXPORTED_DATABASE]) {
     const [, text = ""] = /(slotmesh:\w+)\r\n$/.exec(Buffer.from(encodeSelect(database)).toString()) ?? [];
     expect(parseControlRecord(text)).toEqual({ type: "database", database });
@@ -35,9 +35,9 @@ test.each([
   "slotmesh:gone 1",
   "slotmesh:arrived 1 ",
   "slotmesh:leaving 1",
-])("'%s' is no remark", (text) => expect(parseControlRecord(text)).toBe(undefined));
+])("'%s' is not a control record", (text) => expect(parseControlRecord(text)).toBe(undefined));
 
-test("slots that are none are passed over", () => {
+test("out-of-range slots are ignored", () => {
   expect(parseControlRecord("slotmesh:staying 16383-99999 99999")).toEqual({
     type: "staying",
     slots: [16383],

@@ -24,9 +24,9 @@ interface Case {
 }
 
 const cases: readonly Case[] = [
-  { about: "all stored", preludes: 0, restores: 2, said: "+OK\r\n+OK\r\n", acknowledged: [true, true] },
+  { about: "all keys stored", preludes: 0, restores: 2, said: "+OK\r\n+OK\r\n", acknowledged: [true, true] },
   {
-    about: "one refused",
+    about: "one key rejected",
     preludes: 0,
     restores: 3,
     said: "+OK\r\n-BUSYKEY there\r\n+OK\r\n",
@@ -34,7 +34,7 @@ const cases: readonly Case[] = [
     error: "BUSYKEY there",
   },
   {
-    about: "SELECT refused: nothing counts as stored",
+    about: "SELECT rejected: no key counts as stored",
     preludes: 1,
     restores: 2,
     said: "-ERR DB\r\n+OK\r\n+OK\r\n",
@@ -42,16 +42,29 @@ const cases: readonly Case[] = [
     error: "ERR DB",
   },
   {
-    about: "AUTH and SELECT refused: the first is told",
+    about: "AUTH and SELECT rejected: the first error is reported",
     preludes: 2,
     restores: 1,
     said: "-WRONGPASS\r\n-NOAUTH\r\n-NOAUTH\r\n",
     acknowledged: [false],
     error: "WRONGPASS",
   },
-  { about: "no key sent, AUTH refused", preludes: 1, restores: 0, said: "-ERR no\r\n", acknowledged: [] },
-  { about: "lines that end in LF alone", preludes: 1, restores: 1, said: "+OK\n+OK\n", acknowledged: [true] },
-  { about: "cut off", preludes: 0, restores: 2, said: "+OK\r\n-BUS", acknowledged: [true], isWhole: false },
+  { about: "no key sent, AUTH rejected", preludes: 1, restores: 0, said: "-ERR no\r\n", acknowledged: [] },
+  {
+    about: "lines that end in a bare LF",
+    preludes: 1,
+    restores: 1,
+    said: "+OK\n+OK\n",
+    acknowledged: [true],
+  },
+  {
+    about: "truncated replies",
+    preludes: 0,
+    restores: 2,
+    said: "+OK\r\n-BUS",
+    acknowledged: [true],
+    isWhole: false,
+  },
 ];
 
 for (const { about, preludes, restores, said, acknowledged, error, isWhole = true } of cases) {
@@ -66,7 +79,7 @@ for (const { about, preludes, restores, said, acknowledged, error, isWhole = tru
   }
 }
 
-test("more than was asked for is an answer, and something that is left", () => {
+test("extra bytes after the expected replies are accepted and flagged as surplus", () => {
   const replies = asked(0, 1);
   expect(replies.feed(bytes("+OK\r\n"))).toBe(true);
   expect([replies.isComplete, replies.hasSurplus]).toEqual([true, false]);
@@ -74,7 +87,7 @@ test("more than was asked for is an answer, and something that is left", () => {
   expect([replies.isComplete, replies.hasSurplus]).toEqual([true, true]);
 });
 
-test("a line of nothing is no answer, one that ends in CR is", () => {
+test("an empty line is invalid, but a line with only CR is valid", () => {
   for (const preludes of [0, 1]) {
     expect(asked(preludes, 1).feed(bytes("\n"))).toBe(false);
     const replies = asked(preludes, 2);
@@ -84,13 +97,13 @@ test("a line of nothing is no answer, one that ends in CR is", () => {
   }
 });
 
-test("a line without an end is no answer", () => {
+test("an unterminated line longer than 64 KiB is invalid", () => {
   const replies = asked(0, 1);
   expect(replies.feed(new Uint8Array(65_536).fill(43))).toBe(true);
   expect(replies.feed(Uint8Array.of(43))).toBe(false);
 });
 
-test("an error comes through byte by byte", () => {
+test("an error's bytes are preserved", () => {
   const replies = asked(0, 1);
   expect(replies.feed(Uint8Array.from([45, 69, 0x80, 0x9f, 0xc3, 0xff, 13, 10]))).toBe(true);
   expect(Array.from(replies.error!, (character) => character.charCodeAt(0))).toEqual([
@@ -98,7 +111,7 @@ test("an error comes through byte by byte", () => {
   ]);
 });
 
-test("nothing is answered before it was asked; what came is taken for the first answers then", () => {
+test("replies that arrive before the requests are buffered and then used as the first replies", () => {
   for (const [said, acknowledged, isWhole] of [
     ["-ERR max number of clients reached\r\n", [], false],
     ["+OK\r\n+OK\r\n", [true], false],
@@ -115,7 +128,7 @@ test("nothing is answered before it was asked; what came is taken for the first 
   expect(noKeys.isComplete).toBe(true);
 });
 
-test("what comes before anything was asked is no answer if it is too long, or begins with an empty line", () => {
+test("early data is invalid if it is too long or starts with an empty line", () => {
   const replies = new RestoreReplies();
   expect(replies.feed(new Uint8Array(65_536))).toBe(true);
   expect(replies.feed(new Uint8Array(1))).toBe(false);

@@ -44,7 +44,7 @@ class Source {
   }
 }
 
-test("a target that takes no keys any more is given up, and one that takes them slowly is not", () => {
+test("a target that stops accepting keys times out, but a slow target does not", () => {
   const source = new Source();
   source.step({ type: "connected" });
   source.hear("+OK");
@@ -60,10 +60,13 @@ test("a target that takes no keys any more is given up, and one that takes them 
   takeSlowly();
   expect(source.machine.phase).toBe("following");
   expect(source.wait(11_000)).toContainEqual({ type: "disconnect" });
-  expect(source.machine).toMatchObject({ phase: "failed", message: "the target does not answer" });
+  expect(source.machine).toMatchObject({
+    phase: "failed",
+    message: "timed out waiting for the target to reply",
+  });
 });
 
-test("a target that gets ready is waited for as long as it says so", () => {
+test("the source waits for a preparing target as long as it sends keepalives", () => {
   const source = new Source();
   source.step({ type: "connected" });
   for (let n = 0; n < 5; n++) {
@@ -73,7 +76,7 @@ test("a target that gets ready is waited for as long as it says so", () => {
   expect(source.hear("+OK")).toEqual([{ type: "copy" }]);
 });
 
-test("a target that needs another epoch has the slots served until it has one", () => {
+test("if the target needs a new epoch, the source serves the slots until the target has one", () => {
   const source = new Source().tellToTake();
   source.nowMs = 5;
   expect(source.hear("-EPOCH")).toEqual([
@@ -89,7 +92,7 @@ test("a target that needs another epoch has the slots served until it has one", 
   expect(source.machine).toMatchObject({ phase: "done", pauseMs: 3 });
 });
 
-test("slots whose fate nobody knows are asked for until the target says it, and nothing else counts", () => {
+test("after an unknown transfer outcome, the source keeps asking the target and ignores other replies", () => {
   for (const source of [new Source("doubting"), new Source().tellToTake()]) {
     if (source.machine.phase === "taking") source.step({ type: "closed", reason: "broken" });
     expect(source.machine.phase).toBe("doubting");
@@ -105,7 +108,7 @@ test("slots whose fate nobody knows are asked for until the target says it, and 
   }
 });
 
-test("slots are taken back from a target that failed as soon as an epoch can be saved for that", () => {
+test("the source takes the slots back from a failed target as soon as it can save a new epoch", () => {
   const source = new Source().tellToTake();
   source.step({ type: "closed", reason: "broken" });
   expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
@@ -117,7 +120,7 @@ test("slots are taken back from a target that failed as soon as an epoch can be 
   expect(source.machine.phase).toBe("failed");
 });
 
-test("a target that cannot be reached is tried again and again, one connection at a time", () => {
+test("an unreachable target is retried repeatedly, with one connection at a time", () => {
   const source = new Source("doubting");
   const tries = source.wait(10_000).map(({ type }) => type);
   expect(tries.length).toBeGreaterThan(10);
@@ -125,7 +128,7 @@ test("a target that cannot be reached is tried again and again, one connection a
   expect(source.wait(100, "abandoned")).toEqual([{ type: "release", isInDoubt: true }]);
 });
 
-test("a target that is called failed and can be asked is asked", () => {
+test("a target that is marked as failed but is reachable is still asked for the outcome", () => {
   const source = new Source().tellToTake();
   expect(source.wait(500, "abandoned")).toEqual([]);
   source.step({ type: "closed", reason: "broken" });
@@ -135,7 +138,7 @@ test("a target that is called failed and can be asked is asked", () => {
   expect(source.hear("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
 });
 
-test("slots the target has taken are given once the cluster says so, and asked for again until then", () => {
+test("after TAKEN, the source keeps asking until the cluster state confirms the transfer", () => {
   const source = new Source().tellToTake();
   expect(source.hear("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
   source.step({ type: "tick", fate: "open" });

@@ -15,7 +15,7 @@ function follow(): SlotImport {
   return machine;
 }
 
-test("a request to take the slots counts for a while only", () => {
+test("an ownership transfer request is valid only within the grace period", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
   expect(machine.step({ type: "replicasCaughtUp" }, GRACE_MS)).toEqual([{ type: "take", epoch: 7 }]);
@@ -24,14 +24,14 @@ test("a request to take the slots counts for a while only", () => {
   expect(late.phase).toBe("dropped");
 });
 
-test("nor is it forgotten how old it is while replicas are waited for", () => {
+test("the grace period also expires while the target waits for its replicas", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
   expect(machine.step({ type: "replicasCaughtUp" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(machine.phase).toBe("dropped");
 });
 
-test("where replicas must have the keys, no slot is taken before", () => {
+test("the target takes no slot until its replicas have the keys", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   const waiting = [
@@ -45,7 +45,7 @@ test("where replicas must have the keys, no slot is taken before", () => {
   expect(late.step({ type: "lagging" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
 });
 
-test("the source hears that all is here once the masters have voted for an epoch, and is refused where they do not", () => {
+test("the target reports that it has caught up only with a reserved epoch, and aborts if the vote times out", () => {
   const machine = new SlotImport(GRACE_MS, 0);
   machine.step({ type: "copied" }, 0);
   machine.step({ type: "marked", mark: 1 }, 0);
@@ -54,10 +54,10 @@ test("the source hears that all is here once the masters have voted for an epoch
   expect(machine.step({ type: "tick" }, 100)).toEqual([{ type: "reserve" }]);
   expect(machine.step({ type: "reserved", epoch: undefined }, 8000)).toEqual([]);
   expect(machine.step({ type: "reserved", epoch: undefined }, 8001)).toContainEqual({ type: "discard" });
-  expect(machine.message).toBe("ERR too few masters vote for the move");
+  expect(machine.message).toBe("ERR too few masters voted for the slot migration");
 });
 
-test("one that cannot use its epoch any more goes on, and asks for another", () => {
+test("a target whose epoch is no longer usable continues and reserves another", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   machine.step({ type: "replicasCaughtUp" }, 0);
@@ -66,18 +66,18 @@ test("one that cannot use its epoch any more goes on, and asks for another", () 
   expect(machine.step({ type: "replicasCaughtUp" }, 1)).toEqual([{ type: "reserve" }]);
 });
 
-test("FLUSHALL here ends the move, up to the moment at which the slots are taken", () => {
+test("FLUSHALL on the target aborts the migration at any time before the ownership transfer", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(machine.step({ type: "flushed" }, 0)).toEqual([
-    { type: "send", line: "-ERR all keys of the target were deleted" },
+    { type: "send", line: "-ERR the target was flushed during the migration" },
     { type: "discard" },
     { type: "ended" },
   ]);
   expect(machine.step({ type: "replicasCaughtUp" }, 0)).toEqual([]);
 });
 
-test("a source that is silent is given up, and keeps its slots", () => {
+test("the import is discarded if the source times out", () => {
   const machine = follow();
   expect(machine.step({ type: "tick" }, 10_000)).toEqual([]);
   machine.onData(10_000);

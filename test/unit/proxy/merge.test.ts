@@ -19,7 +19,7 @@ function merged(merge: Merge, replies: readonly string[], keys = NO_KEYS): strin
   }
 }
 
-test("replies of several shards become one", () => {
+test("replies from several shards are merged into one", () => {
   expect(merged("sum", [":1\r\n", ":41\r\n", ":0\r\n"])).toBe(":42\r\n");
   expect(merged("any", ["+OK\r\n", "+OK\r\n"])).toBe("+OK\r\n");
   expect(merged("every", ["*3\r\n:1\r\n:0\r\n:1\r\n", "*3\r\n:1\r\n:1\r\n:0\r\n"])).toBe(
@@ -34,16 +34,16 @@ test("replies of several shards become one", () => {
   );
 });
 
-test("an error of one is the reply", () => {
+test("an error from one shard becomes the reply", () => {
   for (const merge of ["sum", "any", "joined", "in order"] as const)
     expect(merged(merge, [":1\r\n", "-OOM no room\r\n", "-ERR other\r\n"])).toBe("-OOM no room\r\n");
 });
 
-test("a reply of the wrong kind is no reply", () => {
-  expect(() => merged("sum", ["+OK\r\n"])).toThrow("no number");
+test("a reply of the wrong type or length throws", () => {
+  expect(() => merged("sum", ["+OK\r\n"])).toThrow("not an integer");
   for (const wrong of ["*1\r\n:1\r\n", "*-1\r\n", ":2\r\n", "*3\r\n:1\r\n:2\r\n:3\r\n"])
     expect(() => merged("in order", [wrong], { ofKey: [0, 0], keyCounts: [2] })).toThrow(
-      "one element for each key",
+      "exactly one element per key",
     );
 });
 
@@ -53,7 +53,7 @@ const REPLIES = [
   "=7\r\ntxt:abc\r\n", "!5\r\nERR x\r\n", "|1\r\n+ttl\r\n:9\r\n$2\r\nhi\r\n", ">2\r\n+a\r\n+b\r\n",
 ]; // prettier-ignore
 
-test("replies end where they end, however they are cut", async () => {
+test("reply boundaries are found however the stream is split", async () => {
   await seeded((random) => {
     for (let run = 0; run < 500; run++) {
       const replies = Array.from({ length: 12 }, () => random.pick(REPLIES));
@@ -76,7 +76,7 @@ test("replies end where they end, however they are cut", async () => {
   });
 });
 
-test("what is no reply is refused", () => {
+test("invalid RESP is rejected", () => {
   for (const wrong of ["HTTP/1.1", "$abc\r\n", "\r\n", "*1\r\nx"])
     expect(() => new ReplyScanner().next(bytes(wrong), 0)).toThrow("a reply");
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { aggregateStats } from "../../../src/proxy/stats-tree.ts";
 
-test("what processes tell is added up, and of moments the latest counts", () => {
+test("counters from several processes are summed, and the latest timestamp wins", () => {
   const first = { total: 2, pool: { client_eof: 1, one: { requests: 5, server_ejected_at: 70 } } };
   const second = {
     total: 3,

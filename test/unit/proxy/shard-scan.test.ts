@@ -30,7 +30,7 @@ function step(shards: readonly Shard[], cursor: bigint, seen: Set<string>): bigi
   return order.cursorAfter(stop, next === BigInt(keys.length) ? 0n : next);
 }
 
-test("whatever shards come and go meanwhile, the keys of those that stay are all shown", async () => {
+test("SCAN returns every key of the remaining shards, however other shards are added and removed", async () => {
   await seeded((random) => {
     for (let round = 0; round < 100; round++) {
       const staying = Array.from({ length: random.between(1, 5) }, (_, i) =>
@@ -54,7 +54,7 @@ test("whatever shards come and go meanwhile, the keys of those that stay are all
   });
 });
 
-test("shards whose marks are the same are walked both", () => {
+test("shards with the same cursor hash are all scanned", () => {
   // With 5000 names, the 12-bit name hashes collide. All shards have the same address, so the address hashes
   // collide too.
   const shards = Array.from({ length: 5000 }, (_, i) => ({

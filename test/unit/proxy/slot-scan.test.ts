@@ -57,7 +57,7 @@ class Model {
   }
 }
 
-test("whatever slots move meanwhile, all keys are shown, and those that stayed not by the slot", async () => {
+test("SCAN returns every key while slots move, and lists keys by slot only if slots have moved", async () => {
   await seeded((random) => {
     for (let round = 0; round < 20; round++) {
       const model = new Model(random);
@@ -92,7 +92,7 @@ test("whatever slots move meanwhile, all keys are shown, and those that stayed n
   });
 });
 
-test("a node tells which slots it has, and where one of them is moving to", () => {
+test("readOwnSlots returns a node's slots and the target of each migrating slot", () => {
   const text = [
     "aaa 127.0.0.1:7001@17001,host slave bbb 0 1 1 connected",
     "bbb 127.0.0.1:7002@17002 myself,master - 0 0 2 connected 5 7-9 [8->-ccc] [100-<-ccc]",

@@ -18,7 +18,7 @@ function drain(log: Backlog, reader: LogReader): string {
 }
 
 describe("the mutation log", () => {
-  test("names the database before the first record and when it changes", () => {
+  test("emits SELECT before the first record and when the database changes", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;
     log.append(0, 0, bytes("<a>"));
@@ -31,7 +31,7 @@ describe("the mutation log", () => {
     );
   });
 
-  test("encodes parts, binary ones too", () => {
+  test("encodes string and binary arguments", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;
     log.appendBare(["REPLCONF", "GETACK", "*"]);
@@ -40,7 +40,7 @@ describe("the mutation log", () => {
     expect(drain(log, reader)).toBe(`*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n${end}`);
   });
 
-  test("keeps what the slowest reader needs, however small the window", () => {
+  test("retains the data that the slowest reader needs, however small the window", () => {
     const log = new Backlog(1000);
     const slow = log.open("slow") as LogReader;
     const fast = log.open("fast") as LogReader;
@@ -59,7 +59,7 @@ describe("the mutation log", () => {
     expect(log.memoryBytes).toBeLessThanOrEqual(17 * 65536);
   });
 
-  test("keeps exactly its window for newcomers", () => {
+  test("retains exactly its window for new readers", () => {
     const log = new Backlog();
     log.window = 100_000;
     const record = "x".repeat(70_001);
@@ -73,7 +73,7 @@ describe("the mutation log", () => {
     expect(log.end - log.start).toBe(10);
   });
 
-  test("does not give back to newcomers what a closed reader held", () => {
+  test("drops the data that only a closed reader needed", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;
     log.appendStream(bytes("abc"));
@@ -83,7 +83,7 @@ describe("the mutation log", () => {
     expect(log.wanted).toBe(false);
   });
 
-  test("goes on from another offset after a restart", () => {
+  test("continues from a new offset after a restart", () => {
     const log = new Backlog();
     log.window = 1000;
     log.append(0, 0, bytes("old"));
@@ -94,7 +94,7 @@ describe("the mutation log", () => {
     expect(drain(log, reader)).toBe("*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\nnew");
   });
 
-  test("blocks that two logs keep are written over by neither", () => {
+  test("never overwrites a block that is shared with another log", () => {
     const [one, other] = [new Backlog(), new Backlog()];
     other.window = 1 << 20;
     const reader = one.open("reader")!;
@@ -105,7 +105,7 @@ describe("the mutation log", () => {
     expect(other.peek(other.open("late", 0)!).every((byte) => byte === 7)).toBe(true);
   });
 
-  test("takes blocks for its own without copying them, and gives back what they took", () => {
+  test("adopts blocks without copying, and frees them after they are read", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;
     log.appendStream(bytes("before "));
@@ -127,7 +127,7 @@ describe("the mutation log", () => {
     expect(drain(log, other)).toBe("anew");
   });
 
-  test("random appends, readers and windows lose and repeat no byte", () => {
+  test("random appends, readers and windows never lose or repeat a byte", () => {
     const seed = 20_261_122;
     let state = seed;
     const random = (below: number): number => {

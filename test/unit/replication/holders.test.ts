@@ -49,8 +49,8 @@ class Master {
   }
 }
 
-describe("the remark", () => {
-  test("says who the holders are, and is read back", () => {
+describe("the control record", () => {
+  test("lists the in-sync replicas and can be parsed back", () => {
     const holders = { requiredAcks: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
     const text = formatInSyncReplicas(holders);
     expect(text).toBe(`slotmesh:holders 2 7 ${idOf("a")}/12345678`);
@@ -69,11 +69,11 @@ describe("the remark", () => {
     "slotmesh:holders 1 7 a/b",
     "slotmesh:arrived 1",
     "",
-  ])("is not %p", (text) => expect(parseInSyncReplicas(text)).toBeUndefined());
+  ])("parser rejects %p", (text) => expect(parseInSyncReplicas(text)).toBeUndefined());
 });
 
 describe("a write", () => {
-  test("is held once so many holders have it", () => {
+  test("is committed once requiredAcks in-sync replicas have it", () => {
     const master = new Master();
     const [a, b, c] = [replica("a"), replica("b"), replica("c")];
     expect(master.choose(2, [a, b, c])).toBe("abc");
@@ -85,7 +85,7 @@ describe("a write", () => {
     expect(master.heldTo([a])).toBe(40);
   });
 
-  test("is not while there are too few holders", () => {
+  test("is not committed while there are too few in-sync replicas", () => {
     const master = new Master();
     const a = replica("a", 50);
     expect(master.choose(2, [a])).toBe("a");
@@ -95,7 +95,7 @@ describe("a write", () => {
     expect(master.heldTo([a, b])).toBe(30);
   });
 
-  test("behind other holders is held once so many of the former know of them", () => {
+  test("after a set change is committed only once requiredAcks members of the previous set have the announcement", () => {
     const master = new Master();
     const [a, b, c] = [replica("a", 10), replica("b", 10), replica("c")];
     master.choose(1, [a, b]);
@@ -107,7 +107,7 @@ describe("a write", () => {
     expect(master.heldTo([a, b, c])).toBe(100);
   });
 
-  test("waits for a former holder that is gone, until nobody knows it any more", () => {
+  test("waits for a disconnected member of the previous set until the cluster forgets that node", () => {
     const master = new Master();
     const [a, b] = [replica("a", 10), replica("b", 100)];
     master.choose(1, [a]);
@@ -122,7 +122,7 @@ describe("a write", () => {
     expect(master.heldTo([b])).toBe(100);
   });
 
-  test("waits for a former holder that is gone even if nothing was promised for a while", () => {
+  test("waits for a disconnected former member even if requiredAcks was 0 in between", () => {
     const master = new Master();
     const [a, b] = [replica("a", 10), replica("b", 100)];
     master.choose(1, [a]);
@@ -133,7 +133,7 @@ describe("a write", () => {
     expect(master.heldTo([a, b])).toBe(100);
   });
 
-  test("does not count a replica that was started anew before the stream has named it again", () => {
+  test("does not count a restarted replica until the stream lists its new session", () => {
     const master = new Master();
     master.choose(1, [replica("a", 10)]);
     const again = replica("a", 500, "11111111");
@@ -142,7 +142,7 @@ describe("a write", () => {
     expect(master.heldTo([again])).toBe(500);
   });
 
-  test("of a new master waits for those who could still be elected without it", () => {
+  test("on a promoted master waits for the replicas that could still be elected without the write", () => {
     const master = new Master(idOf("a"));
     const names = ["a", "b", "c"].map((digit) => [idOf(digit), "0".repeat(8)] as const);
     master.writes.onPromoted({ requiredAcks: 2, epoch: 7, sessions: new Map(names) }, 100);
@@ -155,7 +155,7 @@ describe("a write", () => {
   });
 });
 
-test("PINGs need not be held", () => {
+test("PINGs in the stream need no acknowledgement", () => {
   const master = new Master();
   const a = replica("a", 50);
   master.choose(1, [a]);

@@ -25,10 +25,10 @@ function read(
   return { body, ended: false, rest: "", problem: undefined };
 }
 
-describe("a full copy on the wire", () => {
+describe("an RDB transfer", () => {
   const body = "REDIS0010 some bytes 0123456789abcdefghij0123456789ABCDEFGHI_ and more";
 
-  test("of known length, in pieces of every size, the stream following at once", () => {
+  test("of known length is read in chunks of any size, with the replication stream directly after it", () => {
     const input = `\n\n$${body.length}\r\n${body}*1\r\n$4\r\nPING\r\n`;
     for (let size = 1; size <= input.length; size++) {
       expect(read(input, size)).toEqual({
@@ -40,23 +40,23 @@ describe("a full copy on the wire", () => {
     }
   });
 
-  test("ended by a mark, in pieces of every size", () => {
+  test("with an EOF marker is read in chunks of any size", () => {
     const input = `\n$EOF:${MARK}\r\n${body}${MARK}`;
     for (let size = 1; size <= input.length; size++) {
       expect(read(input, size)).toEqual({ body, ended: true, rest: "", problem: undefined });
     }
   });
 
-  test("is not ended while the mark is incomplete", () => {
+  test("does not end while the EOF marker is incomplete", () => {
     const input = `$EOF:${MARK}\r\n${body}${MARK.slice(0, 39)}`;
     for (let size = 1; size <= input.length; size++) expect(read(input, size).ended).toBe(false);
   });
 
-  test("of no bytes", () => {
+  test("may be empty", () => {
     expect(read("$0\r\n", 4)).toEqual({ body: "", ended: true, rest: "", problem: undefined });
   });
 
-  test("that is something else is refused", () => {
+  test("with an invalid header is rejected", () => {
     expect(read("-ERR no\r\n", 3).problem).toContain("-ERR no");
     expect(read("hello\r\n", 100).problem).toContain("hello");
     expect(read("$-1\r\n", 100).problem).toContain("$-1");

@@ -6,8 +6,8 @@ const A = "a".repeat(40);
 const B = "b".repeat(40);
 const kept = { start: 100, end: 500 };
 
-describe("a master's answer to PSYNC", () => {
-  test("goes on from any byte of the backlog and from its end", () => {
+describe("a master's reply to PSYNC", () => {
+  test("is a partial resync from any offset in the backlog, including its end", () => {
     const history = new History(A);
     expect(answerPsync({ replId: A, offset: 101 }, history, kept)).toEqual({
       type: "partial",
@@ -19,7 +19,7 @@ describe("a master's answer to PSYNC", () => {
     });
   });
 
-  test("starts over outside it", () => {
+  test("is a full sync for an offset outside the backlog", () => {
     const history = new History(A);
     for (const offset of [100, 502, -1, 0, Number.NaN]) {
       expect(answerPsync({ replId: A, offset }, history, kept).type).toBe("full");
@@ -27,14 +27,14 @@ describe("a master's answer to PSYNC", () => {
     expect(answerPsync({ replId: A, offset: 101 }, history, undefined).type).toBe("full");
   });
 
-  test("starts over for a stranger, and for the id nobody has", () => {
+  test("is a full sync for an unknown or null replication ID", () => {
     const history = new History(A);
     expect(answerPsync({ replId: B, offset: 200 }, history, kept).type).toBe("full");
     expect(answerPsync({ replId: "?", offset: -1 }, history, kept).type).toBe("full");
     expect(answerPsync({ replId: NO_ID, offset: 200 }, history, kept).type).toBe("full");
   });
 
-  test("answers for its former id up to where that ended, not beyond", () => {
+  test("accepts the previous replication ID only up to the offset at which it ended", () => {
     const history = new History(A);
     history.shift(B, 300);
     expect(history).toMatchObject({ replId: B, replId2: A, secondOffset: 301 });

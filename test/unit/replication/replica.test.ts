@@ -94,7 +94,7 @@ function words(effects: readonly ReplicaEffect[]): string[] {
 }
 
 describe("a replica", () => {
-  test("introduces itself, takes a copy of known size and goes online with the stream behind it", () => {
+  test("completes the handshake, loads an RDB of known size and then applies the buffered stream", () => {
     const bench = new Bench();
     expect(bench.follow()).toEqual(["connect 10.0.0.1:7000"]);
     expect(bench.connected()).toEqual(["send PING"]);
@@ -116,7 +116,7 @@ describe("a replica", () => {
     expect(bench.hear("*1\r\n")).toEqual(["stream *1\r\n"]);
   });
 
-  test("takes a copy ended by a mark and answers at once", () => {
+  test("loads an RDB with an EOF marker and acknowledges at once", () => {
     const bench = new Bench();
     bench.ask();
     const effects = bench.hear(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
@@ -124,7 +124,7 @@ describe("a replica", () => {
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 0"]);
   });
 
-  test("authenticates, with and without a user, and gives up for a while when refused", () => {
+  test("authenticates with and without a user name, and retries later if rejected", () => {
     const bench = new Bench();
     bench.around.password = "secret";
     bench.around.announceIp = "192.168.1.9";
@@ -146,7 +146,7 @@ describe("a replica", () => {
     expect(bench.hear("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
   });
 
-  test("asks to go on where it was, and takes the id the master goes on under", () => {
+  test("requests a partial resync and adopts the master's new replication ID", () => {
     const bench = new Bench();
     bench.around.replId = ID;
     bench.around.offset = 500;
@@ -169,7 +169,7 @@ describe("a replica", () => {
     "-NOMASTERLINK Can't SYNC while not connected with my master",
     "-LOADING Redis is loading",
     "-NOAUTH x",
-  ])("tries again later after %s", (line) => {
+  ])("retries later after %s", (line) => {
     const bench = new Bench();
     bench.ask();
     expect(bench.hear(`${line}\r\n`)).toEqual(["disconnect"]);
@@ -190,7 +190,7 @@ describe("a replica", () => {
     "+OK",
     "*3",
     "$5",
-  ])("leaves a master that answers %s", (line) => {
+  ])("disconnects from a master that replies %s", (line) => {
     const bench = new Bench();
     bench.ask();
     expect(bench.hear(`${line}\r\n`)).toEqual(["disconnect"]);
@@ -198,7 +198,7 @@ describe("a replica", () => {
   });
 
   test.each([`+CONTINUE ${"z".repeat(40)}`, "+CONTINUE 5", `+CONTINUE ${ID}${ID}`])(
-    "leaves a master that goes on under no id: %s",
+    "disconnects if CONTINUE has an invalid replication ID: %s",
     (line) => {
       const bench = new Bench();
       bench.around.replId = ID;
@@ -214,7 +214,7 @@ describe("a replica", () => {
     expect(bench.hear("$2\r\nxy")).toEqual(["copyBegins undefined 0 2", "copy xy", "rdbEnd"]);
   });
 
-  test("acknowledges each second and when asked", () => {
+  test("sends an ACK every second and on request", () => {
     const bench = new Bench();
     bench.online();
     expect(bench.tickAfter(900)).toEqual([]);
@@ -226,7 +226,7 @@ describe("a replica", () => {
     expect(bench.tickAfter(1)).toEqual(["send REPLCONF ACK 42 FACK 41"]);
   });
 
-  test("leaves a silent master in every phase", () => {
+  test("times out an unresponsive master in every phase", () => {
     const phases: ((bench: Bench) => void)[] = [
       (bench) => bench.follow(),
       (bench) => [bench.follow(), bench.connected()],
@@ -244,7 +244,7 @@ describe("a replica", () => {
     }
   });
 
-  test("shows life while it loads, however long that takes", () => {
+  test("sends keepalives while loading, however long that takes", () => {
     const bench = new Bench();
     bench.ask();
     bench.hear(`+FULLRESYNC ${ID} 0\r\n$1\r\nx`);
@@ -252,7 +252,7 @@ describe("a replica", () => {
     expect(bench.machine.state).toBe("sync");
   });
 
-  test("waits longer from failure to failure, up to a second", () => {
+  test("reconnects with exponential backoff, up to one second", () => {
     const bench = new Bench();
     bench.follow();
     const waits: number[] = [];
@@ -265,7 +265,7 @@ describe("a replica", () => {
     expect(waits).toEqual([100, 200, 400, 800, 1000, 1000]);
   });
 
-  test("drops what it held of a copy that fails, and says since when it is alone", () => {
+  test("records when the link went down, and drops the buffered stream if loading fails", () => {
     const bench = new Bench();
     bench.online();
     expect(bench.machine.wentDownAtMs).toBe(0);
@@ -283,7 +283,7 @@ describe("a replica", () => {
     expect(bench.loaded()).toEqual([]);
   });
 
-  test("stops and follows another at once", () => {
+  test("switches to another master or stops at once", () => {
     const bench = new Bench();
     bench.online();
     expect(words(bench.machine.step({ type: "replicate", host: "b", port: 2 }, bench.nowMs))).toEqual([
@@ -297,8 +297,8 @@ describe("a replica", () => {
   });
 });
 
-describe("a master that dies while its copy is being loaded", () => {
-  test("leaves a replica with the copy and what came after it", () => {
+describe("if the master dies while the replica loads the RDB", () => {
+  test("the replica keeps the RDB and applies the buffered stream", () => {
     const bench = new Bench();
     bench.ask();
     bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!SET`);
@@ -311,7 +311,7 @@ describe("a master that dies while its copy is being loaded", () => {
     expect(bench.tickAfter(1000)).toEqual(["connect 10.0.0.1:7000"]);
   });
 
-  test("is not waited for when the operator wants another", () => {
+  test("a new REPLICAOF takes effect without waiting for the load", () => {
     const bench = new Bench();
     bench.ask();
     bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
@@ -321,7 +321,7 @@ describe("a master that dies while its copy is being loaded", () => {
   });
 });
 
-test("a copy that came whole is loaded before its master's heir is followed, and acknowledged to nobody", () => {
+test("a complete RDB is loaded, without an ACK, before the replica switches to the promoted master", () => {
   const bench = new Bench();
   bench.ask();
   bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
@@ -330,7 +330,7 @@ test("a copy that came whole is loaded before its master's heir is followed, and
   expect(bench.loaded()).toEqual(["disconnect", "connect b:2"]);
 });
 
-test("a stream that outgrows what is kept while its copy is loaded is asked for again from where that ends", () => {
+test("if the stream buffer overflows during loading, the replica applies the buffered part and reconnects for the rest", () => {
   const bench = new Bench();
   bench.ask();
   const piece = "x".repeat(HELD_LIMIT / 8);

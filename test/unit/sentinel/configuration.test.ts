@@ -31,7 +31,7 @@ function read(lines: readonly string[]): { state: SentinelState; faults: (string
   };
 }
 
-test("what is written is what was read, whatever the order", () => {
+test("directives are written back as they were read, in any input order", () => {
   const lines = [
     `myid ${ID}`,
     "resolve-hostnames yes",
@@ -77,7 +77,7 @@ test.each([
   expect(read([line]).faults).toEqual([fault]);
 });
 
-test("of options of a master, bad values are named", () => {
+test("an invalid option of a master is named in the error", () => {
   const monitor = "monitor m 10.0.0.1 6379 1";
   const faults = (line: string): unknown => read([monitor, line]).faults;
   expect(faults("down-after-milliseconds m 0")).toEqual([
@@ -90,7 +90,7 @@ test("of options of a master, bad values are named", () => {
   expect(faults("known-replica m 10.0.0.1 x")).toEqual(["Invalid port number."]);
 });
 
-test("a start tells the line, and the nearest name", async () => {
+test("a startup error names the line and suggests the closest directive", async () => {
   const file = join(tempDir(scope), "sentinel.conf");
   const start = async (text: string, ...more: readonly string[]): Promise<string> => {
     writeFileSync(file, text);

@@ -38,6 +38,6 @@ test.each(["", "wrong"])(
   },
 );
 
-test("an unneeded password or a disabled CLIENT command does not disconnect it", () => {
+test("an unneeded password or a disabled CLIENT command does not disconnect the master", () => {
   expect(sentinel("unneeded")("AUTH", "CLIENT")).toBe(true);
 });

@@ -21,7 +21,7 @@ function sentinel(): SentinelMachine {
   return machine;
 }
 
-test("a hello makes a sentinel known, and tells of a newer master", () => {
+test("a hello adds its sender as a known sentinel and announces a newer master", () => {
   const machine = sentinel();
   machine.runRequest((turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,10.0.0.5,6380,3`), 0);
   const master = machine.state.masters.get("m")!;
@@ -29,7 +29,7 @@ test("a hello makes a sentinel known, and tells of a newer master", () => {
   expect([master.address.host, master.configEpoch, machine.state.currentEpoch]).toEqual(["10.0.0.5", 3, 3]);
 });
 
-test("of two masters of one epoch the higher id's holds, but never the one before", () => {
+test("between two masters with the same epoch the higher address wins, but never the previous master", () => {
   const machine = sentinel();
   const hear = (address: string, epoch: number): string => {
     machine.runRequest(
@@ -45,7 +45,7 @@ test("of two masters of one epoch the higher id's holds, but never the one befor
   expect(hear("10.0.0.1", 4)).toBe("10.0.0.1");
 });
 
-test("of a name it is found out first which server that is", () => {
+test("a hostname in a hello is resolved before the master is compared", () => {
   const machine = sentinel();
   const { state } = machine;
   const master = state.masters.get("m")!;
@@ -63,7 +63,7 @@ test("of a name it is found out first which server that is", () => {
   expect(master.replicas.size).toBe(0);
 });
 
-test("whatever is sent, what is written can be read again", async () => {
+test("the rewritten configuration can be parsed again after any input", async () => {
   await seeded((random) => {
     const machine = sentinel();
     const words = [
@@ -101,7 +101,7 @@ test("whatever is sent, what is written can be read again", async () => {
   });
 });
 
-test("no more sentinels are believed than anybody runs", () => {
+test("the number of known sentinels is limited to 128", () => {
   const machine = sentinel();
   for (let i = 1; i < 1000; i++) {
     const id = i.toString(16).padStart(40, "0");

@@ -13,7 +13,7 @@ const AGAIN = { code: 1, signal: 0 };
 const DELAY_MS = 30_000;
 
 describe("the queue", () => {
-  test("16 run at a time, the oldest first; of more than 256 the oldest that waits is given up", () => {
+  test("runs 16 jobs at a time, oldest first, and drops the oldest waiting job beyond 256", () => {
     const queue = new ScriptQueue();
     for (let i = 0; i < 300; i++) {
       queue.add(["script", String(i)]);
@@ -34,7 +34,7 @@ describe("the queue", () => {
     expect(queue.startDueJobs(0).length).toBe(1);
   });
 
-  test("one that fails runs again after twice the time, ten times in all", () => {
+  test("retries a failed job with a doubling delay, for ten attempts in total", () => {
     const queue = new ScriptQueue();
     queue.add(["script"]);
     let nowMs = 0;
@@ -51,7 +51,7 @@ describe("the queue", () => {
     expect(queue.jobs).toEqual([]);
   });
 
-  test("code 2 is final, and what runs too long is told once", () => {
+  test("reports a timed-out job once, and does not retry after exit code 2", () => {
     const queue = new ScriptQueue();
     queue.add(["script"]);
     const [job] = queue.startDueJobs(0);
@@ -62,7 +62,7 @@ describe("the queue", () => {
   });
 });
 
-describe("ready-made scripts", () => {
+describe("the example scripts", () => {
   const scope = fileScope();
   const call = "mymaster leader start 10.0.0.1 6379 10.0.0.2 6380".split(" ");
   const printed = async (
@@ -77,7 +77,7 @@ describe("ready-made scripts", () => {
     return output;
   };
 
-  test("a name in a hosts file moves, and others stay", async () => {
+  test("dnsmasq-hosts.sh updates the master's entry and keeps the others", async () => {
     const HOSTS = join(tempDir(scope), "hosts");
     writeFileSync(HOSTS, "10.0.0.1 mymaster.x.example\n10.0.0.9 other.x.example\n");
     expect(await printed("dnsmasq-hosts.sh", call, { HOSTS, DOMAIN: "x.example" })).toBe(
@@ -85,7 +85,7 @@ describe("ready-made scripts", () => {
     );
   });
 
-  test("two masters that change at once: neither file loses one", async () => {
+  test("concurrent failovers of several masters lose no update in either file", async () => {
     const dir = tempDir(scope);
     const HOSTS = join(dir, "hosts");
     const CONFIGURATION = join(dir, "nutcracker.yml");
@@ -106,7 +106,7 @@ describe("ready-made scripts", () => {
   });
 
   test.skipIf(Bun.which("ip") === null)(
-    "an address, on the machine of the new master and on others",
+    "virtual-ip.sh adds the address only on the new master's machine",
     async () => {
       const to = (ip: string): string[] => [...call.slice(0, 5), ip, "6380"];
       const env = { VIRTUAL_IP: "10.9.9.9/24", INTERFACE: "lo" };
@@ -116,12 +116,12 @@ describe("ready-made scripts", () => {
     },
   );
 
-  test("a name in DNS", async () => {
+  test("nsupdate.sh updates the DNS record", async () => {
     const update = await printed("nsupdate.sh", call, { DOMAIN: "x.example", SERVER: "10.0.0.53" });
     expect(update.split("\n")).toContain("update add mymaster.x.example. 2 A 10.0.0.2");
   });
 
-  test("the server of that name in Twemproxy's configuration", async () => {
+  test("nutcracker.sh updates only the named server in Twemproxy's configuration", async () => {
     const CONFIGURATION = join(tempDir(scope), "nutcracker.yml");
     const pool = (address: string): string =>
       `alpha:\n  servers:\n   - ${address}:1 mymaster\n   - 10.0.0.1:6379:1 mymaster2\n`;
@@ -129,7 +129,7 @@ describe("ready-made scripts", () => {
     expect(await printed("nutcracker.sh", call, { CONFIGURATION })).toBe(pool("10.0.0.2:6380"));
   });
 
-  test("a web hook", async () => {
+  test("webhook.sh sends the event as JSON", async () => {
     const body = await printed("webhook.sh", ["+sdown", 'master "m" 10.0.0.1 6379'], {});
     expect(JSON.parse(body)).toEqual({ event: "+sdown", text: 'master "m" 10.0.0.1 6379' });
   });

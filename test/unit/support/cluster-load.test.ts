@@ -24,7 +24,7 @@ test("slots and tags agree with redis-server", async () => {
   expect(tags.map(slotOf)).toEqual([0, 5460, 16383]);
 });
 
-test("who served a slot is asked first when it is asked again", async () => {
+test("the router reuses the node that last served a slot", async () => {
   const servers = [await startRedis(scope, { "cluster-enabled": "yes" }), await startRedis(scope)];
   await ownAllSlots(servers[0]!);
   const tally = new LoadStats();
@@ -38,7 +38,7 @@ test("who served a slot is asked first when it is asked again", async () => {
   expect(tally.moved).toBe(0);
 });
 
-test("percentiles are right to one in sixty-four, the longest to the point", () => {
+test("percentiles are accurate to 1/64, and the maximum is exact", () => {
   const waits = new LatencyHistogram();
   for (let i = 1; i <= 100_000; i++) waits.add(i / 1000);
   for (const share of [0.1, 0.5, 0.99, 0.999])
@@ -67,17 +67,17 @@ describe("on one node", () => {
     const load = new ClusterLoad({ ports: [server.port], clients: 2, keysPerClient: 16 });
     scope.defer(() => load.close());
     await load.start();
-    await eventually(() => load.report.requests > 300, 15_000, "some hundred requests");
+    await eventually(() => load.report.requests > 300, 15_000, "more than 300 requests");
     await load.pause();
     const name = (kind: string): string => {
       const found = load.names.find((text) => text.includes(`:${kind}`));
-      if (found === undefined) throw new Error(`no key of the kind ${kind}`);
+      if (found === undefined) throw new Error(`no key of kind ${kind}`);
       return found;
     };
     return { load, client, name };
   }
 
-  test("finds nothing where nothing is wrong, and times every request", async () => {
+  test("a correct server produces no findings, and latencies are recorded", async () => {
     const { load } = await hold();
     const report = await load.stop();
     expect(report).toMatchObject({ ...CLEAN, moved: 0, asked: 0, tryAgain: 0 });
@@ -85,15 +85,18 @@ describe("on one node", () => {
     expect(report.p999Ms).toBeLessThanOrEqual(report.longestMs);
   });
 
-  test.each(["string", "hash", "list", "zset", "group:b"])("a %s that is gone is lost", async (kind) => {
-    const { load, client, name } = await hold();
-    expect(await client.ask("DEL", name(kind))).toBe(1);
-    const report = await load.stop();
-    expect(report).toMatchObject({ ...CLEAN, lost: 1 });
-    expect(report.findings.join()).toContain(name(kind));
-  });
+  test.each(["string", "hash", "list", "zset", "group:b"])(
+    "a deleted %s is reported as lost",
+    async (kind) => {
+      const { load, client, name } = await hold();
+      expect(await client.ask("DEL", name(kind))).toBe(1);
+      const report = await load.stop();
+      expect(report).toMatchObject({ ...CLEAN, lost: 1 });
+      expect(report.findings.join()).toContain(name(kind));
+    },
+  );
 
-  test("a value of before is stale while the load runs, and lost at its end", async () => {
+  test("an old value counts as stale during the load, and as lost in the final check", async () => {
     const { load, client, name } = await hold();
     const key = name("string");
     const setBack = (): Promise<void> => client.ok("SET", key, `1:${key}:`.padEnd(200, "x"));
@@ -118,7 +121,7 @@ describe("on one node", () => {
     ["zset", (key: string) => ["ZADD", key, "0.5", "copy"]],
     ["string", (key: string) => ["APPEND", key, "x"]],
     ["string", (key: string) => ["SET", key, `999999:${key}:`.padEnd(200, "x")]],
-  ])("what was never written to a %s is wrong", async (kind, sabotage) => {
+  ])("a %s with data that the load never wrote is reported as wrong", async (kind, sabotage) => {
     const { load, client, name } = await hold();
     await client.ask(...sabotage(name(kind)));
     expect(await load.stop()).toMatchObject({ ...CLEAN, wrong: 1 });
@@ -136,7 +139,7 @@ describe("on one node", () => {
   });
 });
 
-test("follows slots that redis-cli moves, and counts how", async () => {
+test("the load follows slots that redis-cli migrates, and counts the redirections", async () => {
   const servers = await Promise.all([0, 1, 2].map(() => startRedis(scope, { "cluster-enabled": "yes" })));
   const [first, , third] = servers;
   const addresses = servers.map(({ address }) => address);
@@ -156,9 +159,9 @@ test("follows slots that redis-cli moves, and counts how", async () => {
     ends.reverse();
     return load.report.asked > 0 && load.report.tryAgain > 0;
   };
-  await eventually(isAsked, 60_000, "the load meets slots that are open");
+  await eventually(isAsked, 60_000, "the load gets ASK and TRYAGAIN replies");
   const seen = load.report.requests;
-  await eventually(() => load.report.requests > seen + 200, 15_000, "the load goes on");
+  await eventually(() => load.report.requests > seen + 200, 15_000, "the load continues");
   const report = await load.stop();
   expect(report).toMatchObject(CLEAN);
   expect(report.moved).toBeGreaterThan(moving.length);

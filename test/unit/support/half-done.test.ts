@@ -13,39 +13,39 @@ import type { Tag } from "../../support/cluster-fix/tags.ts";
 const before: KeyLocations = { a: "A:1", b: "A:2", c: "B:3" };
 const said = (dots: string): string => `>>> Fixing open slot 7\nMoving slot 7 from A to B: ${dots}\n`;
 
-describe("who deleted keys before a fix came for them", () => {
-  test("the one whose keys are nowhere, and of which none was moved", () => {
+describe("deletersOf returns", () => {
+  test("a node whose missing keys were not moved", () => {
     expect(deletersOf(before, { c: "B:3" }, said(""))).toEqual(["A"]);
     expect(deletersOf(before, { b: "B:2", c: "B:3" }, said("."))).toEqual(["A"]);
   });
 
-  test("nobody, when all keys are somewhere", () => {
+  test("no node if all keys still exist", () => {
     expect(deletersOf(before, { a: "B:1", b: "B:2", c: "B:3" }, said(".."))).toEqual([]);
     expect(deletersOf(before, before, "")).toEqual([]);
   });
 
-  test("nobody, when a key is lost that was moved", () => {
+  test("no node if a key was lost after it was moved", () => {
     expect(deletersOf(before, { a: "B:1", c: "B:3" }, said(".."))).toEqual([]);
     expect(deletersOf(before, { c: "B:3" }, said("."))).toEqual([]);
   });
 
-  test("the one that is moved to, when its own keys are gone", () => {
+  test("the target if its own keys are missing", () => {
     expect(deletersOf(before, { a: "B:1", b: "B:2" }, said(".."))).toEqual(["B"]);
   });
 
-  test("of a key in two places, nobody", () => {
+  test("no node for a missing key that two nodes had", () => {
     expect(deletersOf({ a: "A:1 B:1" }, {}, said(""))).toEqual([]);
     expect(deletersOf({ a: "A:1 B:1", b: "A:2" }, { a: "B:1" }, said(""))).toEqual(["A"]);
   });
 });
 
-test("a fix gave up when it shows that a slot was nobody's already", () => {
+test("gaveUp detects the error about an already unassigned slot", () => {
   const refusal = "Node A replied with error:\nERR Slot 7 is already unassigned\n";
   expect(gaveUp(`*** Configuring B as the slot owner\n${refusal}>>> Check slots coverage...\n`)).toBe(true);
   expect(gaveUp(said(".."))).toBe(false);
 });
 
-describe("a case", () => {
+describe("retryOnGossipRace", () => {
   const tags: Tag[] = Array.from({ length: ATTEMPTS + 1 }, (_, slot) => ({ tag: `t${slot}`, slot }));
 
   /**
@@ -60,7 +60,7 @@ describe("a case", () => {
     return [slots, ended];
   }
 
-  test("is run once, unless it is overtaken, and no more often than it may be", async () => {
+  test("reruns a case only after a race, and at most ATTEMPTS times", async () => {
     expect(await run(0)).toEqual([[0], [{ hadGossipRace: false }, { hadGossipRace: false }]]);
     expect(await run(2)).toEqual([
       [0, 1, 2],

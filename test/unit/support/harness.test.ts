@@ -27,19 +27,19 @@ describe("comparisons", () => {
   const [one, two, error] = [reply(":1\r\n"), reply(":2\r\n"), reply("-ERR x\r\n")];
   const [ab, ba, aa] = ["*2\r\n+a\r\n+b\r\n", "*2\r\n+b\r\n+a\r\n", "*2\r\n+a\r\n+a\r\n"].map(reply);
 
-  test("bytes", () => {
+  test("sameBytes requires identical replies", () => {
     expect(sameBytes(one, one)).toBeUndefined();
     expect(sameBytes(one, two)).toBeDefined();
   });
 
-  test("near", () => {
+  test("near allows a numeric tolerance", () => {
     expect(near(1)(one, two)).toBeUndefined();
     expect(near(1)(one, reply(":3\r\n"))).toBeDefined();
     expect(near(9)(one, reply(":-1\r\n"))).toBeDefined();
     expect(near(9)(one, error)).toBeDefined();
   });
 
-  test("unordered, counted, shaped", () => {
+  test("unordered, sameCount and sameShape compare collections", () => {
     expect(unordered(ab!, ba!)).toBeUndefined();
     expect(unordered(ab!, aa!)).toBeDefined();
     expect(unordered(ab!, reply("~2\r\n+a\r\n+b\r\n"))).toBeDefined();
@@ -50,7 +50,7 @@ describe("comparisons", () => {
     expect(sameShape(error, reply("-ERR y\r\n"))).toBeDefined();
   });
 
-  test("fields left out, in maps and in lists of pairs", () => {
+  test("exceptFields ignores fields in maps and in flat lists of pairs", () => {
     const compare = exceptFields("id");
     expect(
       compare(reply("%2\r\n+id\r\n:1\r\n+x\r\n:1\r\n"), reply("%2\r\n+id\r\n:2\r\n+x\r\n:1\r\n")),
@@ -61,7 +61,7 @@ describe("comparisons", () => {
   });
 });
 
-describe("streams", () => {
+describe("request streams", () => {
   const scope = fileScope();
   let pair: Pair;
   beforeAll(async () => {
@@ -115,7 +115,7 @@ describe("streams", () => {
     ]);
   });
 
-  test("a connection closed by one side alone is reported", async () => {
+  test("a connection that only one server closes is reported", async () => {
     const big = "x".repeat(2 * 1024 * 1024);
     const differences = await compareStream(pair, [{ args: ["PING"] }, { args: ["ECHO", big] }], "alone");
     expect(differences.map(({ name }) => name)).toEqual(["ECHO"]);

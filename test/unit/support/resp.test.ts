@@ -22,7 +22,7 @@ const CASES: readonly (readonly [wire: string, value: unknown])[] = [
 ];
 
 describe("the reply reader", () => {
-  test("reads every kind, whole and byte by byte", () => {
+  test("reads every reply type, whole and byte by byte", () => {
     for (const [wire, value] of CASES) {
       const whole = new ReplyReader();
       whole.feed(Buffer.from(wire));
@@ -39,7 +39,7 @@ describe("the reply reader", () => {
     }
   });
 
-  test("keeps replies of a pipeline apart", () => {
+  test("separates pipelined replies", () => {
     const reader = new ReplyReader();
     reader.feed(Buffer.from("+a\r\n:1\r\n$1"));
     expect(reader.next()?.raw.toString()).toBe("+a\r\n");
@@ -49,7 +49,7 @@ describe("the reply reader", () => {
     expect(reader.next()?.raw.toString()).toBe("$1\r\nz\r\n");
   });
 
-  test("refuses what is no RESP", () => {
+  test("rejects invalid RESP", () => {
     for (const wire of ["hello\r\n", "*x\r\n", "$1\r\nabc", "$\r\n"]) {
       const reader = new ReplyReader();
       reader.feed(Buffer.from(wire));
@@ -58,7 +58,7 @@ describe("the reply reader", () => {
   });
 });
 
-test("requests are multibulks of bytes", () => {
+test("requests are encoded as binary-safe multibulks", () => {
   expect(encodeRequest(["GET", Buffer.of(0, 255), 7]).toString("latin1")).toBe(
     "*3\r\n$3\r\nGET\r\n$2\r\n\x00\xff\r\n$1\r\n7\r\n",
   );

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { shortened } from "../../conformance/harness/saved-stream.ts";
 import { seeded } from "../../support/random.ts";
 
-test("a stream is cut down to the steps a failure needs, in their order", () =>
+test("a failing stream is shrunk to the steps that the failure needs, in order", () =>
   seeded(async (random) => {
     const count = random.between(1, 3000);
     const needed = new Set(Array.from({ length: random.between(1, 6) }, () => random.below(count)));
@@ -16,7 +16,7 @@ test("a stream is cut down to the steps a failure needs, in their order", () =>
     expect(tries).toBeLessThan(400);
   }));
 
-test("a stream is kept as it is when there is no time", async () => {
+test("a stream is left unchanged when there is no time to shrink it", async () => {
   expect(
     await shortened(
       3,

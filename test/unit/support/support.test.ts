@@ -8,7 +8,7 @@ import { Random, seeded } from "../../support/random.ts";
 import { redisCli, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
-test("the same seed gives the same draws, another seed others", () => {
+test("the same seed gives the same random numbers, and another seed gives different ones", () => {
   const draw = (seed: number): number[] => {
     const random = new Random(seed);
     return Array.from({ length: 20 }, () => random.below(1_000_000));
@@ -21,26 +21,26 @@ test("the same seed gives the same draws, another seed others", () => {
   for (const count of counts) expect(count).toBeWithin(850, 1150);
 });
 
-test("a failure names its seed", async () => {
+test("a failure prints its seed", async () => {
   const failing = seeded(() => {
     throw new Error("broken");
   }, 4711);
   await expect(failing).rejects.toThrow(/broken[^]*SLOTMESH_SEED=4711/);
 });
 
-test("a condition is waited for, and given up in time", async () => {
+test("waiting returns the condition's value, or times out", async () => {
   let asked = 0;
   expect(await eventually(() => ++asked === 4 && "done", 1000)).toBe("done");
   await expect(within(() => false, 20, "never")).rejects.toThrow("never");
 });
 
-test("ports are free together with their bus ports and are not given twice", async () => {
+test("allocated ports are distinct and leave space for their bus ports", async () => {
   const ports = [await freePort(), await freePort(), await freePortRun(3)];
   expect(new Set(ports).size).toBe(3);
   for (const port of ports) expect(port + 10_000).toBeLessThan(32_768);
 });
 
-test("test processes that run side by side draw ports from ranges of their own", () => {
+test("parallel test processes allocate ports from separate ranges", () => {
   const [first, last] = rangeOf(undefined);
   const ranges = ["1", "2", "3", "4"].map(rangeOf);
   expect(ranges[0]![0]).toBe(first);
@@ -51,14 +51,14 @@ test("test processes that run side by side draw ports from ranges of their own",
   expect(rangeOf("5")).toEqual(ranges[0]!);
 });
 
-test("ports are called by name, and digits of longer numbers and of ids are left", () => {
+test("namePorts replaces ports, but not digits inside longer numbers or IDs", () => {
   const told = "127.0.0.1:12337@22337 :12337\\r\\n22337 9223372036854775807 ab12337c 123370";
   expect(namePorts(told, 12_337)).toBe(
     "127.0.0.1:PORT@BUS :PORT\\r\\nBUS 9223372036854775807 ab12337c 123370",
   );
 });
 
-test("a process's output, status and end by signal are seen", async () => {
+test("a child process's output, exit code and termination by signal are reported", async () => {
   const ended = await run(["sh", "-c", "echo out; echo err >&2; exit 3"]);
   expect(ended.code).toBe(3);
   expect(ended.stdout).toBe("out\n");
@@ -70,7 +70,7 @@ test("a process's output, status and end by signal are seen", async () => {
   await scope.close();
 });
 
-test("closing the scope ends servers and removes their directories", async () => {
+test("closing the scope stops servers and removes their directories", async () => {
   const scope = new Scope();
   const server = await startRedis(scope);
   const loose = tempDir(scope);
@@ -81,13 +81,13 @@ test("closing the scope ends servers and removes their directories", async () =>
   expect(existsSync(loose)).toBe(false);
 });
 
-test("a server that cannot start is an error that shows its output", async () => {
+test("a server that cannot start throws an error with its output", async () => {
   const scope = new Scope();
   await expect(startRedis(scope, { "no-such-directive": 1 })).rejects.toThrow(/no-such-directive/);
   await scope.close();
 });
 
-test("a client sees replies, splits writes anywhere and learns that the server closed", async () => {
+test("a client reads replies, splits writes at any byte and detects a closed connection", async () => {
   const scope = new Scope();
   const server = await startRedis(scope);
   const client = await server.connect({ protocol: 3 });

@@ -38,7 +38,7 @@ const GOSSIP: GossipEntry = {
 const encode = (body_: Body): Uint8Array => encodeMessage({ header: HEADER, body: body_ });
 const ping = (gossip: readonly GossipEntry[]): Uint8Array => encode({ type: "ping", gossip, extensions: {} });
 
-test("any message comes back as it was", () => {
+test("any message survives encoding and decoding", () => {
   fc.assert(
     fc.property(message, (original) => {
       const { messages, malformed } = feed(new FrameDecoder(), encodeMessage(original));
@@ -49,7 +49,7 @@ test("any message comes back as it was", () => {
   );
 });
 
-test("messages come out the same however the stream is cut", () => {
+test("messages decode the same however the stream is split", () => {
   fc.assert(
     fc.property(
       fc.array(message, { minLength: 1, maxLength: 3 }),
@@ -71,7 +71,7 @@ test("messages come out the same however the stream is cut", () => {
   );
 });
 
-test("a stream is understood byte by byte", () => {
+test("a stream is decoded byte by byte", () => {
   const stream = Buffer.concat([ping([GOSSIP]), encode({ type: "fail", node: "c".repeat(40) })]);
   const decoder = new FrameDecoder();
   const types: string[] = [];
@@ -81,7 +81,7 @@ test("a stream is understood byte by byte", () => {
   expect(types).toEqual(["ping", "fail"]);
 });
 
-test("random bytes never make the decoder throw, and end the link", () => {
+test("random bytes are reported as malformed, never throw, and stop further decoding", () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 8, maxLength: 6000 }), (garbage) => {
       fc.pre(Buffer.from(garbage.subarray(0, 4)).toString("latin1") !== "RCmb");
@@ -92,7 +92,7 @@ test("random bytes never make the decoder throw, and end the link", () => {
   );
 });
 
-test("a valid frame with bytes changed never makes the decoder throw", () => {
+test("a corrupted frame never makes the decoder throw", () => {
   const changes = fc.array(fc.tuple(fc.nat(4500), fc.nat(255)), { minLength: 1, maxLength: 12 });
   fc.assert(
     fc.property(message, changes, (original, edits) => {
@@ -105,21 +105,25 @@ test("a valid frame with bytes changed never makes the decoder throw", () => {
   );
 });
 
-describe("sizes are those of Redis 7", () => {
+describe("frame sizes match Redis 7", () => {
   test.each([
     ["authRequest", encode({ type: "authRequest" }), 2256],
     ["fail", encode({ type: "fail", node: "c".repeat(40) }), 2296],
     ["update", encode({ type: "update", node: "c".repeat(40), configEpoch: 1, slots: emptyBitmap() }), 4352],
     ["ping with three entries", ping([GOSSIP, GOSSIP, GOSSIP]), 2568],
     ["publish", encode({ type: "publish", channel: new Uint8Array(3), payload: new Uint8Array(5) }), 2272],
-    ["hostname of 11", encode({ type: "pong", gossip: [], extensions: { hostname: "hello.world" } }), 2280],
+    [
+      "hostname of 11 characters",
+      encode({ type: "pong", gossip: [], extensions: { hostname: "hello.world" } }),
+      2280,
+    ],
   ])("%s", (_, frame, length) => {
     expect(frame.length).toBe(length);
     expect(new DataView(frame.buffer).getUint32(4)).toBe(length);
   });
 });
 
-describe("what is refused", () => {
+describe("the decoder rejects", () => {
   const changed = (frame: Uint8Array, change: (view: DataView, frame: Uint8Array) => void): Uint8Array => {
     change(new DataView(frame.buffer), frame);
     return frame;
@@ -128,24 +132,24 @@ describe("what is refused", () => {
   const COUNT = 14;
   const LENGTH = 4;
   test.each<[string, Uint8Array]>([
-    ["another signature", changed(ping([]), (view) => view.setUint32(0, 0x52436d63))],
-    ["another version", changed(ping([]), (view) => view.setUint16(8, 2))],
-    ["a length below the header's", changed(ping([]), (view) => view.setUint32(LENGTH, 100))],
-    ["a length beyond the limit", changed(ping([]), (view) => view.setUint32(LENGTH, 0xffffffff))],
-    ["more gossip announced than sent", changed(ping([GOSSIP]), (view) => view.setUint16(COUNT, 2))],
-    ["less gossip announced than sent", changed(ping([GOSSIP]), (view) => view.setUint16(COUNT, 0))],
-    ["a FAIL that names nobody", changed(encode({ type: "fail", node: "" }), () => undefined)],
-    ["a FAIL of a PING's length", changed(ping([]), (view) => view.setUint16(TYPE, 3))],
-    ["an UPDATE cut short", changed(ping([GOSSIP]), (view) => view.setUint16(TYPE, 7))],
-    ["a sender that is no id", changed(ping([]), (_, frame) => frame.fill(0, 40, 80))],
-    ["an epoch beyond 2^53", changed(ping([]), (_, frame) => frame.fill(255, 16, 24))],
+    ["a wrong signature", changed(ping([]), (view) => view.setUint32(0, 0x52436d63))],
+    ["a wrong version", changed(ping([]), (view) => view.setUint16(8, 2))],
+    ["a length shorter than the header", changed(ping([]), (view) => view.setUint32(LENGTH, 100))],
+    ["a length above the limit", changed(ping([]), (view) => view.setUint32(LENGTH, 0xffffffff))],
+    ["a gossip count that is too high", changed(ping([GOSSIP]), (view) => view.setUint16(COUNT, 2))],
+    ["a gossip count that is too low", changed(ping([GOSSIP]), (view) => view.setUint16(COUNT, 0))],
+    ["a FAIL without a node ID", changed(encode({ type: "fail", node: "" }), () => undefined)],
+    ["a FAIL with the length of a PING", changed(ping([]), (view) => view.setUint16(TYPE, 3))],
+    ["a truncated UPDATE", changed(ping([GOSSIP]), (view) => view.setUint16(TYPE, 7))],
+    ["an invalid sender ID", changed(ping([]), (_, frame) => frame.fill(0, 40, 80))],
+    ["an epoch above 2^53", changed(ping([]), (_, frame) => frame.fill(255, 16, 24))],
   ])("%s", (_, frame) => {
     const { messages, malformed } = feed(new FrameDecoder(), frame);
     expect(messages).toEqual([]);
     expect(malformed).toBeString();
   });
 
-  test("an extension whose length leads beyond the frame, or to itself", () => {
+  test("an extension whose length is zero, too short or past the end of the frame", () => {
     for (const length of [0, 7, 4000]) {
       const frame = encode({ type: "ping", gossip: [], extensions: { hostname: "a" } });
       new DataView(frame.buffer).setUint32(2256, length);
@@ -154,14 +158,14 @@ describe("what is refused", () => {
   });
 });
 
-test("messages before a fault still count, those behind it do not", () => {
+test("messages before malformed data are delivered, and later ones are not", () => {
   const stream = Buffer.concat([ping([]), Buffer.from("nonsense".repeat(400)), ping([])]);
   const { messages, malformed } = feed(new FrameDecoder(), stream);
   expect(messages.length).toBe(1);
-  expect(malformed).toBe("bad signature");
+  expect(malformed).toBe("Bad message length or signature received from Cluster bus: bad signature");
 });
 
-test("extensions of other kinds are stepped over", () => {
+test("unknown extension types are skipped", () => {
   const named = encode({ type: "ping", gossip: [GOSSIP], extensions: { hostname: "host.example" } });
   const extra = new Uint8Array(48);
   const view = new DataView(extra.buffer);
@@ -176,7 +180,7 @@ test("extensions of other kinds are stepped over", () => {
   expect(messages[0]?.body).toMatchObject({ extensions: { hostname: "host.example" } });
 });
 
-test("messages that share a header are encoded as if each had its own", () => {
+test("messages that share a header object encode the same as with separate headers", () => {
   fc.assert(
     fc.property(header, fc.array(body, { minLength: 2, maxLength: 4 }), (shared, bodies) => {
       const frames = bodies.map((one) => encodeMessage({ header: shared, body: one }));
@@ -187,7 +191,7 @@ test("messages that share a header are encoded as if each had its own", () => {
   );
 });
 
-test("forgotten nodes are told as Redis 7.2 tells them", () => {
+test("the forgotten-node extension has the layout of Redis 7.2", () => {
   const extensions = { hostname: "a", forgotten: [{ id: "ab".repeat(20), forSec: 59 }] };
   const frame = encode({ type: "ping", gossip: [], extensions });
   const extension = Buffer.from(frame.subarray(2256 + 16));

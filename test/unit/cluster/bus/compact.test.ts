@@ -73,7 +73,8 @@ class Ends {
     const to = from === this.caller ? this.called : this.caller;
     to.frames.add(frame);
     const heard = to.next();
-    if (heard === undefined || "malformed" in heard) throw new Error(heard?.malformed ?? "nothing came");
+    if (heard === undefined || "malformed" in heard)
+      throw new Error(heard?.malformed ?? "no message was decoded");
     expect(withoutOffer(heard)).toEqual(said);
     expect(to.next()).toBeUndefined();
     return frame;
@@ -93,7 +94,7 @@ function withoutOffer({ header, body }: BusMessage): BusMessage {
   return { header, body: { ...body, extensions } };
 }
 
-test("any messages come back as they were, one after another, both ways", () => {
+test("any sequence of messages survives encoding and decoding in both directions", () => {
   const said = fc.array(fc.tuple(fc.boolean(), message), { minLength: 1, maxLength: 12 });
   fc.assert(
     fc.property(said, (messages) => {
@@ -104,7 +105,7 @@ test("any messages come back as they were, one after another, both ways", () => 
   );
 });
 
-test("what is said of subscriptions comes back, is told once, and never goes to who does not know it", () => {
+test("subscription messages round-trip, are not resent in full, and never go to a peer without compact frames", () => {
   const interest = buildInterest(2, [1, 0xffff_ffff, Buffer.from("news."), Buffer.from("")])!;
   const bodies: readonly Body[] = [
     { type: "interestRequest", askedAtMs: 1_700_000_000_000 },
@@ -122,7 +123,7 @@ test("what is said of subscriptions comes back, is told once, and never goes to 
   for (const body of bodies) expect(strangers.called.encode({ header: HEADER, body }, true).length).toBe(0);
 });
 
-test("texts longer than there is room for are cut, as in Redis's format, and the link lives on", () => {
+test("overlong strings are truncated as in Redis's format, and the link stays open", () => {
   const ends = new Ends().greet();
   const long = "x".repeat(300);
   const [entry] = gossipOf(1);
@@ -139,10 +140,10 @@ test("texts longer than there is room for are cut, as in Redis's format, and the
   expect(messages.length).toBe(1);
 });
 
-describe("who speaks what", () => {
+describe("format negotiation", () => {
   const isCompact = (frame: Uint8Array): boolean => frame[0] === COMPACT;
 
-  test("two that know compact frames speak them from the answer on", () => {
+  test("two nodes that support compact frames use them from the first PONG on", () => {
     const ends = new Ends();
     expect(isCompact(ends.say(ends.caller, heartbeat("ping")))).toBe(false);
     expect(isCompact(ends.say(ends.called, heartbeat("pong")))).toBe(true);
@@ -153,46 +154,51 @@ describe("who speaks what", () => {
     [true, false],
     [false, true],
     [false, false],
-  ])("caller knows them: %p, called: %p", (callerSpeaks, calledSpeaks) => {
-    const ends = new Ends(callerSpeaks, calledSpeaks);
-    for (let n = 0; n < 3; n++) {
-      expect(isCompact(ends.say(ends.caller, heartbeat("ping")))).toBe(false);
-      expect(isCompact(ends.say(ends.called, heartbeat("pong")))).toBe(false);
-    }
-  });
+  ])(
+    "Redis's format is used if the caller's support is %p and the peer's is %p",
+    (callerSpeaks, calledSpeaks) => {
+      const ends = new Ends(callerSpeaks, calledSpeaks);
+      for (let n = 0; n < 3; n++) {
+        expect(isCompact(ends.say(ends.caller, heartbeat("ping")))).toBe(false);
+        expect(isCompact(ends.say(ends.called, heartbeat("pong")))).toBe(false);
+      }
+    },
+  );
 
-  test("a redis-server hears one offer a link: it logs each extension it does not know", () => {
+  test("a redis-server gets only one offer per link, because it logs each unknown extension", () => {
     const ends = new Ends(true, false);
     const lengths = [1, 2, 3].map(() => ends.say(ends.caller, heartbeat("ping")).length);
     expect(lengths).toEqual([2264, 2256, 2256]);
   });
 
-  test("a stranger is answered in Redis's format until it is known", () => {
+  test("an unknown peer gets replies in Redis's format until it is known", () => {
     const ends = new Ends();
     ends.say(ends.caller, heartbeat("meet"), false);
     expect(isCompact(ends.say(ends.called, heartbeat("pong"), false))).toBe(false);
     expect(isCompact(ends.say(ends.called, heartbeat("pong"), true))).toBe(true);
   });
 
-  test("compact frames nobody was invited to send end the link", () => {
+  test("a compact frame without prior negotiation is malformed", () => {
     const ends = new Ends().greet();
     const frame = ends.caller.encode(heartbeat("ping"), true);
     const stranger = new LinkCodec(new SharedCodec(true), false);
-    expect(feed(stranger.frames, frame).malformed).toBe("bad signature");
+    expect(feed(stranger.frames, frame).malformed).toBe(
+      "Bad message length or signature received from Cluster bus: bad signature",
+    );
   });
 });
 
-describe("what was told is not told again", () => {
+describe("unchanged data is not resent", () => {
   const bytesOf = (ends: Ends, said: BusMessage): number => ends.say(ends.caller, said).length;
 
-  test("a heartbeat with ten nodes", () => {
+  test("in a repeated heartbeat with ten gossip entries", () => {
     const ends = new Ends().greet();
     const gossip = gossipOf(10);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeGreaterThan(400);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeLessThan(40);
   });
 
-  test("one node's flags have changed", () => {
+  test("when only one node's flags have changed", () => {
     const ends = new Ends().greet();
     const gossip = gossipOf(10);
     bytesOf(ends, heartbeat("ping", gossip));
@@ -200,7 +206,7 @@ describe("what was told is not told again", () => {
     expect(bytesOf(ends, heartbeat("ping", changed))).toBeLessThan(80);
   });
 
-  test("a publication says little more than itself, and the same bytes go to all links", () => {
+  test("in a Pub/Sub message, whose frame is shared by all links", () => {
     const [some, others] = [new Ends().greet(), new Ends().greet()];
     for (const ends of [some, others]) bytesOf(ends, heartbeat("ping"));
     const publication: BusMessage = {
@@ -213,7 +219,7 @@ describe("what was told is not told again", () => {
   });
 });
 
-test("slots are told as ranges or as a bitmap, whichever is smaller", () => {
+test("slots are encoded as ranges or as a bitmap, whichever is smaller", () => {
   expect(packSlots(SLOTS).length).toBe(4);
   expect(packSlots(emptyBitmap()).length).toBe(0);
   const scattered = emptyBitmap().fill(0b0101_0101);
@@ -227,23 +233,23 @@ test("slots are told as ranges or as a bitmap, whichever is smaller", () => {
 });
 
 test.each([
-  ["a range that ends before it begins", [0, 9, 0, 8]],
-  ["a slot beyond the last", [0, 1, 64, 0]],
-  ["ranges that overlap", [0, 1, 0, 5, 0, 5, 0, 6]],
-  ["half a range", [0, 1]],
-])("no set of slots: %s", (_, bytes) => {
+  ["a range that ends before it starts", [0, 9, 0, 8]],
+  ["a slot out of range", [0, 1, 64, 0]],
+  ["overlapping ranges", [0, 1, 0, 5, 0, 5, 0, 6]],
+  ["a truncated range", [0, 1]],
+])("an invalid slot set is rejected: %s", (_, bytes) => {
   expect(unpackSlots(Uint8Array.from(bytes))).toBeUndefined();
 });
 
-describe("msgpackr is given nothing but plain arrays", () => {
+describe("only flat arrays reach msgpackr; the check rejects", () => {
   test.each<[string, unknown]>([
     ["an object", { __proto__: null, a: 1 }],
-    ["an object within", [1, { a: 1 }]],
-    ["an array within", [1, [2]]],
+    ["a nested object", [1, { a: 1 }]],
+    ["a nested array", [1, [2]]],
     ["a date", [new Date(0)]],
-    ["a truth value", [true]],
+    ["a boolean", [true]],
     ["nothing", [null]],
-    ["a number alone", 7],
+    ["a bare number", 7],
   ])("%s", (_, value) => {
     const bytes = pack(value);
     expect(isFlatArray(bytes, 0, bytes.length)).toBe(false);
@@ -253,16 +259,16 @@ describe("msgpackr is given nothing but plain arrays", () => {
     ["a record's definition", [0x91, 0xd4, 0x72, 0x40, 0x91, 0xa1, 0x61, 0x01]],
     ["an error", [0x91, 0xd4, 0x65, 0x00, 0x92, 0xa1, 0x61, 0xa1, 0x62]],
     ["a regular expression", [0x91, 0xd4, 0x78, 0x00, 0x92, 0xa1, 0x61, 0xa0]],
-    ["more values than there are", [0xdc, 0xff, 0xff, 0x01]],
-    ["fewer values than there are", [0x91, 0x01, 0x01]],
-    ["bytes beyond the end", [0x91, 0xc6, 0xff, 0xff, 0xff, 0xff, 0x01]],
-    ["no bytes at all", []],
+    ["an array count that is too high", [0xdc, 0xff, 0xff, 0x01]],
+    ["an array count that is too low", [0x91, 0x01, 0x01]],
+    ["a byte string that extends past the end", [0x91, 0xc6, 0xff, 0xff, 0xff, 0xff, 0x01]],
+    ["empty input", []],
   ])("%s", (_, bytes) => {
     expect(isFlatArray(Uint8Array.from(bytes), 0, bytes.length)).toBe(false);
   });
 });
 
-test("whatever a brief heartbeat holds, a link takes it for a message or ends", () => {
+test("a brief heartbeat with arbitrary content is either decoded or reported as malformed", () => {
   let taken = 0;
   const node = fc.tuple(fc.constant(0), fc.nat(12), fc.nat(70), fc.uint8Array({ maxLength: 2 }));
   const bytes = fc
@@ -282,7 +288,7 @@ test("whatever a brief heartbeat holds, a link takes it for a message or ends", 
   expect(taken).toBeGreaterThan(20);
 });
 
-test("whatever an array holds, a link takes it for a message or ends", () => {
+test("an array with arbitrary values is either decoded or reported as malformed", () => {
   const value = fc.oneof(
     fc.integer({ min: -9, max: 130 }),
     fc.double(),

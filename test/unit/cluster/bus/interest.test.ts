@@ -20,25 +20,28 @@ const inAll = (count: number): Interest =>
   )!;
 
 describe("channels", () => {
-  test.each([0, 1, 32, 33, 1000, 16_384])("%d of them are covered, and few others", (count) => {
-    const interest = inAll(count);
-    let coveredCount = 0;
-    for (let n = 0; n < count; n++) coveredCount += covers(interest, channel(`c:${n}`)) ? 1 : 0;
-    expect(coveredCount).toBe(count);
-    let otherCount = 0;
-    for (let n = 0; n < 10_000; n++) otherCount += covers(interest, channel(`d:${n}`)) ? 1 : 0;
-    expect(otherCount).toBeLessThan(400);
-  });
+  test.each([0, 1, 32, 33, 1000, 16_384])(
+    "a summary of %d channels covers all of them and few others",
+    (count) => {
+      const interest = inAll(count);
+      let coveredCount = 0;
+      for (let n = 0; n < count; n++) coveredCount += covers(interest, channel(`c:${n}`)) ? 1 : 0;
+      expect(coveredCount).toBe(count);
+      let otherCount = 0;
+      for (let n = 0; n < 10_000; n++) otherCount += covers(interest, channel(`d:${n}`)) ? 1 : 0;
+      expect(otherCount).toBeLessThan(400);
+    },
+  );
 
-  test("of which there are more are not told at all", () => {
+  test("more than 16 384 channels produce no summary", () => {
     expect(buildInterest(16_385, [])).toBeUndefined();
   });
 
-  test("that are sharded are others", () => {
+  test("a shard channel is distinct from a plain channel of the same name", () => {
     expect(covers(buildInterest(1, [channel("a", true)])!, channel("a"))).toBe(false);
   });
 
-  test("can be added, and what was told before stays as it was", () => {
+  test("adding a channel leaves the previous summary unchanged", () => {
     const before = inAll(3);
     const after = withSubscription(before, channel("news"));
     expect(covers(after, channel("news"))).toBe(true);
@@ -48,7 +51,7 @@ describe("channels", () => {
 
 describe("patterns", () => {
   test.each(["news.*", "n?ws", "n[ae]ws", String.raw`ne\ws`, "*", "news", "x".repeat(100)])(
-    "'%s' covers whatever fits it",
+    "'%s' covers every channel that matches it",
     (pattern) => {
       const interest = buildInterest(0, [patternKey(bytesOf(pattern))])!;
       const glob = new Glob(bytesOf(pattern));
@@ -59,11 +62,11 @@ describe("patterns", () => {
     },
   );
 
-  test("leave out what begins otherwise", () => {
+  test("a channel that lacks the pattern's prefix is not covered", () => {
     expect(covers(buildInterest(0, [patternKey(bytesOf("news.*"))])!, bytesOf("new"))).toBe(false);
   });
 
-  test("that are too many cover everything", () => {
+  test("more than 64 patterns cover every channel", () => {
     const marks = Array.from({ length: 65 }, (_, n) => patternKey(bytesOf(`p${n}.*`)));
     expect(covers(buildInterest(0, marks.slice(1))!, bytesOf("other"))).toBe(false);
     expect(buildInterest(0, marks)!.prefixes).toEqual([new Uint8Array(0)]);

@@ -5,7 +5,7 @@ import { PendingBytes } from "../../../../src/cluster/bus/pending-bytes.ts";
 const numbers = (from: number, count: number): Uint8Array =>
   Uint8Array.from({ length: count }, (_, i) => from + i);
 
-test("bytes come out as they came, in whatever pieces", () => {
+test("bytes are returned in order, whatever the chunk size", () => {
   for (const size of [1, 2, 3, 5, 7, 100]) {
     const pending = new PendingBytes();
     const taken: number[] = [];
@@ -18,7 +18,7 @@ test("bytes come out as they came, in whatever pieces", () => {
   }
 });
 
-test("what waits for the rest of a message keeps no longer chunk alive, and outlives its memory", () => {
+test("the start of an incomplete message is copied, so the source chunk can be freed or reused", () => {
   const pending = new PendingBytes();
   const memory = new Uint8Array(65_536).fill(1);
   pending.add(memory.subarray(0, 1001));
@@ -30,7 +30,7 @@ test("what waits for the rest of a message keeps no longer chunk alive, and outl
   expect(pending.take(2)).toEqual(Uint8Array.of(1, 3));
 });
 
-test("what is copied out of them stays as it is, whatever a socket delivers", () => {
+test("slice() returns a copy even if the socket delivered a Buffer", () => {
   const pending = new PendingBytes();
   const chunk = Buffer.from([1, 2, 3]);
   pending.add(chunk);

@@ -91,7 +91,7 @@ function acquainted(): [End, End] {
   return ends;
 }
 
-test("what both say arrives, however it is cut, and what was said too early waits", () => {
+test("data arrives in both directions however it is split, and data sent before authentication is queued", () => {
   const ends = pair();
   const [a, b] = ends;
   const long = "long ".repeat(50_000);
@@ -105,7 +105,7 @@ test("what both say arrives, however it is cut, and what was said too early wait
   expect([a.reason, b.reason]).toEqual([undefined, undefined]);
 });
 
-test("what has come of a piece is kept apart from the chunk it came in", () => {
+test("a partial record is copied out of the chunk that delivered it", () => {
   const [a, b] = acquainted();
   a.say("in two parts");
   const bytes = a.take();
@@ -116,7 +116,7 @@ test("what has come of a piece is kept apart from the chunk it came in", () => {
   expect(b.heard).toBe("in two parts");
 });
 
-test("a connection given up before both know each other ends behind what was said on it", () => {
+test("a connection finished before authentication closes only after its queued data is sent", () => {
   for (const side of [0, 1] as const) {
     const ends = pair();
     const [from, to] = [ends[side]!, ends[1 - side]!];
@@ -128,7 +128,7 @@ test("a connection given up before both know each other ends behind what was sai
   }
 });
 
-test("one that is given up ends too when the peer turns out to be a stranger", () => {
+test("a finished connection also closes if the peer fails authentication", () => {
   const [a, b] = pair(["secret"], ["guess"]);
   a.say("last words");
   a.signed.finish();
@@ -139,9 +139,9 @@ test("one that is given up ends too when the peer turns out to be a stranger", (
 });
 
 test.each([
-  ["who connected", 0, 99],
-  ["who accepted", 1, 83],
-] as const)("no byte of %s can be altered, neither of the greeting nor later", (_, side, length) => {
+  ["the connecting side", 0, 99],
+  ["the accepting side", 1, 83],
+] as const)("altering any byte from %s is detected, during and after the handshake", (_, side, length) => {
   /** Sends two words in each direction, and flips a bit in the byte at `place` of this side's output. */
   const talk = (place: number): [End, End] => {
     const ends = pair();
@@ -172,20 +172,20 @@ test.each([
 
 test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8Array[], string]>([
   ["repeated", ([one, two]) => [one, one, two], "1"],
-  ["in another order", ([one, two]) => [two, one], ""],
-  ["left out", ([, two]) => [two], ""],
-])("what is %s is refused", (_, order, heard) => {
+  ["reordered", ([one, two]) => [two, one], ""],
+  ["sent after a dropped one", ([, two]) => [two], ""],
+])("a record that is %s is rejected", (_, order, heard) => {
   const [a, b] = acquainted();
   a.say("1");
   const one = a.take();
   a.say("2");
   for (const piece of order([one, a.take()])) b.signed.received(piece);
   expect(b.heard).toBe(heard);
-  expect(b.reason).toContain("not signed as it should be");
+  expect(b.reason).toContain("invalid signature");
   expect(b.isClosed).toBeTrue();
 });
 
-test("nobody is fooled by his own words", () => {
+test("data reflected back to its sender is rejected", () => {
   const [a] = acquainted();
   a.say("1");
   a.signed.received(a.take());
@@ -196,12 +196,12 @@ test("nobody is fooled by his own words", () => {
     for (let bytes = alone.take(); bytes.length > 0; bytes = alone.take()) alone.signed.received(bytes);
     expect(alone.heard).toBe("");
     expect(alone.reason ?? "it waits for more").toBe(
-      isOurs ? "it does not know this node's cluster-bus-secret" : "it waits for more",
+      isOurs ? "the peer does not know this node's cluster-bus-secret" : "it waits for more",
     );
   }
 });
 
-test("a connection that was listened to cannot be played again, nor into another", () => {
+test("recorded traffic cannot be replayed or injected into another connection", () => {
   const [a, b] = pair();
   const tape: Buffer[] = [];
   a.say("1");
@@ -212,34 +212,34 @@ test("a connection that was listened to cannot be played again, nor into another
   expect(b.heard).toBe("1");
   const again = new End(false, "secret");
   for (const bytes of tape) again.signed.received(bytes);
-  expect([again.heard, again.reason]).toEqual(["", "it does not know this node's cluster-bus-secret"]);
+  expect([again.heard, again.reason]).toEqual(["", "the peer does not know this node's cluster-bus-secret"]);
   const [, other] = acquainted();
   a.say("2");
   other.signed.received(a.take());
   expect([other.heard, other.isClosed]).toEqual(["", true]);
 });
 
-test("whoever has another secret, or signs nothing, is told nothing", () => {
+test("a peer with a different secret or without signatures receives no data", () => {
   const ends = pair(["secret"], ["another"]);
   for (const end of ends) end.say("1");
   carry(ends);
   expect(ends.map(({ heard }) => heard)).toEqual(["", ""]);
-  expect(ends[1].reason).toBe("it does not know this node's cluster-bus-secret");
+  expect(ends[1].reason).toBe("the peer does not know this node's cluster-bus-secret");
   ends[0].signed.closed();
-  expect(ends[0].reason).toContain("it hung up");
+  expect(ends[0].reason).toContain("the peer closed the connection during authentication");
   const open = new End(false, "secret");
   open.signed.received(Buffer.from("RCmb".padEnd(2256)));
-  expect(open.reason).toContain("a redis-server, or without a cluster-bus-secret");
+  expect(open.reason).toContain("a redis-server or has no cluster-bus-secret");
   expect(open.take().length).toBe(0);
 });
 
-test("who knocks gets no proof before he has given one", () => {
+test("the accepting side sends no proof until the connecting side has sent one", () => {
   const [a, b] = pair();
   b.signed.received(a.take());
   expect(b.take().length).toBe(20);
 });
 
-test("a secret is changed node by node: both are known meanwhile", () => {
+test("the secret can be rotated node by node, through a stage with both secrets", () => {
   const stages = [["old"], ["new", "old"], ["new"]];
   for (const [i, ours] of stages.entries()) {
     for (const [j, theirs] of stages.entries()) {

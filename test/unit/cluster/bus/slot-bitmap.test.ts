@@ -32,7 +32,7 @@ function setOf(spans: readonly (readonly [number, number])[], holes: readonly nu
   return set;
 }
 
-test("a bitmap holds what a set holds", () => {
+test("a bitmap behaves like a Set of slots", () => {
   fc.assert(
     fc.property(runs, fc.array(slot, { maxLength: 20 }), (spans, holes) => {
       const set = setOf(spans, holes);
@@ -63,7 +63,7 @@ function within(bitmap: Uint8Array, at: number): Uint8Array {
   return packet.subarray(at, at + bitmap.length);
 }
 
-test("two sets are compared as sets are, wherever their bytes lie", () => {
+test("set operations match those of Set, at any byte alignment", () => {
   const holes = fc.array(slot, { maxLength: 20 });
   const place = fc.nat(4);
   fc.assert(
@@ -89,7 +89,7 @@ test("two sets are compared as sets are, wherever their bytes lie", () => {
   );
 });
 
-test("a visit of what one set has beyond another may end early, and may change that other", () => {
+test("forEachSlotNotIn can stop early, and its callback may modify the second set", () => {
   const [whole, part] = [bitmapOf([1, 3, 5, 40, 16_383]), bitmapOf([3])];
   const seen: number[] = [];
   forEachSlotNotIn(whole, part, (one) => {
@@ -102,7 +102,7 @@ test("a visit of what one set has beyond another may end early, and may change t
   expect(seen).toEqual([1, 5, 40, 16_383]);
 });
 
-test("ranges are as long as can be", () => {
+test("slotRanges merges adjacent slots", () => {
   expect(slotRanges(bitmapOf([0, 1, 2, 4, 7, 8, 9, 16_382, 16_383]))).toEqual([
     { start: 0, end: 2 },
     { start: 4, end: 4 },
@@ -113,7 +113,7 @@ test("ranges are as long as can be", () => {
   expect(slotRanges(emptyBitmap().fill(255))).toEqual([{ start: 0, end: 16_383 }]);
 });
 
-test("the walk over a set ends when it is told to", () => {
+test("forEachSlot stops when the callback returns false", () => {
   const seen: number[] = [];
   forEachSlot(bitmapOf([3, 5, 7]), (one) => {
     seen.push(one);

@@ -10,7 +10,7 @@ const STEPS = 20_000;
  */
 const SLOTS = [0, 1, 7, 8, 9, 31, 32, 4095, 16_376, 16_382, 16_383];
 
-test("a map of slots holds what a Map would, after any steps", () => {
+test("a SlotMap matches a Map after every random operation", () => {
   const seed = pickSeed();
   const random = new Random(seed);
   const map = new SlotMap<string>();

@@ -63,42 +63,42 @@ test.each([
   expect(waitOf(agreedAt(rank))).toBe(waitMs);
 });
 
-test("those that are silent themselves have no rank", () => {
+test("unresponsive nodes are not counted in the ranking", () => {
   expect(waitOf(agreedAt(9, [behind(5)]))).toBe(0);
 });
 
-test("whose wait is over tells everybody, once", () => {
+test("a node broadcasts FAIL to all peers once when its delay ends", () => {
   const node = agreedAt(9);
   node.effects = [];
   node.live(1000, [DEAD]);
   expect(told(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed node may be up
 });
 
-describe("a node that waits", () => {
-  test("tells the replica of the failed node at once", () => {
+describe("a node with a delayed broadcast", () => {
+  test("sends FAIL to the failed master's replica at once", () => {
     expect(told(agreedAt(17))).toEqual([HEIR]);
   });
 
-  test("keeps quiet once it has been told", () => {
+  test("cancels the broadcast when it receives the FAIL", () => {
     const node = agreedAt(17);
     node.hear(SECOND, { type: "fail", node: DEAD });
     expect(waitOf(node)).toBeUndefined();
   });
 
-  test("but not for a replica of the failed master, which may have told the voters alone", () => {
+  test("still broadcasts if the FAIL came from the failed master's replica, which may have sent it only to voters", () => {
     const node = agreedAt(17);
     node.hear(HEIR, { type: "fail", node: DEAD });
     expect(waitOf(node)).toBe(200);
   });
 
-  test("keeps quiet when the failed node is heard again", () => {
+  test("cancels the broadcast when the failed node responds again", () => {
     const node = agreedAt(17);
     node.live(100, [DEAD]);
     node.hear(DEAD, pong([]));
     expect(waitOf(node)).toBeUndefined();
   });
 
-  test("keeps quiet when it has stood still meanwhile", () => {
+  test("cancels the broadcast if the process was paused during the delay", () => {
     const node = agreedAt(17);
     node.nowMs += 5000;
     expect(waitOf(node)).toBeUndefined();

@@ -9,7 +9,7 @@ const X = "0".repeat(40);
 const BAD_SLOT = "-ERR Invalid or out of range slot";
 const BAD_SET_SLOT = "-ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP";
 
-describe("a node alone refuses, in Redis's words", () => {
+describe("a single node rejects, with Redis's error text,", () => {
   const node = new OneNode("", { solo: false });
   const { id } = node.state.myself;
   test.each([
@@ -59,7 +59,7 @@ describe("a node alone refuses, in Redis's words", () => {
     expect(describeNodes(node.state)).toBe(before);
   });
 
-  test("of two faults, the one Redis meets first", () => {
+  test("a request with two errors, reporting the one that Redis checks first", () => {
     node.cluster("addslots 5");
     expect(node.cluster("addslots 6 abc 5")).toBe(BAD_SLOT);
     expect(node.cluster("addslotsrange 4 7 a 8")).toBe("-ERR Slot 5 is already busy");
@@ -73,7 +73,7 @@ describe("a node alone refuses, in Redis's words", () => {
   });
 });
 
-test("epochs are set once, bumped when they are not the greatest", () => {
+test("SET-CONFIG-EPOCH works only once, and BUMPEPOCH bumps only an epoch that is not the highest", () => {
   const node = new OneNode("", { solo: false });
   expect(node.cluster("set-config-epoch 0")).toBe("OK");
   expect(node.cluster("set-config-epoch 3")).toBe("OK");
@@ -87,7 +87,7 @@ test("epochs are set once, bumped when they are not the greatest", () => {
   expect(known.cluster("bumpepoch")).toBe("STILL 4");
 });
 
-test("what changes is saved before anything is said of it", () => {
+test("a change is saved before it is broadcast", () => {
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
   expect(node.cluster(`setslot 6000 importing ${B}`)).toBe("OK");
@@ -99,7 +99,7 @@ test("what changes is saved before anything is said of it", () => {
   expect(told[0]?.header.slots[6000 >> 3]).toBe(1);
 });
 
-test("what redis-cli changes at one node after another is saved, and told with the next heartbeats only", () => {
+test("changes that redis-cli makes node by node are saved, and propagate only with later heartbeats", () => {
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
   node.effects = [];
@@ -111,7 +111,7 @@ test("what redis-cli changes at one node after another is saved, and told with t
   }
 });
 
-test("a slot that is opened or given away outlives the process; an epoch or a role is on disk", () => {
+test("opening or giving away a slot needs only a brief save; changing the epoch or role needs an fsync", () => {
   const first = (text: string, line: string): ClusterEffect | undefined => {
     const node = new OneNode(text);
     node.linkAll();
@@ -129,17 +129,20 @@ test("a slot that is opened or given away outlives the process; an epoch or a ro
   expect(first(lastSlot, `setslot 1 node ${B}`)).toEqual({ type: "persist", sync: true });
 });
 
-describe("an address may be met", () => {
-  test.each(["10.1.2.3", "::1", "fe80::1:2", "::ffff:10.0.0.1", "1:2:3:4:5:6:7:8"])("%s", (ip) => {
-    const node = new OneNode("", { solo: false });
-    expect(node.ask({ type: "meet", ip, port: 7, busPort: 8 })).toEqual({ status: "OK" });
-    expect(node.cluster(`meet ${ip} 7000 7500`)).toBe("OK");
-    expect(node.take("connect").map((effect) => effect.port)).toEqual([8, 7500]);
-    expect(node.cluster(`meet ${ip} 7000 7500`)).toBe("OK");
-    expect(node.take("connect")).toEqual([]);
-  });
+describe("MEET validates the address", () => {
+  test.each(["10.1.2.3", "::1", "fe80::1:2", "::ffff:10.0.0.1", "1:2:3:4:5:6:7:8"])(
+    "%s is accepted",
+    (ip) => {
+      const node = new OneNode("", { solo: false });
+      expect(node.ask({ type: "meet", ip, port: 7, busPort: 8 })).toEqual({ status: "OK" });
+      expect(node.cluster(`meet ${ip} 7000 7500`)).toBe("OK");
+      expect(node.take("connect").map((effect) => effect.port)).toEqual([8, 7500]);
+      expect(node.cluster(`meet ${ip} 7000 7500`)).toBe("OK");
+      expect(node.take("connect")).toEqual([]);
+    },
+  );
   test.each(["1:2:3:4:5:6:7", "1::2::3", "::12345", ":::", "1:2:3:4:5:6:7:8:9", "1.2.3", "01.2.3.4"])(
-    "%s not",
+    "%s is rejected",
     (ip) => {
       const node = new OneNode("", { solo: false });
       expect(node.cluster(`meet ${ip} 7000`)).toBe(`-ERR Invalid node address specified: ${ip}:7000`);
@@ -148,7 +151,7 @@ describe("an address may be met", () => {
 });
 
 describe("REPLICATE", () => {
-  test("asks for a node without slots and keys, and for a master to follow", () => {
+  test("requires a node without slots or keys, and a master as the target", () => {
     const node = new OneNode(THREE_MASTERS);
     const notEmpty = "-ERR To set a master the node must be empty and without assigned slots.";
     expect(node.cluster(`replicate ${D}`)).toBe("-ERR I can only replicate a master, not a replica.");
@@ -165,7 +168,7 @@ describe("REPLICATE", () => {
     expect(node.state.masterOf(node.state.myself)?.id).toBe(B);
   });
 
-  test("moves a replica to another master, whatever it holds", () => {
+  test("moves a replica to another master even if it has keys", () => {
     const node = new OneNode(AS_REPLICA);
     node.keys.set(6000, 3);
     expect(node.cluster(`forget ${B}`)).toBe("-ERR Can't forget my master!");
@@ -176,7 +179,7 @@ describe("REPLICATE", () => {
 });
 
 describe("SETSLOT", () => {
-  test("is refused on replicas, and for targets that are replicas", () => {
+  test("is rejected on a replica, and if the target is a replica", () => {
     expect(new OneNode(AS_REPLICA).cluster("setslot 1 stable")).toBe(
       "-ERR Please use SETSLOT only with masters.",
     );
@@ -185,7 +188,7 @@ describe("SETSLOT", () => {
     expect(node.cluster(`setslot 1 node ${D}`)).toBe("-ERR Target node is not a master");
   });
 
-  test("takes an imported slot over with a greater epoch than anybody's, told to all", () => {
+  test("takes ownership of an imported slot with a new highest epoch, and broadcasts it", () => {
     const node = new OneNode(THREE_MASTERS);
     node.linkAll();
     expect(node.cluster(`setslot 6000 importing ${B}`)).toBe("OK");
@@ -212,7 +215,7 @@ describe("SETSLOT", () => {
     expect(node.state.slots.migrating.size).toBe(0);
   });
 
-  test("of the last slot makes this node the replica of whoever got it, unless that is forbidden", () => {
+  test("for the last slot makes this node a replica of the new owner, unless replica migration is disabled", () => {
     for (const allowReplicaMigration of [true, false]) {
       const node = new OneNode(THREE_MASTERS, { allowReplicaMigration });
       expect(node.cluster("delslotsrange 1 5460")).toBe("OK");
@@ -223,7 +226,7 @@ describe("SETSLOT", () => {
 });
 
 describe("RESET", () => {
-  test("is refused to a master with keys; FLUSHSLOTS too", () => {
+  test("and FLUSHSLOTS are rejected on a master with keys", () => {
     const node = new OneNode(THREE_MASTERS);
     node.keys.set(1, 1);
     expect(node.cluster("reset")).toBe(
@@ -232,7 +235,7 @@ describe("RESET", () => {
     expect(node.cluster("flushslots")).toBe("-ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
   });
 
-  test("SOFT forgets the others and the slots, HARD identity and epochs too", () => {
+  test("SOFT forgets the other nodes and the slots, and HARD also resets the node ID and epochs", () => {
     for (const how of ["soft", "hard"]) {
       const node = new OneNode(THREE_MASTERS);
       expect(node.cluster(`reset ${how}`)).toBe("OK");

@@ -22,7 +22,7 @@ const hold = (node: OneNode, id = B): Answer =>
   node.ask({ type: "freezeSlots", slots: SLOTS, node: id, epoch: 4 });
 const held = (node: OneNode): (readonly [number, string])[] => [...node.state.slots.leaving];
 
-test("a source that is killed while it holds slots does not serve them when it comes back", () => {
+test("a source that is killed with frozen slots does not serve them after a restart", () => {
   const node = start();
   expect(hold(node)).toEqual({ status: "OK" });
   expect(node.take("persist").at(-1)).toEqual({ type: "persist", sync: true, brief: true });
@@ -34,7 +34,7 @@ test("a source that is killed while it holds slots does not serve them when it c
   expect(transferStatusOf(back.state, SLOTS, B)).toBe("open");
 });
 
-test("slots that are held are let go whether that can be saved or not", () => {
+test("frozen slots are released or given away even if nodes.conf cannot be saved", () => {
   for (const end of ["releaseSlots", "giveSlots"] as const) {
     const node = start();
     hold(node);
@@ -49,7 +49,7 @@ test("slots that are held are let go whether that can be saved or not", () => {
   }
 });
 
-test("nothing is held for a target that has failed, nor by a node that is cut off", () => {
+test("slots are not frozen for a failed target, or by a node that is cut off from the cluster", () => {
   const node = start();
   node.wait(20_000); // no peer responds
   expect(hold(node)).toEqual({ error: "ERR The node is cut off from the cluster" });
@@ -58,22 +58,22 @@ test("nothing is held for a target that has failed, nor by a node that is cut of
   expect([held(node), held(other)]).toEqual([[], []]);
 });
 
-test("nothing is held for an epoch far beyond ours", () => {
+test("slots are not frozen for an epoch that is too far ahead", () => {
   const node = start();
   const { currentEpoch } = node.state;
   const epoch = currentEpoch + 2 ** 32 + 1;
-  const refusal = { error: "ERR The epoch is far beyond ours" };
+  const refusal = { error: "ERR The epoch is too far ahead of this node's current epoch" };
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch })).toEqual(refusal);
   expect([node.state.currentEpoch, held(node)]).toEqual([currentEpoch, []]);
 });
 
-test("a node that comes back holds what another may have taken, whatever has become of that one", () => {
+test("a restarted node freezes slots that the target may have taken, even if the target has failed", () => {
   const node = new OneNode(THREE_MASTERS.replace("master - 0 1 2", "master,fail - 0 1 2"));
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B })).toEqual({ status: "OK" });
   expect(held(node)).toEqual(SLOTS.map((slot) => [slot, B]));
 });
 
-test("a target says what it has taken, and says nothing of what a third node has", () => {
+test("a target reports whether it took the slots, and gives no outcome for slots of a third node", () => {
   const { state } = start();
   expect(outcomeOf(state, SLOTS, B)).toBe("TAKEN 1");
   expect(outcomeOf(state, [6000], B)).toBe("NEVER");
@@ -81,7 +81,7 @@ test("a target says what it has taken, and says nothing of what a third node has
   expect(outcomeOf(start(AS_REPLICA).state, SLOTS, C)).toBeUndefined();
 });
 
-test("slots that a target may be taking are not claimed once our own epoch has reached the one set aside for it", () => {
+test("a source stops claiming frozen slots once its own epoch reaches the epoch reserved for the target", () => {
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
   node.wait(BACK_MS);
@@ -100,7 +100,7 @@ test("slots that a target may be taking are not claimed once our own epoch has r
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });
 
-test("an heir of the source claims them, and gives way to a greater epoch alone", () => {
+test("a promoted replica of the source keeps frozen slots, and gives them up only for a higher epoch", () => {
   const node = start();
   node.ask({ type: "freezeSlots", slots: SLOTS, node: B });
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch });
@@ -109,7 +109,7 @@ test("an heir of the source claims them, and gives way to a greater epoch alone"
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });
 
-test("a node that comes back does not speak for an owner that had let go of a slot", () => {
+test("a restarted node remembers the slots that their owner no longer claims", () => {
   const node = start(THREE_MASTERS.replace("lastVoteEpoch 0", "lastVoteEpoch 0 disowned 6000-6001"));
   expect([5999, 6000, 6001, 6002].map((slot) => node.state.slots.isDisowned(slot))).toEqual([
     false,
@@ -120,7 +120,7 @@ test("a node that comes back does not speak for an owner that had let go of a sl
   expect(formatNodesConf(node.state as never)).toEndWith("lastVoteEpoch 0 disowned 6000-6001\n");
 });
 
-test("keys of slots that were handed over do not come back with an old file, unless the slots have been opened since", () => {
+test("keys of transferred slots that are loaded from an old file are deleted, unless the slot was opened since", () => {
   const node = start();
   hold(node);
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 4 });

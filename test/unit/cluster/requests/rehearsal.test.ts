@@ -8,7 +8,7 @@ import { A, B, OneNode, START_MS, THREE_MASTERS } from "../one-node.ts";
 const SLOTS = [0, 1, 5];
 const AS_TARGET = THREE_MASTERS.replace("myself,", "").replace(" master - 0 1 2", " myself,master - 0 1 2");
 
-test("both ends of a move are answered as they will be, and nothing has changed", () => {
+test("a dry run on the source and the target returns the real replies and changes no state", () => {
   const source = new OneNode(THREE_MASTERS);
   const target = new OneNode(AS_TARGET);
   for (const node of [source, target]) node.wait(2500);

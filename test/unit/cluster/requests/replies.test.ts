@@ -17,7 +17,7 @@ function withOffset(node: OneNode, offset: number): OneNode {
   return node;
 }
 
-test("INFO has Redis's lines in Redis's order, message types only when they were seen", () => {
+test("INFO has Redis's fields in Redis's order, and lists only message types with a nonzero count", () => {
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
   expect(describeInfo(node.state, 7).split("\r\n")).toEqual([
@@ -38,7 +38,7 @@ test("INFO has Redis's lines in Redis's order, message types only when they were
   ]);
 });
 
-test("slots of suspected and failed owners are counted apart", () => {
+test("slots of PFAIL and FAIL owners are counted separately", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 1000 });
   node.wait(2000);
   const info = describeInfo(node.state, 0);
@@ -46,11 +46,11 @@ test("slots of suspected and failed owners are counted apart", () => {
   expect(info).toContain("cluster_state:fail");
 });
 
-test("a replica's epoch is its master's", () => {
+test("a replica reports its master's epoch", () => {
   expect(describeInfo(new OneNode(AS_REPLICA).state, 0)).toContain("cluster_my_epoch:2\r\n");
 });
 
-test("replicas are told in the same order by every node, whichever it met first", () => {
+test("every node lists replicas in the same order, regardless of the order in which it met them", () => {
   const [first, last] = ["0".repeat(40), "f".repeat(40)];
   const told = [
     [first, last],
@@ -65,7 +65,7 @@ test("replicas are told in the same order by every node, whichever it met first"
   expect(told[1]!.toSorted()).toEqual(told[0]!.toSorted());
 });
 
-test("SLOTS gives runs of slots, masters first, replicas once they hold data", () => {
+test("SLOTS lists slot ranges with the master first, and replicas only once they have data", () => {
   const runs = (node: OneNode): unknown =>
     listSlots(node.state).map(({ start, end, nodes }) => [start, end, nodes.map(({ id }) => id)]);
   const masters = [
@@ -81,7 +81,7 @@ test("SLOTS gives runs of slots, masters first, replicas once they hold data", (
   expect(runs(split)).toEqual([[0, 2, [A]], [4, 5460, [A]], [5462, 10_922, [B]], masters[2]]);
 });
 
-test("that a replica holds data now, or none any more, is announced at once", () => {
+test("a replica broadcasts at once when its offset becomes nonzero or returns to zero", () => {
   const node = new OneNode(AS_REPLICA);
   node.linkAll();
   const told = (offset: number): number[] => {
@@ -97,7 +97,7 @@ test("that a replica holds data now, or none any more, is announced at once", ()
   expect(told(0)).toEqual([0, 0, 0]);
 });
 
-test("endpoints are of the preferred kind, the others come as metadata", () => {
+test("endpoints have the preferred type, and the other types appear as metadata", () => {
   const second = (preferredEndpoint: "ip" | "hostname" | "unknown-endpoint"): unknown =>
     listSlots(new OneNode(THREE_MASTERS, { preferredEndpoint }).state)[1]?.nodes[0];
   expect(second("ip")).toEqual({
@@ -116,7 +116,7 @@ test("endpoints are of the preferred kind, the others come as metadata", () => {
   });
 });
 
-test("SHARDS gives each master with its replicas, how far they are and how well", () => {
+test("SHARDS lists each master with its replicas, their offsets and their health", () => {
   const shards = listShards(withOffset(new OneNode(AS_REPLICA), 0).state);
   expect(shards.map(({ slots }) => slots)).toEqual([
     [{ start: 0, end: 5460 }],
@@ -131,7 +131,7 @@ test("SHARDS gives each master with its replicas, how far they are and how well"
   expect(online).toMatchObject({ id: D, replicationOffset: 99, health: "online" });
 });
 
-test("a node alone shows every slot as its own there, and none in INFO", () => {
+test("a solo node owns every slot in SLOTS and SHARDS, and reports none assigned in INFO", () => {
   const { state } = new OneNode("");
   expect(listSlots(state)).toMatchObject([{ start: 0, end: 16_383, nodes: [{ id: state.myself.id }] }]);
   expect(listShards(state)).toMatchObject([{ slots: [{ start: 0, end: 16_383 }] }]);
@@ -139,7 +139,7 @@ test("a node alone shows every slot as its own there, and none in INFO", () => {
   expect(listSlots(new OneNode("", { solo: false }).state)).toEqual([]);
 });
 
-test("REPLICAS and COUNT-FAILURE-REPORTS know whom they speak of", () => {
+test("REPLICAS and COUNT-FAILURE-REPORTS validate the node ID", () => {
   const { state, nowMs } = new OneNode(THREE_MASTERS);
   expect(listReplicas(state, B)).toEqual([`${D} 10.0.0.4:7004@17004 slave ${B} ${nowMs} 1 2 disconnected`]);
   expect(listReplicas(state, A)).toEqual([]);

@@ -28,7 +28,7 @@ describe("a node that takes slots", () => {
   const take = (node: Heard, epoch: number) =>
     node.ask({ type: "takeSlots", slots: SLOTS, source: B, epoch });
 
-  test("has the masters vote for an epoch, after its own vote is on disk, and takes them with that one alone", () => {
+  test("saves its own vote, requests votes for an epoch, and takes the slots only with that epoch", () => {
     const node = start();
     expect(reserve(node)).toEqual(WAITING);
     expect(node.effects[0]).toEqual({ type: "persist", sync: true });
@@ -47,7 +47,7 @@ describe("a node that takes slots", () => {
     expect(take(node, 4)).toMatchObject({ error: expect.any(String) });
   });
 
-  test("asks for a fresh one where the votes went elsewhere, or where it has a greater one by now", () => {
+  test("requests a new epoch if the vote timed out, or if its own epoch has since become higher", () => {
     const node = start();
     reserve(node);
     node.live(600, []);
@@ -64,12 +64,12 @@ describe("a node that takes slots", () => {
     expect(node.state.currentEpoch).toBe(7);
   });
 
-  test("takes one without a vote where most masters are redis-servers, which vote for replicas alone", () => {
+  test("reserves an epoch without a vote if most masters are redis-servers, which vote only for replicas", () => {
     expect(reserve(start(THREE_MASTERS, [B, C]))).toEqual({ status: "4" });
     expect(reserve(start(THREE_MASTERS, [C]))).toEqual(WAITING);
   });
 
-  test("so does one that takes slots back where the others that could vote have failed", () => {
+  test("also needs no vote to take slots back when the other slotmesh masters have failed", () => {
     const node = start(THREE_MASTERS, [C]);
     node.hear(C, { type: "fail", node: B });
     expect(reserve(node)).toEqual(WAITING); // the failed master's replica has priority
@@ -78,7 +78,7 @@ describe("a node that takes slots", () => {
   });
 });
 
-test("whoever takes slots back from a master that failed gives way to its replica, which needs the same votes", () => {
+test("a node that takes slots back from a failed master yields to that master's replica, which needs the same votes", () => {
   const node = start();
   const reserve = () => node.ask({ type: "reserveEpoch", slots: SLOTS, from: B });
   node.hear(C, { type: "fail", node: B });
@@ -95,7 +95,7 @@ test("whoever takes slots back from a master that failed gives way to its replic
   expect(node.saidOurs("reserve").length).toBe(1);
 });
 
-describe("a master that is asked for its vote", () => {
+describe("a master that is asked to vote for a reservation", () => {
   /** Delivers B's reservation request for these slots of `from`. Returns true if A grants its vote. */
   function voteFor(node: Heard, from: string, slots: readonly number[], epoch = 4): boolean {
     node.effects = [];
@@ -108,7 +108,7 @@ describe("a master that is asked for its vote", () => {
     return true;
   }
 
-  test("votes once for each epoch, be it for a replica or for slots that move", () => {
+  test("votes once per epoch, whether for a failover or for a migration", () => {
     const node = start();
     expect(voteFor(node, C, [11_000])).toBe(true);
     expect(voteFor(node, C, [11_000])).toBe(false);
@@ -120,7 +120,7 @@ describe("a master that is asked for its vote", () => {
     expect(voteFor(node, C, [11_000], 5)).toBe(false);
   });
 
-  test("votes for nobody who may have been replaced, nor for one who takes slots from such", () => {
+  test("refuses if the target or the source may have been replaced in a failover", () => {
     for (const replaced of [B, C]) {
       const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${replaced}`));
       node.hear(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 4 });
@@ -130,7 +130,7 @@ describe("a master that is asked for its vote", () => {
     }
   });
 
-  test("has no vote for a replica whose master's slots are changing hands, for a moment", () => {
+  test("briefly refuses failover votes to a replica whose master's slots are being transferred", () => {
     const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${C}`));
     expect(voteFor(node, C, [11_000])).toBe(true);
     for (const [waitMs, count] of [
@@ -144,7 +144,7 @@ describe("a master that is asked for its vote", () => {
     }
   });
 
-  test("has none until each of several that may take slots of that master has them, or does not want them", () => {
+  test("refuses those failover votes until every reservation for that master's slots has ended", () => {
     const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${C}`));
     const ask = (from: string, epoch: number): void => {
       node.hearOurs(from, "reserve", wanted(C, [from === A ? 11_000 : 11_001]), { currentEpoch: epoch });
@@ -165,14 +165,14 @@ describe("a master that is asked for its vote", () => {
     expect(votesForReplica(6)).toBe(true);
   });
 
-  test("votes for nobody who takes a third node's slots", () => {
+  test("refuses a target that would take slots of a third node", () => {
     const node = start();
     expect(voteFor(node, C, [0])).toBe(false);
     expect(voteFor(node, A, [11_000])).toBe(false);
     expect(voteFor(node, A, [0, 6000])).toBe(true);
   });
 
-  test("reads over what is no request", () => {
+  test("ignores malformed requests", () => {
     const node = start();
     for (const text of ["", B, "x".repeat(2087), "x".repeat(5000)]) node.hearOurs(B, "reserve", text);
     expect(node.saidOurs("grant")).toEqual([]);

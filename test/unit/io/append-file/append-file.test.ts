@@ -20,7 +20,7 @@ afterEach(() => rmSync(directory, { recursive: true }));
 const bytes = (text: string): Buffer => Buffer.from(text);
 const synced = (file: AppendFile): Promise<DiskError | undefined> => new Promise((done) => file.sync(done));
 
-test("it goes on where the file ends, or begins anew", () => {
+test("opening a file appends to it or truncates it", () => {
   writeFileSync(path, "old");
   const file = new AppendFile(path, false, true);
   file.append([bytes("+1"), bytes(""), bytes("+2")]);
@@ -31,20 +31,23 @@ test("it goes on where the file ends, or begins anew", () => {
   other.close();
 });
 
-test.each([true, false])("it knows what is on disk, lasting: %p", async (isDurable) => {
-  const file = new AppendFile(path, false, isDurable);
-  file.append([bytes("one")]);
-  expect(file.syncedBytes).toBe(0);
-  const sync = synced(file);
-  file.append([bytes("two")]);
-  expect(await sync).toBeUndefined();
-  expect(file.syncedBytes).toBe(3);
-  file.syncNow();
-  expect(file.syncedBytes).toBe(6);
-  file.close();
-});
+test.each([true, false])(
+  "syncedBytes counts only bytes appended before the sync started (durable: %p)",
+  async (isDurable) => {
+    const file = new AppendFile(path, false, isDurable);
+    file.append([bytes("one")]);
+    expect(file.syncedBytes).toBe(0);
+    const sync = synced(file);
+    file.append([bytes("two")]);
+    expect(await sync).toBeUndefined();
+    expect(file.syncedBytes).toBe(3);
+    file.syncNow();
+    expect(file.syncedBytes).toBe(6);
+    file.close();
+  },
+);
 
-test("what the disk does not take leaves the file as it was", () => {
+test("a failed append leaves the file unchanged", () => {
   symlinkSync("/dev/full", path);
   const file = new AppendFile(path, false, true);
   expect(() => file.append([bytes("much")])).toThrow("No space left on device");
@@ -52,7 +55,7 @@ test("what the disk does not take leaves the file as it was", () => {
   file.close();
 });
 
-test.each([true, false])("who waits for a sync is held until it is done, lasting: %p", (isDurable) => {
+test.each([true, false])("syncWithin blocks until the sync completes (durable: %p)", (isDurable) => {
   const file = new AppendFile(path, false, isDurable);
   file.append([bytes("one")]);
   const problems: (DiskError | undefined)[] = [];
@@ -61,18 +64,21 @@ test.each([true, false])("who waits for a sync is held until it is done, lasting
   file.close();
 });
 
-test.if(process.platform === "linux")("nobody is held by a disk that takes longer", async () => {
-  const file = new AppendFile(path, false, true);
-  file.append([new Uint8Array(50_000_000)]);
-  const sync = new Promise((done) => file.syncWithin(0, done));
-  expect([file.syncedBytes, file.isSyncing]).toEqual([0, true]);
-  file.append([bytes("late")]);
-  expect(await sync).toBeUndefined();
-  expect([file.syncedBytes, file.isSyncing]).toEqual([50_000_000, false]);
-  file.close();
-});
+test.if(process.platform === "linux")(
+  "syncWithin stops blocking when the sync exceeds its time limit",
+  async () => {
+    const file = new AppendFile(path, false, true);
+    file.append([new Uint8Array(50_000_000)]);
+    const sync = new Promise((done) => file.syncWithin(0, done));
+    expect([file.syncedBytes, file.isSyncing]).toEqual([0, true]);
+    file.append([bytes("late")]);
+    expect(await sync).toBeUndefined();
+    expect([file.syncedBytes, file.isSyncing]).toEqual([50_000_000, false]);
+    file.close();
+  },
+);
 
-test("closed while the disk is at several syncs, it is let go after the last", async () => {
+test("a file closed during two syncs is released after the last", async () => {
   const file = new AppendFile(path, false, true);
   file.append([bytes("x".repeat(100_000))]);
   const first = synced(file);
@@ -83,7 +89,7 @@ test("closed while the disk is at several syncs, it is let go after the last", a
   await eventually(() => filesOpenIn(directory) === 0, 5000);
 });
 
-test("closed while the disk is at it, or ended with its domain, it is let go", async () => {
+test("a file is released if it is closed, or its fault domain aborts, during a sync", async () => {
   const domain = new FaultDomain(() => {});
   const files = domain.within(() => [1, 2].map((n) => new AppendFile(path + n, false, true)));
   for (const file of files) {
@@ -95,7 +101,7 @@ test("closed while the disk is at it, or ended with its domain, it is let go", a
   await eventually(() => filesOpenIn(directory) === 0, 5000);
 });
 
-test("closed with several syncs under way, it stays open until the last has ended", async () => {
+test("a file closed during many syncs stays open until the last has completed", async () => {
   const file = new AppendFile(path, false, true);
   const syncs = Array.from({ length: 20 }, () => {
     file.append([bytes("x".repeat(1000))]);

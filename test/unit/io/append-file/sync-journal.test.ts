@@ -64,7 +64,7 @@ function untilJournaled(file: AppendFile): Promise<unknown> {
   }, 5000);
 }
 
-test("whatever the machine's crash leaves, all that was synced is there again", () =>
+test("recovery restores every synced byte, at any crash point", () =>
   seeded(async (random) => {
     const directory = tempDir(scope);
     const file = new AppendFile(join(directory, "file"), true, true);
@@ -127,7 +127,7 @@ async function crashed(
   return { path, size, lengths };
 }
 
-test("a record that did not reach the disk whole does not count, nor does what lies behind it", async () => {
+test("a torn record and all records after it are ignored", async () => {
   const { path, size } = await crashed();
   const journal = readFileSync(journalOf(path));
   journal[FIRST_AT + HEAD + 100 + HEAD + 50]! ^= 1;
@@ -136,7 +136,7 @@ test("a record that did not reach the disk whole does not count, nor does what l
   expect(readFileSync(path)).toEqual(textOf(0, size + 100));
 });
 
-test("bytes that were not written before the crash read as zeros, and are put right", async () => {
+test("recovery repairs zero-filled gaps that were not written before the crash", async () => {
   const { path, size } = await crashed();
   writeFileSync(
     path,
@@ -146,7 +146,7 @@ test("bytes that were not written before the crash read as zeros, and are put ri
   expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
-test("what somebody has taken out since stays out, unless the machine has crashed", async () => {
+test("a manual truncation is not undone, unless the machine has rebooted", async () => {
   const { path, size } = await crashed(true);
   const journal = readFileSync(journalOf(path));
   const later = statSync(journalOf(path)).mtimeMs / 1000 + 0.1;
@@ -158,7 +158,7 @@ test("what somebody has taken out since stays out, unless the machine has crashe
   expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
-test("what somebody else has written since the crash stays", async () => {
+test("data that another program wrote after the crash is kept", async () => {
   const { path, size } = await crashed();
   const text = Buffer.concat([textOf(0, size + 100), Buffer.from("others")]);
   writeFileSync(path, text);
@@ -167,7 +167,7 @@ test("what somebody else has written since the crash stays", async () => {
   expect(existsSync(journalOf(path))).toBe(false);
 });
 
-test("a journal that holds nothing, or is cut, changes nothing", async () => {
+test("an empty or truncated journal changes nothing", async () => {
   const { path, size } = await crashed();
   for (const journal of [
     Buffer.alloc(0),
@@ -181,7 +181,7 @@ test("a journal that holds nothing, or is cut, changes nothing", async () => {
   }
 });
 
-test("a backup that was put in the file's place stays as it is, also with the time it was written at", async () => {
+test("a restored backup is not modified, even if it has its original modification time", async () => {
   const { path, size } = await crashed(true);
   const { mtimeMs } = statSync(path);
   await eventually(() => {
@@ -192,13 +192,13 @@ test("a backup that was put in the file's place stays as it is, also with the ti
   expect(readFileSync(path)).toEqual(textOf(0, size));
 });
 
-test("a file that begins anew has nothing of the one that had its name", async () => {
+test("truncating a file on open removes the old journal", async () => {
   const { path } = await crashed();
   new AppendFile(path, true, true).close();
   expect(existsSync(journalOf(path))).toBe(false);
 });
 
-test("what a journal had that somebody removed is synced once more", async () => {
+test("if the journal is deleted, the data that it covered is synced again", async () => {
   const file = await journaled();
   file.checkJournal();
   expect(file.syncedBytes).toBe(file.sizeBytes);
@@ -211,7 +211,7 @@ test("what a journal had that somebody removed is synced once more", async () =>
   file.close();
 });
 
-test("closed while its last bytes are on their way to the disk, the file leaves no journal", async () => {
+test("a file closed during a sync removes its journal when the sync completes", async () => {
   const file = await journaled();
   grow(file, 10);
   const end = new Promise((done) => file.sync(done));
@@ -221,7 +221,7 @@ test("closed while its last bytes are on their way to the disk, the file leaves 
   expect(existsSync(journalOf(file.path))).toBe(false);
 });
 
-test("a runtime without a checksum of its own reads the journals of others, and they its", async () => {
+test("journals are compatible between runtimes with and without zlib.crc32", async () => {
   const zlib = createRequire(process.execPath)("node:zlib") as { crc32: unknown };
   const { crc32 } = zlib;
   const without = async <T>(work: () => T): Promise<Awaited<T>> => {
@@ -239,7 +239,7 @@ test("a runtime without a checksum of its own reads the journals of others, and 
   for (const { path, size } of [others, own]) expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
-test("where there is no room for a journal the file is synced itself, and has the room", async () => {
+test("without disk space for a journal, the file itself is synced and can use the space", async () => {
   const directory = await smallDisk(scope, 1);
   if (directory === undefined) return;
   const file = new AppendFile(join(directory, "file"), true, true);
@@ -253,7 +253,7 @@ test("where there is no room for a journal the file is synced itself, and has th
 });
 
 test.each([
-  ["without a boot id", WITHOUT_BOOT_ID],
+  ["without a boot ID", WITHOUT_BOOT_ID],
   ["where a directory cannot be synced", failingDirectorySync("EINVAL")],
   ["on NFS", fileSystemOfType(0x6969)],
   ["on a FUSE mount", fileSystemOfType(0x65735546)],
@@ -284,9 +284,9 @@ test("a file without a journal is synced before it is loaded: a killed process m
 });
 
 test.each([
-  ["names no boot id", (journal: Buffer) => journal.fill(0, 0, FIRST_AT)],
-  ["names a boot id", (journal: Buffer) => journal],
-])("without a boot id, a journal that %s is replayed", async (_, change) => {
+  ["has no boot ID", (journal: Buffer) => journal.fill(0, 0, FIRST_AT)],
+  ["has a boot ID", (journal: Buffer) => journal],
+])("on a system without a boot ID, a journal that %s is replayed", async (_, change) => {
   const { path, size } = await crashed(true);
   writeFileSync(journalOf(path), change(readFileSync(journalOf(path))));
   const later = statSync(journalOf(path)).mtimeMs / 1000 + 0.1;

@@ -28,30 +28,30 @@ const spread = nodes(
   "d 10.0.0.1:7003 master",
 );
 
-test("a node is called by its id, the beginning of it, its port or its address", async () => {
+test("a node is found by its ID, an ID prefix, its port or its address", async () => {
   for (const text of [id("c"), "cccccccc", "7002", "10.0.0.2:7002"])
     expect((await findNode(spread, text)).id).toBe(id("c"));
   expect((await findNode(spread, "db2.example:7001")).id).toBe(id("b"));
-  expect(findNode(spread, "7001")).rejects.toThrow("7001 could be several nodes");
+  expect(findNode(spread, "7001")).rejects.toThrow("7001 matches several nodes");
   expect(findNode(spread, "7009")).rejects.toThrow("no node 7009");
   expect(findNode(spread, "10.0.0.9:7001")).rejects.toThrow("no node");
-  expect(findNode(spread, "somebody")).rejects.toThrow("somebody is no address");
+  expect(findNode(spread, "somebody")).rejects.toThrow("somebody is not a valid address");
 });
 
-test("and shown by its port where there is one host, by host and port otherwise", () => {
+test("a node is shown by its port in a single-host cluster, and by host and port otherwise", () => {
   expect([id("a"), id("b")].map(namesOf(spread))).toEqual(["10.0.0.1:7001", "db2.example:7001"]);
   expect(namesOf(nodes("a 10.0.0.1:7001 master"))(id("a"))).toBe("7001");
 });
 
-test("addresses of either family", () => {
+test("parseAddress accepts a port or an IPv6 address, and rejects invalid text", () => {
   expect(parseAddress("8001", "db1")).toEqual({ host: "db1", port: 8001 });
   expect(parseAddress("[::1]:8001", "db1")).toEqual({ host: "::1", port: 8001 });
   expect(parseAddress("::1:8001", "db1")).toEqual({ host: "::1", port: 8001 });
   for (const text of ["", "db1", "db1:", "0", "db1:70000"])
-    expect(() => parseAddress(text, "")).toThrow("no address");
+    expect(() => parseAddress(text, "")).toThrow("not a valid address");
 });
 
-test("a replica goes to the master that has fewest, on another host if there is a choice", () => {
+test("a replica is assigned to the master with the fewest replicas, on another host if possible", () => {
   const [a, b, c] = [id("a"), id("b"), id("c")];
   const placed = (lines: readonly NodeLine[], ...names: string[]): string[] => {
     const found = placeReplicas(

@@ -6,7 +6,7 @@ import { readOptions } from "../../../../src/launch/reshard/options.ts";
 
 const read = (operation: Operation, line: string) => readOptions(operation, line.split(" ").filter(Boolean));
 
-test("port 8001 of this machine, by number of slots, unless told otherwise", () => {
+test("the defaults are 127.0.0.1:8001 and balancing by slot count, and flags override them", () => {
   expect(read("rebalance", "")).toMatchObject({
     entry: { host: "127.0.0.1", port: 8001, username: undefined },
     by: "slots",
@@ -32,23 +32,23 @@ test("port 8001 of this machine, by number of slots, unless told otherwise", () 
   expect(read("add-node", "8007 --replica-of fewest").replicaOf).toBe("fewest");
 });
 
-test("a password is bytes", () => {
+test("a password is read as raw bytes", () => {
   const { entry } = readOptions("rebalance", ["--user", "ops", "--pass", "\xff b"]);
   expect(entry).toMatchObject({ username: "ops", password: Uint8Array.of(0xff, 0x20, 0x62) });
 });
 
 test.each([
-  ["add-node", "", /say one node/],
-  ["drain", "8001 8002", /say one node/],
-  ["rebalance", "8001", /what is 8001\?/],
+  ["add-node", "", /expected exactly one node/],
+  ["drain", "8001 8002", /expected exactly one node/],
+  ["rebalance", "8001", /unexpected argument 8001/],
   ["rebalance", "--port", /--port needs a value/],
-  ["rebalance", "--port 70000", /70000 is no address/],
+  ["rebalance", "--port 70000", /70000 is not a valid address/],
   ["rebalance", "--by size", /slots, keys, memory, not size/],
   ["rebalance", "--weight 8001", /node=number, not 8001/],
   ["rebalance", "--weight 8001=-1", /node=number/],
-  ["rebalance", "--replicas 1", /--replicas is no flag/],
+  ["rebalance", "--replicas 1", /unknown flag --replicas/],
   ["drain", "8001 --replica-of 8002", /for add-node/],
-] as const)("%s %s is refused in clear words", (operation, line, message) => {
+] as const)("%s %s is rejected with a clear message", (operation, line, message) => {
   expect(() => read(operation, line)).toThrow(message);
   expect(() => read(operation, line)).toThrow(OperatorError);
 });

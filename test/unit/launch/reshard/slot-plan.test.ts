@@ -47,7 +47,7 @@ function after(masters: readonly Master[], moves: readonly SlotMove[]): Master[]
   for (const { source, target, slots } of moves) {
     for (const slot of slots) {
       if (owners.get(slot) !== source || moved.has(slot))
-        throw new Error(`slot ${slot} is not ${source}'s to give`);
+        throw new Error(`slot ${slot} is not owned by ${source} or has already moved`);
       moved.add(slot);
       owners.set(slot, target);
     }
@@ -59,8 +59,8 @@ function after(masters: readonly Master[], moves: readonly SlotMove[]): Master[]
 const counts = (masters: readonly Master[]): number[] => masters.map(({ slots }) => countSlots(slots));
 const three = splitSlots(3).map((slots, i) => master("abc"[i]!, [slots]));
 
-describe("by number of slots", () => {
-  test("a new master takes the end of each range, and gives them back to where they came from", () => {
+describe("balancing by slot count", () => {
+  test("a new master takes the end of each range, and draining it returns the slots to the adjacent ranges", () => {
     const joined = [
       ...three.map((each) => master(each.id, each.slots, { role: "give" })),
       master("d", [], { role: "take" }),
@@ -76,7 +76,7 @@ describe("by number of slots", () => {
     expect(back.flatMap(({ slots }) => slots).length).toBeLessThanOrEqual(5);
   });
 
-  test("masters that have their share already give nothing, nor do a few slots more or less matter", () => {
+  test("a balanced cluster needs no moves, nor does an imbalance within the tolerance", () => {
     expect(planMoves(three, ALIKE)).toEqual([]);
     expect(planMoves([master("a", [range(0, 16383)])], ALIKE)).toEqual([]);
     expect(planMoves([], ALIKE)).toEqual([]);
@@ -85,14 +85,14 @@ describe("by number of slots", () => {
     expect(shown(planMoves(nearly, ALIKE))).toEqual(["a>b 8192-8250"]);
   });
 
-  test("weights say how much each gets; none of it is no slot at all", () => {
+  test("slots are distributed by weight, and weight 0 gets no slots", () => {
     const weighted = three.map((each, i) => ({ ...each, weight: [2, 1, 1][i]! }));
     expect(counts(after(weighted, planMoves(weighted, ALIKE)))).toEqual([8192, 4096, 4096]);
     const emptied = three.map((each, i) => ({ ...each, weight: [1, 0, 1][i]! }));
     expect(counts(after(emptied, planMoves(emptied, ALIKE)))).toEqual([8192, 0, 8192]);
   });
 
-  test("those that have most are who a new master takes from, and a leaving one fills up those that have least", () => {
+  test("a new master takes from the largest masters, and a drained master gives to the smallest", () => {
     const uneven = [
       master("a", [range(0, 9999)]),
       master("b", [range(10_000, 15_999)]),
@@ -109,7 +109,7 @@ describe("by number of slots", () => {
   });
 });
 
-test("a slot with most of the keys stays where it is, and the others even out around it", () => {
+test("a slot with most of the keys stays in place, and the other slots are balanced around it", () => {
   const loads = ALIKE.slice();
   loads[100] = 100_000;
   const all = after(three, planMoves(three, loads));
@@ -142,7 +142,7 @@ function draw(random: Random): { masters: Master[]; loads: Float64Array } {
   return { masters, loads };
 }
 
-test("every plan: each slot keeps one owner and moves once at most, nobody gives and takes, and no slot more would help", () => {
+test("in every plan, each slot has one owner and moves at most once, no master both gives and takes, and no further move helps", () => {
   const seed = pickSeed();
   const random = new Random(seed);
   for (let round = 0; round < 25; round++) {
@@ -197,7 +197,7 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
   return gain;
 }
 
-test("a plan is cut into pieces of so many keys, and a slot is never cut", () => {
+test("a move is split into batches by key count, and a slot is never split", () => {
   const keys = new Float64Array(SLOT_COUNT);
   keys.set([5, 5, 1, 50, 0, 4, 6], 0);
   const pieces = splitIntoBatches({ source: "a", target: "b", slots: [0, 1, 2, 3, 4, 5, 6, 9] }, keys, 10);

@@ -4,7 +4,7 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import type { Master } from "../../../../src/launch/reshard/slot-plan.ts";
 import { duration, planText, progressText, rangesText } from "../../../../src/launch/reshard/texts.ts";
 
-test("a plan tells what each master has and will have", () => {
+test("a plan shows each master's slots and keys before and after", () => {
   const master = (id: string, start: number, end: number): Master => ({
     id,
     slots: [{ start, end }],
@@ -23,7 +23,7 @@ test("a plan tells what each master has and will have", () => {
   );
 });
 
-test("how far it is, how fast, and how long it will take", () => {
+test("the progress line shows the percentage, the rate and the remaining time", () => {
   expect(progressText(0, 200_000, "key", 100)).toBe("[----------------]   0%  0 of 200,000 keys");
   expect(progressText(50_000, 200_000, "key", 2000)).toBe(
     "[####------------]  25%  50,000 of 200,000 keys, 25,000/s, 6 s left",
@@ -38,7 +38,7 @@ test("how far it is, how fast, and how long it will take", () => {
   ]);
 });
 
-test("many runs of slots are cut short", () => {
+test("a long list of slot ranges is abbreviated", () => {
   const ranges = Array.from({ length: 9 }, (_, i) => ({ start: i * 10, end: i * 10 + (i % 2) }));
-  expect(rangesText(ranges)).toBe("0 10-11 20 30-31 40 50-51 and 3 runs more");
+  expect(rangesText(ranges)).toBe("0 10-11 20 30-31 40 50-51 and 3 more ranges");
 });
