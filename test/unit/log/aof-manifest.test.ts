@@ -43,7 +43,7 @@ test("file names with arbitrary bytes survive formatting and parsing", () => {
 });
 
 test("the parser accepts fields in any order, comments and unknown fields", () => {
-  const text = "# a remark\nTYPE i seq 7 file x more yes\n# without an end";
+  const text = "# a comment\nTYPE i seq 7 file x more yes\n# without an end";
   expect(parseManifest(text).increments).toEqual([{ name: "x", seq: 7 }]);
 });
 
