@@ -37,7 +37,7 @@ test("MEMORY STATS has Redis's fields, in the same order", async () => {
   expect(ours).toEqual(theirs!);
 });
 
-test("INFO counts blocked clients, and those of them that have a timeout", async () => {
+test("INFO counts blocked clients and blocked clients with a timeout", async () => {
   const [theirs, ours] = await Promise.all(
     (await startBoth()).map(async (server) => {
       const [client, ...waiting] = await Promise.all(Array.from({ length: 5 }, () => server.connect()));
