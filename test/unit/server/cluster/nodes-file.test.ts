@@ -160,8 +160,8 @@ test("the previous journal record stays valid if neither the journal nor the fil
   const [noted, longer] = ["two\n".repeat(900), "three\n".repeat(900)];
   const code = `
     file.replace("one\\n");
-    file.note(${JSON.stringify(noted)});
-    attempt(() => file.note(${JSON.stringify(longer)}));`;
+    file.writeJournal(${JSON.stringify(noted)});
+    attempt(() => file.writeJournal(${JSON.stringify(longer)}));`;
   // Limit files to 4 KiB: the first record fits, and the second is truncated.
   const told = inChild(code, ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "bash"]);
   expect(told).toBe("DiskError");
@@ -172,10 +172,10 @@ test("a journal record is read back after a replacement failed because the direc
   const code = `
     const directory = ${JSON.stringify(directory)};
     file.replace("one\\n");
-    chmodSync(directory, 0o300); // it takes the file, but cannot be opened to be synced
+    chmodSync(directory, 0o300); // writable, but cannot be opened for fsync
     attempt(() => file.replace("two\\n"));
     chmodSync(directory, 0o700);
-    file.note("three\\n");`;
+    file.writeJournal("three\\n");`;
   // Root can open the directory regardless of its mode, unless these capabilities are dropped.
   const powerless = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"];
   const told = inChild(code, process.getuid!() === 0 ? powerless : [], true);

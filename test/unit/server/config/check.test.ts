@@ -37,12 +37,12 @@ test("the report of a valid configuration lists the directives that are set and 
   maxmemory 1073741824  b.conf:1
   rename-command GET fetch  the command line
 
-Passed over:
-  io-threads 4  a.conf:5  (one thread serves all clients)
-  lua-replicate-commands yes  b.conf:2  (it is no directive any more)
+Ignored:
+  io-threads 4  a.conf:5  (a single thread serves all clients)
+  lua-replicate-commands yes  b.conf:2  (obsolete directive)
 
-What else is set (1) is so by default.
-A node would start with this.
+Directives set to their default value (not listed): 1
+The node configuration is valid.
 `,
     true,
   ]);
@@ -56,23 +56,23 @@ test("the report lists all errors, including those in included files", async () 
   };
   const [report, isFit] = await check(files);
   expect(isFit).toBe(false);
-  expect(report.slice(report.indexOf("Wrong:"))).toBe(`Wrong:
+  expect(report.slice(report.indexOf("Errors:"))).toBe(`Errors:
   a.conf:2: prot 7000
       Bad directive or wrong number of arguments: did you mean 'port'?
   a.conf:3: unixsocket 'a
       Unbalanced quotes in configuration line
   a.conf:4: include b.conf
-      files include each other without end
+      include cycle, or more than 16 levels of includes
   a.conf:5: rename-command GTE get
       No such command in rename-command: did you mean 'get'?
   b.conf:2: hz often
       argument couldn't be parsed into an integer
   b.conf:4: include none.conf
       Fatal error, can't open config file 'none.conf': No such file or directory
-  port 60000 leaves no room for the bus at port + 10000: choose a lower port or set cluster-port
+  port number too high: the cluster bus port (60000 + 10000) would exceed 65535; choose a lower port or set cluster-port
   cannot use dir none: No such file or directory
 
-8 faults: no node starts with this.
+The node configuration is invalid: 8 errors.
 `);
 });
 
@@ -88,11 +88,11 @@ test("--sentinel checks the file as a sentinel configuration", async () => {
   const text = "sentinel monitor m 127.0.0.1 6379 2\nsentinel down-after-millisecond m 5\n";
   const [report, isFit] = await check({ "a.conf": text }, "--sentinel");
   expect(isFit).toBe(false);
-  expect(report).toEndWith(`Wrong:
+  expect(report).toEndWith(`Errors:
   a.conf:2: sentinel down-after-millisecond m 5
       Unrecognized sentinel configuration statement. Did you mean 'sentinel down-after-milliseconds'?
 
-1 fault: no sentinel starts with this.
+The sentinel configuration is invalid: 1 error.
 `);
 });
 

@@ -5,10 +5,10 @@ import { readFileSync } from "node:fs";
 import { DIRECTIVES } from "../../../../src/server/config/directives.ts";
 import { ROOT } from "../../../support/servers.ts";
 
-/** Supported directives that no code reads, because the server's behaviour satisfies every value. */
+/** Directives that are exempt from the check. */
 const SERVED_ANYHOW = new Set([
-  "replica-lazy-flush", // Large values are always freed incrementally.
-  "repl-diskless-sync-delay", // An upper bound on the delay before a full sync.
+  "replica-lazy-flush", // Has no effect: large values are always freed incrementally.
+  "repl-diskless-sync-delay",
 ]);
 
 const IS_OURS =

@@ -116,7 +116,7 @@ function standing(node: Node): unknown {
     digest: Buffer.from(node.rdb.digest()).toString("hex"),
     served: counts(0),
     staged: counts(IMPORTING_DATABASE),
-    departed: counts(EXPORTED_DATABASE),
+    exported: counts(EXPORTED_DATABASE),
   };
 }
 

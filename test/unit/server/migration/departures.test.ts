@@ -33,7 +33,7 @@ test("a promoted replica deletes only the keys of slots that its master had expo
     slotDeletions: replica.slotDeletions,
     snapshots: replica.snapshots,
   });
-  Object.defineProperty(replica, "departures", { value: departures });
+  Object.defineProperty(replica, "exportTracker", { value: departures });
   const stream = streamTo(replica);
   stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());

@@ -56,7 +56,7 @@ function besideOwner(): Node {
   const node = bareNode(scope, { dir, "cluster-enabled": "yes" });
   node.cluster!.start(false);
   // Pretend that the other master is reachable.
-  Object.defineProperty(node.cluster!.state, "current", { get: () => true, set: () => {} });
+  Object.defineProperty(node.cluster!.state, "isCurrent", { get: () => true, set: () => {} });
   return node;
 }
 

@@ -14,7 +14,7 @@ const PIECE_BYTES = 131_072;
 
 /** A fake socket that records all writes. While `takes` is false, written bytes stay queued. */
 class Socket {
-  user: ConnectionHandler | undefined;
+  handler: ConnectionHandler | undefined;
   isClosed = false;
   queuedBytes = 0;
   unsentBytes = 0;
@@ -28,7 +28,7 @@ class Socket {
 
   drain(): void {
     this.queuedBytes = 0;
-    this.user?.drained?.();
+    this.handler?.drained?.();
   }
 
   get sentBytes(): number {
@@ -52,7 +52,7 @@ function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
     idleSinceMs: 0,
   };
   const host = {
-    links: { take: () => link, keep: () => {}, close: () => {} } as unknown as TargetLinks,
+    links: { take: () => link, release: () => {}, close: () => {} } as unknown as TargetLinks,
     deadlines: new Deadlines(),
     createEncoder: () => ({}) as RestoreEncoder,
     encodeStep: () => ({ blocks, setupCount: 0, restoreCount: 1 }),
@@ -83,7 +83,7 @@ test("a socket without backpressure gets a limited number of bytes per event-loo
   expect(Math.max(...turns)).toBeLessThanOrEqual(BYTES_PER_ITERATION + PIECE_BYTES);
   expect(turns.length).toBeGreaterThan(whole.length / (BYTES_PER_ITERATION + PIECE_BYTES));
   expect(Buffer.concat(socket.pieces).equals(whole)).toBe(true);
-  socket.user?.received(Buffer.from("+OK\r\n"));
+  socket.handler?.received(Buffer.from("+OK\r\n"));
   expect(outcomes).toEqual([{ acknowledged: [true], error: undefined }]);
 });
 
@@ -101,7 +101,7 @@ test("a large block is written one piece at a time under backpressure", async ()
 
 test("a transfer sends nothing more after an error reply arrives between iterations", async () => {
   const { socket, sent, outcomes } = stage([block(3_000_000, 1), block(3_000_000, 2)]);
-  socket.user?.received(Buffer.from("-ERR no\r\n"));
+  socket.handler?.received(Buffer.from("-ERR no\r\n"));
   expect(outcomes.length).toBe(1);
   const before = socket.sentBytes;
   await new Promise((resolve) => setImmediate(resolve));

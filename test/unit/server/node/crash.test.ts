@@ -137,7 +137,7 @@ test("the crash report marks a section as unavailable if collecting it throws", 
   await eventually(() => node.domain.hasEnded, 5000, "the node crashes");
   const log = readFileSync(`${node.directory}/node.log`, "utf8");
   expect(log).toContain("Request: unavailable, Error: damaged");
-  expect(log).toContain("END OF THE CRASH REPORT");
+  expect(log).toContain("SLOTMESH BUG REPORT END");
 });
 
 describe("FaultDomain", () => {

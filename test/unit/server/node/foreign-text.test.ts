@@ -22,7 +22,7 @@ test("REPLCONF accepts only valid ports and addresses", () => {
     expect(replica.ask("REPLCONF", "listening-port", port)).toStartWith("-ERR value is not an integer");
   for (const address of ["a\nb", "a\r\nrole:slave", "1.2.3.4,port=1", "a b", "a\0", "\xff", "a=b"])
     expect(replica.ask("REPLCONF", "ip-address", Buffer.from(address, "latin1"))).toStartWith(
-      "-ERR REPLCONF ip-address provided by replica instance is no address",
+      "-ERR REPLCONF ip-address provided by replica instance is not a valid address",
     );
   expect(replica.ask("REPLCONF", "ip-address", "x".repeat(256))).toContain("is too long: 256 bytes");
   const line = (): string | undefined => /^slave0:.*/m.exec(peer.ask("INFO", "replication"))?.[0];
@@ -108,7 +108,7 @@ test("the log does not double-encode UTF-8, and escapes line separators and text
   new Peer(node).ask("PSYNC", Buffer.from("é€"), 5);
   peer.ask("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, text);
   const log = readFileSync(join(node.directory, "node.log"), "utf8");
-  expect(log).toContain("replication id é€ is neither");
+  expect(log).toContain("Replication ID mismatch (the replica asked for é€, this server has");
   expect(log).toContain("# DEBUG LOG: é€\\u2028\\u202e\\u009b\\x0a\n");
   expect(log).toContain("# é€\\u2028\\u202e\\u009b\\x0a\n");
 });

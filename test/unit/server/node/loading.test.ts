@@ -149,7 +149,9 @@ test("a truncated file fails the startup and closes client connections", async (
   const { client, started, goOn } = await starting(dumpOf(ONE_KEY).subarray(0, -9));
   expect(await client.ask("GET", "key")).toStartWith(LOADING);
   goOn();
-  await expect(started).rejects.toThrow(/cannot load .*dump\.rdb: the input ends in the middle/);
+  await expect(started).rejects.toThrow(
+    /Fatal error loading the DB from .*dump\.rdb: unexpected end of file/,
+  );
   await client.closed;
 });
 

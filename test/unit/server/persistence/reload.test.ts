@@ -46,5 +46,7 @@ test("an RDB file with a duplicate key fails the startup", () => {
   node.keys.flushAll();
   const key = [0, ...text("key"), ...text("value")];
   writeFileSync(path, Uint8Array.from([...Buffer.from("REDIS0003"), ...key, ...key, 255]));
-  expect(() => loadDump(node)).toThrow(/cannot load .*: the file contains a duplicated key/);
+  expect(() => loadDump(node)).toThrow(
+    /Fatal error loading the DB from .*: the file contains a duplicated key/,
+  );
 });

@@ -164,8 +164,8 @@ test.each([
   ["SHUTDOWN", ["SHUTDOWN", "NOW"]],
   ["REPLICAOF", ["REPLICAOF", "NO", "ONE"]],
   ["RESET", ["RESET"]],
-  ["replies", ["CLIENT", "REPLY", "ON"]],
-  ["a read", ["GET", "old"]],
+  ["CLIENT REPLY", ["CLIENT", "REPLY", "ON"]],
+  ["a read command", ["GET", "old"]],
   ["an unknown command", ["NONE"]],
 ])("%s in the replication stream closes the link and causes a full sync", async (_what, request) => {
   let kept: string | undefined;

@@ -367,8 +367,10 @@ test("a load error gives the byte offset and the cause, and suggests no repair t
     }
     return "loaded";
   };
-  expect(refusal("rubbish")).toEndWith("at byte 23: a request was expected; it is left as it is");
+  expect(refusal("rubbish")).toEndWith(
+    "at byte 23: expected '*' at the start of a command. The file was not modified",
+  );
   expect(refusal("*1\r\n$6\r\nNOSUCH\r\n")).toEndWith(
-    "at byte 23: it holds NOSUCH, unknown here; it is left as it is",
+    "at byte 23: the file contains the unknown command 'NOSUCH'. The file was not modified",
   );
 });

@@ -39,14 +39,14 @@ test("a Valkey 9 RDB is rejected with an error that names Valkey, as an AOF base
     nodeWith({ "dump.rdb": VALKEY_RDB }),
   ]) {
     expect(() => loadDump(node)).toThrow(
-      /: RDB version 80 of Valkey 9 or later is not supported; it is left as it is$/,
+      /: RDB version 80 of Valkey 9 or later is not supported\. The file was not modified$/,
     );
   }
 });
 
 test("a base file in an unknown format is not reported as corrupt", () => {
   expect(() => loadDump(withBase("FUTUREDB1 and more"))).toThrow(
-    /at byte 0: unknown file format, neither an RDB nor RESP commands; it is left as it is$/,
+    /at byte 0: unknown file format, neither an RDB nor RESP commands\. The file was not modified$/,
   );
 });
 
@@ -74,12 +74,15 @@ test("SCRIPT LOAD and SCRIPT FLUSH, which Redis 6 logs, are applied", () => {
 
 test.each([
   ["an unknown command", aofOf(["SET", "a", "1"], ["JSON.SET", "b", "$", "1"])],
-  ["damage", Buffer.concat([aofOf(["SET", "a", "1"]), Buffer.from("rubbish"), aofOf(["SET", "b", "1"])])],
+  [
+    "corrupt data",
+    Buffer.concat([aofOf(["SET", "a", "1"]), Buffer.from("rubbish"), aofOf(["SET", "b", "1"])]),
+  ],
   ["an unsupported RDB preamble", VALKEY_RDB],
 ])("a single-file AOF with %s is rejected and left in place", (_, content) => {
   const node = nodeWith({ "appendonly.aof": content });
   const path = join(node.directory, "appendonly.aof");
-  expect(() => loadDump(node)).toThrow(`cannot load ${path}`);
+  expect(() => loadDump(node)).toThrow(`reading the append only file ${path}`);
   expect(readFileSync(path).equals(content)).toBe(true);
   expect(readdirSync(node.directory)).not.toContain("appendonlydir");
 });
