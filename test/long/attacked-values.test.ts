@@ -1,5 +1,5 @@
-// Fuzzes RESTORE payloads and RDB files like the engine's unit test, but for several minutes. SLOTMESH_CASES
-// sets the number of cases.
+// The long version of test/unit/engine/rdb-fuzzing.test.ts: fuzzes RESTORE payloads and RDB files for several
+// minutes. SLOTMESH_CASES sets the number of cases.
 import { expect, test } from "bun:test";
 import { runFuzzer } from "../support/fuzz/fuzzer.ts";
 

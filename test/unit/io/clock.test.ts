@@ -35,7 +35,7 @@ test("a timer that throws stops only its own fault domain", async () => {
   domain.within(() =>
     every(5, () => {
       count++;
-      throw new Error("a defect");
+      throw new Error("a bug");
     }),
   );
   await times(3, () => {});

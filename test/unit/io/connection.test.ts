@@ -205,7 +205,7 @@ test("a connection that is established after its fault domain has failed is clos
   const domain = new FaultDomain(() => {});
   const attempt = domain.within(() => connect("127.0.0.1", listener.port, 5000));
   domain.fail("why");
-  await expect(attempt).rejects.toThrow("no connection");
+  await expect(attempt).rejects.toThrow("could not connect to");
   await eventually(() => accepted === 1 && closed === 1, 5000, "the peer sees the connection open and close");
   listener.stop();
   expect(openSockets.count).toBeLessThanOrEqual(before); // sockets left by other tests in this process may close in the meantime

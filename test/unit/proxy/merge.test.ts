@@ -78,5 +78,7 @@ test("reply boundaries are found however the stream is split", async () => {
 
 test("invalid RESP is rejected", () => {
   for (const wrong of ["HTTP/1.1", "$abc\r\n", "\r\n", "*1\r\nx"])
-    expect(() => new ReplyScanner().next(bytes(wrong), 0)).toThrow("a reply");
+    expect(() => new ReplyScanner().next(bytes(wrong), 0)).toThrow(
+      /^reply (starts with invalid type byte|has a non-numeric length)/,
+    );
 });

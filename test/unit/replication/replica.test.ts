@@ -81,12 +81,12 @@ function words(effects: readonly ReplicaEffect[]): string[] {
             .trim()
             .replace(/\r\n/g, " ")}`;
         case "rdbStart":
-          return `copyBegins ${effect.replId} ${effect.offset} ${effect.size}`;
+          return `rdbStart ${effect.replId} ${effect.offset} ${effect.size}`;
         case "rdbData":
         case "stream":
           return `${effect.type} ${text(effect.bytes)}`;
         case "partialResync":
-          return `continues ${effect.replId}`;
+          return `partialResync ${effect.replId}`;
         default:
           return effect.type;
       }
@@ -107,9 +107,9 @@ describe("a replica", () => {
     expect(bench.hear("+OK\r\n")).toEqual(["send PSYNC ? -1"]);
     expect(bench.hear(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
     expect(bench.machine.state).toBe("sync");
-    expect(bench.hear("\n\n$8\r\nREDI")).toEqual([`copyBegins ${ID} 77 8`, "copy REDI"]);
+    expect(bench.hear("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
     expect(bench.machine.transferProgress).toEqual({ received: 4, total: 8 });
-    expect(bench.hear("S010*1\r\n")).toEqual(["copy S010", "rdbEnd"]);
+    expect(bench.hear("S010*1\r\n")).toEqual(["rdbData S010", "rdbEnd"]);
     expect(bench.hear("more")).toEqual([]);
     bench.around.offset = 77;
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 77", "stream *1\r\n", "stream more"]);
@@ -120,7 +120,7 @@ describe("a replica", () => {
     const bench = new Bench();
     bench.ask();
     const effects = bench.hear(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
-    expect(effects).toEqual([`copyBegins ${ID} 0 undefined`, "copy body", "rdbEnd"]);
+    expect(effects).toEqual([`rdbStart ${ID} 0 undefined`, "rdbData body", "rdbEnd"]);
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 0"]);
   });
 
@@ -153,7 +153,7 @@ describe("a replica", () => {
     expect(bench.ask()).toEqual([`send PSYNC ${ID} 501`]);
     const next = "d".repeat(40);
     expect(bench.hear(`+CONTINUE ${next}\r\n*1\r\n`)).toEqual([
-      `continues ${next}`,
+      `partialResync ${next}`,
       "send REPLCONF ACK 500",
       "stream *1\r\n",
     ]);
@@ -162,7 +162,7 @@ describe("a replica", () => {
     bench.connected();
     bench.hear("+PONG\r\n");
     bench.hear("+OK\r\n+OK\r\n");
-    expect(bench.hear("+CONTINUE\r\n")).toEqual(["continues undefined", "send REPLCONF ACK 500"]);
+    expect(bench.hear("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
   });
 
   test.each([
@@ -211,7 +211,7 @@ describe("a replica", () => {
     const bench = new Bench();
     bench.ask();
     expect(bench.hear("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
-    expect(bench.hear("$2\r\nxy")).toEqual(["copyBegins undefined 0 2", "copy xy", "rdbEnd"]);
+    expect(bench.hear("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
   });
 
   test("sends an ACK every second and on request", () => {

@@ -101,7 +101,7 @@ test("a startup error names the line and suggests the closest directive", async 
   const mistyped = await start("port 1\nsentinel monitr m 10.0.0.1 6379 1\n", file);
   expect(mistyped).toContain(`${file}, at line 2`);
   expect(mistyped).toContain("Did you mean 'sentinel monitor'?");
-  expect(await start("", "--port", "1")).toContain("configuration file: name one");
+  expect(await start("", "--port", "1")).toContain("Sentinel needs config file on disk to save state");
   const device = join(tempDir(scope), "device");
   symlinkSync("/dev/null", device);
   expect(await start("", device, "--port", "1")).toContain(`${device}: Not a regular file`);

@@ -29,7 +29,7 @@ test("a hello adds its sender as a known sentinel and announces a newer master",
   expect([master.address.host, master.configEpoch, machine.state.currentEpoch]).toEqual(["10.0.0.5", 3, 3]);
 });
 
-test("between two masters with the same epoch the higher address wins, but never the previous master", () => {
+test("at equal epochs the higher sentinel ID wins, but never with the previous master's address", () => {
   const machine = sentinel();
   const hear = (address: string, epoch: number): string => {
     machine.runRequest(

@@ -108,7 +108,7 @@ describe("request streams", () => {
     await pair.ours.ask("APPEND", "encoding", "2");
     const texts = (await compareState(pair)).map(({ text }) => text.split("\n")[0]).toSorted();
     expect(texts).toEqual([
-      'key "alone" at the end: held by ours alone',
+      'key "alone" at the end: exists only in ours',
       'key "encoding" at the end: encoding',
       'key "expiry" at the end: expiry',
       'key "value" at the end: content',

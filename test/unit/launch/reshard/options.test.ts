@@ -47,7 +47,7 @@ test.each([
   ["rebalance", "--weight 8001", /node=number, not 8001/],
   ["rebalance", "--weight 8001=-1", /node=number/],
   ["rebalance", "--replicas 1", /unknown flag --replicas/],
-  ["drain", "8001 --replica-of 8002", /for add-node/],
+  ["drain", "8001 --replica-of 8002", /it belongs to add-node/],
 ] as const)("%s %s is rejected with a clear message", (operation, line, message) => {
   expect(() => read(operation, line)).toThrow(message);
   expect(() => read(operation, line)).toThrow(OperatorError);

@@ -15,7 +15,7 @@ test("a plan shows each master's slots and keys before and after", () => {
   const moves = [{ source: "a", target: "b", slots: [7, 8, 9] }];
   expect(planText([master("b", 10, 1019), master("a", 0, 9)], moves, keys, (id) => `node ${id}`)).toBe(
     [
-      "  master  slots   then   keys   then",
+      "  master  slots  after   keys  after",
       "  node a     10      7     20     14",
       "  node b  1,010  1,013  2,020  2,026",
       "3 slots with 6 keys from node a to node b: 7-9",
