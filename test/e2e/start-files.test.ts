@@ -137,7 +137,7 @@ test("an unwritable directory prevents startup in cluster mode or with AOF", asy
   const reason = "(Operation not permitted|Permission denied|Read-only file system)$";
   const dir = "/sys/kernel"; // not writable even by root
   expect(await refused(dir)).toMatch(
-    new RegExp(`^slotmesh: cannot open ${dir}/nodes\\.conf\\.lock: ${reason}`),
+    new RegExp(`^slotmesh: Can't open ${dir}/nodes\\.conf\\.lock in order to acquire a lock: ${reason}`),
   );
   expect(await refused(dir, "--cluster-enabled", "no", "--appendonly", "yes")).toMatch(
     new RegExp(`^slotmesh: Can't open the append-only file for writing: ${dir}/appendonlydir: ${reason}`),
@@ -148,7 +148,7 @@ test("a FIFO in place of nodes.conf prevents startup without blocking", async ()
   const dir = tempDir(scope);
   const path = join(dir, "nodes.conf");
   expect((await run(["mkfifo", path])).code).toBe(0);
-  expect(await refused(dir)).toContain(`${path}: Not a regular file`);
+  expect(await refused(dir)).toContain(`${path} failed: Not a regular file`);
 });
 
 test("CONFIG REWRITE fails without blocking if the configuration was read from a FIFO", async () => {
@@ -168,13 +168,17 @@ test("an inaccessible nodes.conf prevents startup, and the directory is unlocked
   const dir = tempDir(scope);
   const path = join(dir, "nodes.conf");
   symlinkSync("nodes.conf", path);
-  expect(await refused(dir)).toBe(`slotmesh: cannot read ${path}: Too many levels of symbolic links`);
+  expect(await refused(dir)).toBe(
+    `slotmesh: Loading the cluster node config from ${path} failed: Too many levels of symbolic links`,
+  );
   expect(lstatSync(path).isSymbolicLink()).toBe(true);
   await expect(startServer({ dir })).rejects.toThrow("Too many levels of symbolic links");
   rmSync(path);
   mkdirSync(`${path}.journal`);
   writeFileSync(path, "");
-  expect(await refused(dir)).toBe(`slotmesh: cannot read ${path}.journal: Is a directory`);
+  expect(await refused(dir)).toBe(
+    `slotmesh: Loading the cluster node config from ${path}.journal failed: Is a directory`,
+  );
   rmdirSync(`${path}.journal`);
   rmSync(path);
   const server = await startServer({ dir });

@@ -213,7 +213,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
     const ended = await attempt("--port", await freePort(), "--dir", other.dir);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/nodes\.conf/);
-    expect(ended.output).toMatch(/lock|in use/i);
+    expect(ended.output).toMatch(/already used by a different node/);
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
