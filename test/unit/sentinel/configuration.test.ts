@@ -104,7 +104,7 @@ test("a startup error names the line and suggests the closest directive", async 
   expect(await start("", "--port", "1")).toContain("Sentinel needs config file on disk to save state");
   const device = join(tempDir(scope), "device");
   symlinkSync("/dev/null", device);
-  expect(await start("", device, "--port", "1")).toContain(`${device}: Not a regular file`);
+  expect(await start("", device, "--port", "1")).toContain(`${device} is not writable: Not a regular file`);
   writeFileSync(file, "sentinel monitor m 10.0.0.1 6379 1\n");
   const server = await run([process.execPath, MAIN, "server", file]);
   expect(server.output).toContain("sentinel directive while not in sentinel mode");
