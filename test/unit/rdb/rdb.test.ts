@@ -138,7 +138,7 @@ describe("the RDB reader", () => {
     expect(() => read(file([22, ...string("h"), 0]))).toThrow(
       "key h: slotmesh does not support a hash with field expiration",
     );
-    expect(() => read(file([246, 0]))).toThrow("functions");
+    expect(() => read(file([246, 0]))).toThrow("function library");
     expect(() => read(file([247, 1]))).toThrow("modules");
     expect(() => read(file([99]))).toThrow("unknown value type 99");
     expect(() => read(file([], 13))).toThrow("RDB format version 0013");
@@ -190,7 +190,7 @@ describe("the RDB reader", () => {
   });
 
   test("rejects a corrupt compressed string", () => {
-    expect(() => read(file([0, ...string("k"), 0xc3, 3, 21, 0xe0, 11, 0]))).toThrow("damaged");
+    expect(() => read(file([0, ...string("k"), 0xc3, 3, 21, 0xe0, 11, 0]))).toThrow("invalid LZF");
   });
 });
 
