@@ -61,6 +61,16 @@ const cellsOf = (
   `${links}/${others}`,
 ];
 
+/** Scripts depend on these key names, so they are spelled out and do not follow the names in NodeStats. */
+const jsonStats = (stats: NodeStats): Readonly<Record<string, number | boolean | undefined>> => ({
+  keys: stats.keys,
+  memoryBytes: stats.memoryBytes,
+  opsPerSecond: stats.opsPerSecond,
+  clients: stats.clients,
+  links: stats.links,
+  isFollowing: stats.isReplicating,
+});
+
 export function statusJson({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
   const each = nodes.map((line) => {
     const { id, ip: host, port, masterId, slots } = line;
@@ -72,7 +82,7 @@ export function statusJson({ isOk, unreachable, nodes, stats }: ClusterStatus): 
       role: roleOf(line),
       masterId,
       slots: slots.map(({ start, end }) => [start, end]),
-      ...(typeof own === "object" ? own : { failure: own }),
+      ...(typeof own === "object" ? jsonStats(own) : { failure: own }),
     };
   });
   return `${JSON.stringify({ state: isOk ? "ok" : "fail", unreachableSlots: slotsOf(unreachable), nodes: each })}\n`;
