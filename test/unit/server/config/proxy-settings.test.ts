@@ -138,7 +138,7 @@ test.each([
   [pool("preconnect: maybe"), "'preconnect' must be true or false, not 'maybe'"],
   [pool('redis: "false"'), "memcached pools are not supported"],
   [pool("redis: false"), "memcached pools are not supported"],
-  [pool("cluster: [127.0.0.1:7000]"), "no 'servers'"],
+  [pool("cluster: [127.0.0.1:7000]"), "'servers' cannot be combined with 'cluster'"],
   [
     "a:\n  listen: h:1\n  cluster: [h:1]\n  distribution: modula",
     "line 4: 'distribution' cannot be combined with 'cluster'",
@@ -149,8 +149,11 @@ test.each([
   ],
   [pool("read_from: replica"), "proxy.yml, line 3: 'read_from' requires 'cluster'"],
   [pool("sentinels: 127.0.0.1:26379"), "'sentinels' must be a list"],
-  [pool("sentinel_auth: secret"), "proxy.yml, line 3: 'sentinel_auth' needs 'sentinels'"],
-  [pool("sentinels: [h:1]", "sentinel_user: me"), "proxy.yml, line 4: 'sentinel_user' needs 'sentinel_auth'"],
+  [pool("sentinel_auth: secret"), "proxy.yml, line 3: 'sentinel_auth' requires 'sentinels'"],
+  [
+    pool("sentinels: [h:1]", "sentinel_user: me"),
+    "proxy.yml, line 4: 'sentinel_user' requires 'sentinel_auth'",
+  ],
   [pool("timeout:"), "'timeout' has no value"],
   [pool("timeout: 1", "timeout: 2"), "proxy.yml, line 4: Map keys must be unique"],
   ["a:\n  servers: [h:1:1]", "the pool a has no 'listen'"],
