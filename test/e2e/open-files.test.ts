@@ -108,7 +108,7 @@ describe.if(isLinux)("open files", () => {
     expect(await client.ask("CONFIG", "GET", "maxclients")).toEqual(["maxclients", "300"]);
     expect(ours.child.output).not.toContain("reduced");
     const options: StartOptions = { openFiles: 32 };
-    await expect(startSlotmesh(scope, {}, options)).rejects.toThrow(/'ulimit -n' is 32/);
+    await expect(startSlotmesh(scope, {}, options)).rejects.toThrow(/\('ulimit -n'\) of 32 is too low/);
   });
 
   test("idle clients leave a cluster node enough file descriptors to handle a peer's failure", async () => {

@@ -165,7 +165,7 @@ describe("one node", () => {
     const { server, client } = await withKey({ "cluster-enabled": "no" }, dir);
     rmSync(dir, { recursive: true });
     expect(await client.ask("SAVE")).toBe("-ERR");
-    await server.child.waitForOutput("Write error saving DB on disk(No such file or directory)");
+    await server.child.waitForOutput("Write error saving DB on disk: No such file or directory");
     mkdirSync(dir);
     await client.ok("SAVE");
     expect(existsSync(join(dir, "dump.rdb"))).toBe(true);
@@ -249,7 +249,7 @@ describe("slotmesh cluster --dir", () => {
     await change("drain", firstPort + 2); // the node drained before still has this node in its nodes.conf
     await first.stop("SIGINT");
     const second = await start(ports, dir, 0);
-    await second.waitForOutput(`${later.port}  another  master  slots`);
+    await second.waitForOutput(`${later.port}  -        master  slots`);
     await second.waitForOutput(/removed from the cluster[^]*removed from the cluster/);
     await second.waitForOutput("all 16384 slots served");
     await second.stop("SIGINT");
