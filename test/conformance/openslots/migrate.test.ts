@@ -3,7 +3,7 @@
 // both servers afterwards.
 //
 // In the scripts, `a` is the source and `b` is the target. The script syntax is defined in
-// ../harness/talk.ts.
+// ../harness/script-runner.ts.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
