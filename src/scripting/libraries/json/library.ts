@@ -61,7 +61,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     encode_number_precision: withOptionalArgument((L) => integerOption(L, 1, "encodePrecision", 1, 14)),
     encode_keep_buffer: withOptionalArgument((L) => enumOption(L, 1, "keepBuffer")),
     encode_invalid_numbers: withOptionalArgument((L) =>
-      enumOption(L, 1, "encodeInvalidNumbers", ["off", "continue", "null"]),
+      enumOption(L, 1, "encodeInvalidNumbers", ["off", "on", "null"]),
     ),
     decode_invalid_numbers: withOptionalArgument((L) => enumOption(L, 1, "decodeInvalidNumbers")),
     new(L) {
@@ -87,7 +87,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
    * Sets an enumerated option unless the argument is nil, then pushes the option's value. The first two names
    * correspond to false and true.
    */
-  function enumOption(L: Pointer, argument: number, name: OptionName, names = ["off", "continue"]): number {
+  function enumOption(L: Pointer, argument: number, name: OptionName, names = ["off", "on"]): number {
     const type = api.lua_type(L, argument);
     if (type === LUA_TBOOLEAN) setOption(lua, optionsOf(L), name, api.lua_toboolean(L, argument));
     else if (type !== LUA_TNIL) {
