@@ -194,7 +194,7 @@ test("random faults stop when standard output is closed", async () => {
     " ",
   );
   const { output } = await run(["sh", "-c", `${command} | head -1`], { env }); // returns when both processes have exited
-  expect(output).toStartWith("--seed ");
+  expect(output).toStartWith("use --seed ");
   await chaos("heal");
 });
 
