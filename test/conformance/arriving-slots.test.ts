@@ -377,29 +377,29 @@ test.each([
   "a replica promoted %s",
   async (_when, hasSlots) => {
     const target = await Target.start();
-    const heir = await Target.startEmpty();
-    await heir.client.ok("CLUSTER", "MEET", "127.0.0.1", target.port);
+    const replica = await Target.startEmpty();
+    await replica.client.ok("CLUSTER", "MEET", "127.0.0.1", target.port);
     const id = String(await target.client.ask("CLUSTER", "MYID"));
-    await eventually(async () => (await heir.client.ask("CLUSTER", "REPLICATE", id)) === "OK", 10_000);
-    await expectSame(target, [heir.client]);
+    await eventually(async () => (await replica.client.ask("CLUSTER", "REPLICATE", id)) === "OK", 10_000);
+    await expectSame(target, [replica.client]);
     const own = await sized(target.client);
     arrive(target, 0, rdb.length);
     change(target);
     if (hasSlots) await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
-    await expectSame(target, [heir.client]);
+    await expectSame(target, [replica.client]);
     const last = hasSlots ? SLOT_COUNT - 1 : HALF - 1;
     await eventually(
-      async () => (await heir.client.text("CLUSTER", "NODES")).includes(` 0-${last}\n`),
+      async () => (await replica.client.text("CLUSTER", "NODES")).includes(` 0-${last}\n`),
       10_000,
       "the replica knows its master's slots",
     );
-    await heir.client.ok("CLUSTER", "FAILOVER", "TAKEOVER");
+    await replica.client.ok("CLUSTER", "FAILOVER", "TAKEOVER");
     await eventually(
-      () => heir.node.keys.size(IMPORTING_DATABASE) === 0,
+      () => replica.node.keys.size(IMPORTING_DATABASE) === 0,
       10_000,
       "the staging database is empty",
     );
-    await expectSizes([heir.client], [own + (hasSlots ? source.keys.size(0) : 0)]);
+    await expectSizes([replica.client], [own + (hasSlots ? source.keys.size(0) : 0)]);
   },
   120_000,
 );

@@ -177,8 +177,8 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   expect(await cli(fresh, "cluster", "replicate", idOf(first))).toBe("OK");
   await agree([...left, fresh], ours, 6);
   first!.stop();
-  const heir = await cli(fresh, "cluster", "myid");
-  await eventually(() => second!.machine.state.slots.owner(6000)?.id === heir, LIMIT_MS);
+  const promotedId = await cli(fresh, "cluster", "myid");
+  await eventually(() => second!.machine.state.slots.owner(6000)?.id === promotedId, LIMIT_MS);
   expect(second!.machine.state.sent.get("authAck")).toBeGreaterThan(0);
   await eventually(() => second!.machine.state.ok && third!.machine.state.ok, LIMIT_MS);
 });

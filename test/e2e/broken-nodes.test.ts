@@ -36,7 +36,11 @@ function clientOf({ host, ports }: EmbeddedCluster): Cluster {
 }
 
 /** Waits until a node other than `lost` owns the key, and returns that node. */
-async function heirOf(cluster: EmbeddedCluster, key: string, lost: ClusterMember): Promise<ClusterMember> {
+async function untilNewOwner(
+  cluster: EmbeddedCluster,
+  key: string,
+  lost: ClusterMember,
+): Promise<ClusterMember> {
   const owner = (): ClusterMember | undefined => {
     try {
       return cluster.ownerOf(key);
@@ -69,7 +73,7 @@ test("a killed master is failed over, clients continue, and it rejoins as a repl
   await watcher.untilClosed();
   expect(await client.get("key")).toBe("before"); // waits for the failover
   await client.set("key", "after");
-  expect(await heirOf(cluster, "key", master)).toBe(replica);
+  expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
   await master.restart();
   await eventually(
     () => master.masterPort === replica.port,
@@ -121,7 +125,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   const late = await Client.open(master.port);
   master.pause();
   const answer = late.ask("SET", "key", "lost");
-  expect(await heirOf(cluster, "key", master)).toBe(replica);
+  expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
   expect(master.role).toBe("master"); // it has not learned about the failover yet
   await ask(replica, "SET", "key", "after");
   master.resume();

@@ -67,12 +67,12 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
     await expectKeys(ports[0]!);
 
     const [victim] = replicas;
-    const heir = former.find(({ id }) => id === victim!.master)!;
+    const candidate = former.find(({ id }) => id === victim!.master)!;
     await servers.find(({ port }) => port === victim!.port)!.stop("SIGKILL");
     const left = ports.filter((port) => port !== victim!.port);
     // Lower the timeout only now: on a busy machine, a short timeout would fail over healthy masters.
     for (const port of left) await redisCli(["-p", port, "config", "set", "cluster-node-timeout", 1500]);
-    await eventually(async () => (await lineOf(left[0]!, heir.id))?.flags.includes("master"), LIMIT_MS);
+    await eventually(async () => (await lineOf(left[0]!, candidate.id))?.flags.includes("master"), LIMIT_MS);
     await untilOk(left);
     await expectKeys(left[0]!);
   });
@@ -80,48 +80,52 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
 
 test("a dead master is failed over when an empty node reuses its address, and its replica keeps its keys", async () => {
   const { servers, nodes } = await start({ ours: 6 });
-  const heir = nodes.find(isReplica)!;
-  const { port } = nodes.find(({ id }) => id === heir.master)!;
+  const candidate = nodes.find(isReplica)!;
+  const { port } = nodes.find(({ id }) => id === candidate.master)!;
   const dead = servers.find((server) => server.port === port)!;
   const left = servers.filter((server) => server !== dead);
   await dead.stop("SIGKILL");
   await startSlotmesh(scope, { "cluster-enabled": "yes", "repl-diskless-sync-delay": 0 }, { port });
-  await left.find((server) => server.port === heir.port)!.child.waitForOutput(/the replica of another node/);
+  await left
+    .find((server) => server.port === candidate.port)!
+    .child.waitForOutput(/the replica of another node/);
   for (const server of left) {
     await eventually(
-      async () => (await lineOf(server.port, heir.master))?.flags.includes("noaddr"),
+      async () => (await lineOf(server.port, candidate.master))?.flags.includes("noaddr"),
       LIMIT_MS,
     );
     await (await server.connect()).ok("CONFIG", "SET", "cluster-node-timeout", 1500);
   }
-  await eventually(async () => !isReplica(await lineOf(heir.port, heir.id)), LIMIT_MS);
+  await eventually(async () => !isReplica(await lineOf(candidate.port, candidate.id)), LIMIT_MS);
   await untilOk(left.map((server) => server.port));
-  await expectKeys(heir.port);
+  await expectKeys(candidate.port);
 });
 
 test("with cluster-fast-fail, a master that refuses connections is failed over before the node timeout", async () => {
   const { servers, nodes } = await start({ ours: 6 });
   const settings = ["cluster-fast-fail", "yes", "cluster-node-timeout", 10 * LIMIT_MS];
   for (const server of servers) await (await server.connect()).ok("CONFIG", "SET", ...settings);
-  const heir = nodes.find(isReplica)!;
-  const master = nodes.find(({ id }) => id === heir.master)!;
+  const candidate = nodes.find(isReplica)!;
+  const master = nodes.find(({ id }) => id === candidate.master)!;
   await servers.find(({ port }) => port === master.port)!.stop("SIGKILL");
-  await eventually(async () => !isReplica(await lineOf(heir.port, heir.id)), LIMIT_MS);
+  await eventually(async () => !isReplica(await lineOf(candidate.port, candidate.id)), LIMIT_MS);
 });
 
 test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
   "with auto-failover-on-shutdown, a replica is promoted before its master exits: %p",
   async (kinds) => {
     const { servers, nodes } = await start(kinds);
-    const heir = nodes.find(isReplica)!;
-    const master = servers.find(({ port }) => port === nodes.find(({ id }) => id === heir.master)!.port)!;
+    const candidate = nodes.find(isReplica)!;
+    const master = servers.find(
+      ({ port }) => port === nodes.find(({ id }) => id === candidate.master)!.port,
+    )!;
     const client = await master.connect();
     await client.ok("CONFIG", "SET", "auto-failover-on-shutdown", "yes");
     void client.ask("SHUTDOWN").catch(() => {});
     await master.child.exited;
     // Check immediately: an automatic failover would have to wait for the node timeout.
-    expect(isReplica(await lineOf(heir.port, heir.id))).toBe(false);
-    await expectKeys(heir.port);
+    expect(isReplica(await lineOf(candidate.port, candidate.id))).toBe(false);
+    await expectKeys(candidate.port);
   },
 );
 
@@ -164,8 +168,8 @@ test.each<[string, (replica: Server) => Promise<unknown>]>([
 
 test("a master that is paused and failed over acknowledges no pending write when it resumes", async () => {
   const { servers, nodes } = await start({ ours: 6 });
-  const heir = nodes.find(isReplica)!;
-  const master = nodes.find(({ id }) => id === heir.master)!;
+  const candidate = nodes.find(isReplica)!;
+  const master = nodes.find(({ id }) => id === candidate.master)!;
   const sleeper = servers.find(({ port }) => port === master.port)!;
   const [busy, ...others] = await Promise.all(Array.from({ length: 9 }, () => sleeper.connect()));
   // Queue all requests while the master is paused, so that it reads them in one event-loop iteration. The
@@ -176,12 +180,12 @@ test("a master that is paused and failed over acknowledges no pending write when
   sleeper.child.kill("SIGCONT");
   await eventually(() => existsSync(join(sleeper.dir, "dump.rdb")), LIMIT_MS);
   sleeper.child.kill("SIGSTOP");
-  await eventually(async () => !isReplica(await lineOf(heir.port, heir.id)), LIMIT_MS);
+  await eventually(async () => !isReplica(await lineOf(candidate.port, candidate.id)), LIMIT_MS);
   sleeper.child.kill("SIGCONT");
   const replies = (await Promise.all(waiting)).flat().map(({ raw }) => raw.toString());
   expect(replies.filter((reply) => !reply.startsWith("-"))).toEqual([]);
   await untilOk(servers.map(({ port }) => port));
-  await expectKeys(heir.port);
+  await expectKeys(candidate.port);
 });
 
 test("a replica is not promoted if its new master stalls before the first full sync", async () => {

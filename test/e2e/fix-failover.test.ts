@@ -75,10 +75,10 @@ async function pairOf(
 }
 
 /** Returns true if every running node sees `promoted` as a master that owns slots. */
-async function isTakenOver(stage: FixtureCluster, heir: FixtureNode): Promise<boolean> {
+async function isTakenOver(stage: FixtureCluster, promoted: FixtureNode): Promise<boolean> {
   const views = await Promise.all(
     stage.running.map(async ({ port }) => {
-      const line = (await nodesOf(port)).find(({ id }) => id === heir.id);
+      const line = (await nodesOf(port)).find(({ id }) => id === promoted.id);
       return line?.flags.join() === "master" && line.slots.some((range) => /^\d/.test(range));
     }),
   );

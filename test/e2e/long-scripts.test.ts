@@ -59,9 +59,9 @@ test("a master that runs a long script is not marked as failed, and a manual fai
       expect(seen.flags).not.toContain("fail");
     }
   });
-  const heir = await connect(replica);
+  const replicaClient = await connect(replica);
   const count = await whileItRuns(master, async () => {
-    await heir.ok("CLUSTER", "FAILOVER");
+    await replicaClient.ok("CLUSTER", "FAILOVER");
     await Bun.sleep(500);
     expect((await info(replica.port, "replication"))["role"]).toBe("slave");
   });
@@ -69,5 +69,5 @@ test("a master that runs a long script is not marked as failed, and a manual fai
     (await info(replica.port, "replication"))["role"] === "master";
   await eventually(tookOver, 10_000, "the replica is promoted");
   expect(count).toBeGreaterThan(0);
-  expect(await heir.ask("MGET", "{key}count", "{key}last")).toEqual([String(count), String(count)]);
+  expect(await replicaClient.ask("MGET", "{key}count", "{key}last")).toEqual([String(count), String(count)]);
 }, 60_000);

@@ -94,6 +94,6 @@ test("ioredis and node-redis keep writing through a failover and read their writ
   const port = await replaceMaster(sentinels, servers[0]!);
   await all(({ written, lastFailed }) => written > lastFailed + 200, "both clients are writing again");
   for (const each of load) await each.end();
-  const heir = await servers.find((server) => server.port === port)!.connect();
-  expect(await heir.ask("DBSIZE")).toBe(KEYS * writers.length);
+  const promoted = await servers.find((server) => server.port === port)!.connect();
+  expect(await promoted.ask("DBSIZE")).toBe(KEYS * writers.length);
 }, 180_000);

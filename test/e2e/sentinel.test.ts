@@ -83,9 +83,9 @@ describe.each(GROUPS)("sentinels %p monitoring servers %p", (watchers, makes) =>
       await writer.ok("SET", "key", "value");
       await writer.ask("WAIT", makes.length - 1, 5000);
       const port = await replaceMaster(sentinels, old!);
-      const heir = servers.find((server) => server.port === port)!;
-      await untilSo(heir, async (client) => (await client.ask("GET", "key")) === "value");
-      await untilSo(heir, async (client) => (await client.ask("SET", "key", "newer")) === "OK");
+      const promoted = servers.find((server) => server.port === port)!;
+      await untilSo(promoted, async (client) => (await client.ask("GET", "key")) === "value");
+      await untilSo(promoted, async (client) => (await client.ask("SET", "key", "newer")) === "OK");
       const back = await restart(old!, makes[0]!);
       await untilSo(
         back,
@@ -179,12 +179,12 @@ test("notification and client-reconfig scripts receive events and the new master
   });
   const client = await sentinel!.connect();
   await client.ok("SENTINEL", "DEBUG", "script-retry-delay", 200);
-  const [old, heir] = servers;
+  const [old, promoted] = servers;
   await killMaster([sentinel!], old!);
   await eventually(() => reconfig.calls().length === 3, SENTINEL_TIMEOUT_MS, "the third attempt has run");
-  const call = `${MASTER} leader start 127.0.0.1 ${old!.port} 127.0.0.1 ${heir!.port}`;
+  const call = `${MASTER} leader start 127.0.0.1 ${old!.port} 127.0.0.1 ${promoted!.port}`;
   expect(reconfig.calls()).toEqual([call, call, call]);
-  expect(await masterPort(client)).toBe(heir!.port);
+  expect(await masterPort(client)).toBe(promoted!.port);
   const events = notification.calls().map((line) => line.split(" ")[0]);
   for (const event of [
     "+monitor",

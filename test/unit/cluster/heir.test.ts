@@ -12,13 +12,13 @@ const SLOT = 5;
  * Returns master A, which has keys in SLOT, after another node has claimed slots 0 to `last`. The claimant is
  * A's replica D if `isReplica` is true, and master B otherwise.
  */
-function replaced(heir: boolean, last: number): Heard {
+function replaced(isReplica: boolean, last: number): Heard {
   const node = new Heard(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
   node.live(3000, []);
   expect(node.state.isCurrent).toBe(true);
   node.keys.set(SLOT, 3);
-  const claimant = heir ? D : B;
-  const slots = heir ? emptyBitmap() : node.header(B).slots;
+  const claimant = isReplica ? D : B;
+  const slots = isReplica ? emptyBitmap() : node.header(B).slots;
   for (let slot = 0; slot <= last; slot++) addSlot(slots, slot);
   node.hear(claimant, pong([]), { slots, configEpoch: 9, currentEpoch: 9, master: null, flags: FLAG_MASTER });
   return node;

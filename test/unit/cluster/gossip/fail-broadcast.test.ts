@@ -12,11 +12,11 @@ const SLOTS = ["0-5460", "5461-10922", "10923-16383"];
 const [DEAD, SECOND, THIRD] = MASTERS.map(idOf) as [string, string, string];
 /** Returns the ID of the node with this rank. */
 const behind = (rank: number): string => idOf((MASTERS[0]! + rank) % COUNT);
-const HEIR = behind(4);
+const REPLICA = behind(4);
 
 function lineOf(index: number, myself: string): string {
   const slots = SLOTS[MASTERS.indexOf(index)];
-  const role = slots === undefined ? `slave ${idOf(index) === HEIR ? DEAD : SECOND}` : "master -";
+  const role = slots === undefined ? `slave ${idOf(index) === REPLICA ? DEAD : SECOND}` : "master -";
   const flags = idOf(index) === myself ? `myself,${role}` : role;
   const epoch = Math.max(0, MASTERS.indexOf(index)) + 1;
   return `${idOf(index)} 10.0.0.${index + 1}:7001@17001 ${flags} 0 1 ${epoch} connected ${slots ?? ""}`.trim();
@@ -76,7 +76,7 @@ test("a node broadcasts FAIL to all peers once when its delay ends", () => {
 
 describe("a node with a delayed broadcast", () => {
   test("sends FAIL to the failed master's replica at once", () => {
-    expect(told(agreedAt(17))).toEqual([HEIR]);
+    expect(told(agreedAt(17))).toEqual([REPLICA]);
   });
 
   test("cancels the broadcast when it receives the FAIL", () => {
@@ -87,7 +87,7 @@ describe("a node with a delayed broadcast", () => {
 
   test("still broadcasts if the FAIL came from the failed master's replica, which may have sent it only to voters", () => {
     const node = agreedAt(17);
-    node.hear(HEIR, { type: "fail", node: DEAD });
+    node.hear(REPLICA, { type: "fail", node: DEAD });
     expect(waitOf(node)).toBe(200);
   });
 
