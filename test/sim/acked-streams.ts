@@ -45,7 +45,7 @@ const epochOf = ({ machine: { state } }: SimNode): number => state.myself.config
 class Data {
   readonly history: History;
   stream: Entry[] = [];
-  holders: InSyncReplicas | undefined;
+  inSyncSet: InSyncReplicas | undefined;
   hasHistory = true;
   /** True if the master's backlog no longer covers this replica's offset, so it needs a full sync. */
   isOverrun = false;
@@ -147,7 +147,7 @@ export class AckedStreams extends Replication {
     while (data.stream.length < length) {
       const entry = stream[data.stream.length]!;
       data.stream.push(entry);
-      if (typeof entry !== "number") data.holders = entry;
+      if (typeof entry !== "number") data.inSyncSet = entry;
     }
     replica.offset = data.stream.length;
     if (!data.isFenced) this.#acknowledge(replica, master, link, data.stream.length);
@@ -220,7 +220,7 @@ export class AckedStreams extends Replication {
     // A master that was replaced does not count.
     if (isMaster(myself))
       return recovery === undefined && SLOTS.some((slot) => this.#masterOfSlot(slot) === node);
-    return data.hasHistory && data.holders?.sessions.get(node.id) === data.session;
+    return data.hasHistory && data.inSyncSet?.sessions.get(node.id) === data.session;
   }
 
   /** Returns an error message if the node lacks acknowledged writes to the slot. */
@@ -249,7 +249,7 @@ export class AckedStreams extends Replication {
     node.masterSeenAtMs = undefined;
     const data = this.#of(node);
     data.hasHistory = false;
-    data.holders = undefined;
+    data.inSyncSet = undefined;
   }
 
   override promote(node: SimNode): void {
@@ -257,8 +257,8 @@ export class AckedStreams extends Replication {
     this.unlink(node);
     node.following = undefined;
     data.history.shift(this.#newId(40), data.stream.length);
-    data.writes.onPromoted(data.holders, data.stream.length);
-    data.holders = undefined;
+    data.writes.onPromoted(data.inSyncSet, data.stream.length);
+    data.inSyncSet = undefined;
     const { slots, myself } = node.machine.state;
     for (const slot of this.acknowledged.keys()) {
       const problem = slots.owner(slot) === myself ? this.checkAckedWrites(node, slot) : undefined;
@@ -275,7 +275,7 @@ export class AckedStreams extends Replication {
     data.stream = stream.slice(0, length);
     data.history.renew(replId);
     data.hasHistory = length > 0;
-    data.holders = undefined;
+    data.inSyncSet = undefined;
     data.writes.onPromoted(undefined, length);
     data.isFenced = false;
     data.session = this.#newId(8);
@@ -315,11 +315,11 @@ export class AckedStreams extends Replication {
     const masterLinkUp = node.fullSync === "complete";
     if (masterLinkUp) node.masterSeenAtMs = this.sim.nowMs;
     const { masterSeenAtMs } = node;
-    const acked = data.holders !== undefined && {
+    const acked = data.inSyncSet !== undefined && {
       replId: data.history.replId,
-      epoch: data.holders.epoch,
-      requiredAcks: data.holders.requiredAcks,
-      inSyncReplicas: [...data.holders.sessions.keys()],
+      epoch: data.inSyncSet.epoch,
+      requiredAcks: data.inSyncSet.requiredAcks,
+      inSyncReplicas: [...data.inSyncSet.sessions.keys()],
       isInSync: this.#isInSync(node),
       isFenced: data.isFenced,
     };
@@ -348,10 +348,10 @@ export class AckedStreams extends Replication {
     const links = this.#eligibleLinks(node);
     if (node.unsaved || node.writesPaused || links.length === 0 || !isMaster(node.machine.state.myself))
       return;
-    const holders = data.writes.nextSet(this.copies, links);
-    if (holders === undefined) return;
-    this.#append(node, holders);
-    data.writes.onAnnounced(holders, links, data.stream.length);
+    const inSyncSet = data.writes.nextSet(this.copies, links);
+    if (inSyncSet === undefined) return;
+    this.#append(node, inSyncSet);
+    data.writes.onAnnounced(inSyncSet, links, data.stream.length);
   }
 
   /** Sends PSYNC to the master. */
@@ -397,7 +397,7 @@ export class AckedStreams extends Replication {
         if (data.source?.link !== link) return;
         if (copy !== undefined) {
           data.stream = copy;
-          data.holders = inSyncReplicas;
+          data.inSyncSet = inSyncReplicas;
           data.history.renew(newId);
           data.hasHistory = true;
           data.isOverrun = false;

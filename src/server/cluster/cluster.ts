@@ -189,7 +189,7 @@ export class Cluster implements ClusterApi {
     return node !== undefined && this.state.isPossibleCandidate(node);
   }
 
-  holderOf(slot: number): SlotOwnership {
+  ownershipOf(slot: number): SlotOwnership {
     const { state } = this;
     const owner = state.slots.owner(slot);
     if (owner === undefined) return "nobody";

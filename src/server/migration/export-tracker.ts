@@ -14,7 +14,7 @@ import type { ExecutionFrame } from "../request/frame.ts";
 import type { SlotOwnership } from "../subscribe/pubsub.ts";
 
 export interface ExportTrackerParts extends SlotDeletionsParts {
-  readonly cluster: { holderOf(slot: number): SlotOwnership } | undefined;
+  readonly cluster: { ownershipOf(slot: number): SlotOwnership } | undefined;
   readonly frame: ExecutionFrame;
   readonly slotDeletions: SlotDeletions;
   readonly snapshots: Snapshots;
@@ -107,8 +107,8 @@ export class ExportTracker {
     const { cluster } = this.parts;
     const unresolved = new Map(this.#targets);
     this.#targets.clear();
-    this.onSlotsLost([...unresolved.keys()].filter((slot) => cluster?.holderOf(slot) === "other"));
-    for (const slot of unresolved.keys()) if (cluster?.holderOf(slot) !== "self") unresolved.delete(slot);
+    this.onSlotsLost([...unresolved.keys()].filter((slot) => cluster?.ownershipOf(slot) === "other"));
+    for (const slot of unresolved.keys()) if (cluster?.ownershipOf(slot) !== "self") unresolved.delete(slot);
     return unresolved;
   }
 

@@ -35,7 +35,7 @@ const CLEAR_BUDGET_US = 2000;
 export interface ImportStagingParts extends KeyspaceParts, SlotDeletionsParts {
   readonly importInvalidations: ImportInvalidations;
   readonly blocking: BlockedKeys;
-  readonly cluster: { holderOf(slot: number): SlotOwnership; noteImport(slot: number): void } | undefined;
+  readonly cluster: { ownershipOf(slot: number): SlotOwnership; noteImport(slot: number): void } | undefined;
   readonly cron: Cron;
   readonly exportTracker: ExportTracker;
   readonly dispatcher: Dispatcher;
@@ -186,7 +186,7 @@ export class ImportStaging {
     const unowned: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
-      (cluster?.holderOf(slot) === "self" ? owned : unowned).push(slot);
+      (cluster?.ownershipOf(slot) === "self" ? owned : unowned).push(slot);
     }
     this.commit(owned);
     this.discard(unowned);

@@ -93,7 +93,7 @@ export class NodePubSub implements PubSub {
   constructor(private readonly parts: PubSubParts) {}
 
   #ownershipOf(slot: number): SlotOwnership {
-    return this.parts.cluster?.holderOf(slot) ?? "nobody";
+    return this.parts.cluster?.ownershipOf(slot) ?? "nobody";
   }
 
   get channelCount(): number {

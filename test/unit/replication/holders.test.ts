@@ -36,11 +36,11 @@ class Master {
    * set is unchanged.
    */
   choose(copies: number, followers: readonly ConnectedReplica[]): string | undefined {
-    const holders = this.writes.nextSet(copies, followers);
-    if (holders === undefined) return undefined;
+    const inSyncReplicas = this.writes.nextSet(copies, followers);
+    if (inSyncReplicas === undefined) return undefined;
     this.end += 10;
-    this.writes.onAnnounced(holders, followers, this.end);
-    return [...holders.sessions.keys()].map((id) => id[0]).join("");
+    this.writes.onAnnounced(inSyncReplicas, followers, this.end);
+    return [...inSyncReplicas.sessions.keys()].map((id) => id[0]).join("");
   }
 
   heldTo(followers: readonly ConnectedReplica[]): number {
@@ -51,10 +51,10 @@ class Master {
 
 describe("the control record", () => {
   test("lists the in-sync replicas and can be parsed back", () => {
-    const holders = { requiredAcks: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
-    const text = formatInSyncReplicas(holders);
+    const inSyncReplicas = { requiredAcks: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
+    const text = formatInSyncReplicas(inSyncReplicas);
     expect(text).toBe(`slotmesh:holders 2 7 ${idOf("a")}/12345678`);
-    expect(parseInSyncReplicas(text)).toEqual(holders);
+    expect(parseInSyncReplicas(text)).toEqual(inSyncReplicas);
     expect(parseInSyncReplicas("slotmesh:holders 0 7")).toEqual({
       requiredAcks: 0,
       epoch: 7,

@@ -21,7 +21,7 @@ test("a promoted replica deletes only the keys of slots that its master had expo
   master.exportTracker.markLeaving([a, b, c], TARGET);
   master.exportTracker.clearLeaving([c]);
   // Slot c also has another owner, but is no longer marked as leaving, so its keys must stay.
-  const cluster = { holderOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
+  const cluster = { ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
   const departures = new ExportTracker({
     changes: replica.changes,
     cluster,

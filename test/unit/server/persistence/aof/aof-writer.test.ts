@@ -348,13 +348,13 @@ test("always: a write or fsync error stops the node without sending replies", as
 });
 
 test("always: an error in a blocking fsync also stops the node", async () => {
-  const holders: readonly ((world: World) => void)[] = [
+  const blockingOperations: readonly ((world: World) => void)[] = [
     ({ writer }) => writer.finish(),
     ({ writer }) => writer.stop(),
     ({ writer }) => (writer.policy = "everysec"),
     ({ writer }) => expect(() => writer.switchTo(new TestFile())).toThrow("Input/output error"),
   ];
-  for (const hold of holders) {
+  for (const hold of blockingOperations) {
     const world = new World("always");
     const client = new Client();
     world.set("1");
