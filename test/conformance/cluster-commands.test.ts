@@ -19,7 +19,7 @@ const scope = fileScope();
  * `$REPLICA`.
  */
 const ME = "$ME";
-const STRANGER = "0123456789abcdef0123456789abcdef01234567";
+const UNKNOWN_ID = "0123456789abcdef0123456789abcdef01234567";
 
 /** Requests are separated by `|` or a newline, and arguments by spaces. `''` is the empty string. */
 const script = `
@@ -42,9 +42,9 @@ cluster addslotsrange x 1 | cluster addslotsrange 10 20 | cluster addslotsrange 
 cluster delslotsrange 19 22 | cluster delslotsrange 10 12 12 14 | cluster delslotsrange 10 12 x y
 cluster delslotsrange 10 | cluster delslotsrange 10 20 2 | cluster delslotsrange 12 14 | cluster slots
 cluster setslot 1 | cluster setslot 1 x | cluster setslot x migrating aa | cluster setslot 1 migrating
-cluster setslot 1 stable x | cluster setslot 1 STABLE | cluster setslot 1 migrating ${STRANGER}
-cluster setslot 7 migrating ${STRANGER} | cluster setslot 1 importing ${STRANGER}
-cluster setslot 7 importing ${STRANGER} | cluster setslot 7 node ${STRANGER} | cluster setslot 7 node
+cluster setslot 1 stable x | cluster setslot 1 STABLE | cluster setslot 1 migrating ${UNKNOWN_ID}
+cluster setslot 7 migrating ${UNKNOWN_ID} | cluster setslot 1 importing ${UNKNOWN_ID}
+cluster setslot 7 importing ${UNKNOWN_ID} | cluster setslot 7 node ${UNKNOWN_ID} | cluster setslot 7 node
 cluster setslot 7 foo bar baz | cluster setslot 99999 importing $ME | cluster setslot -1 stable
 cluster setslot 1 migrating $ME | cluster setslot 7 importing $ME | cluster nodes | cluster setslot 7 node $ME
 cluster nodes | cluster setslot 1 stable | cluster nodes
@@ -54,7 +54,7 @@ cluster getkeysinslot x 1 | cluster getkeysinslot 1 x | cluster getkeysinslot -1
 cluster getkeysinslot 1 -1 | cluster getkeysinslot 1 0 | cluster getkeysinslot 16384 5 | cluster getkeysinslot 1 1
 cluster keyslot | cluster keyslot a | cluster keyslot a b | cluster keyslot {a}b | cluster keyslot a{}b
 cluster keyslot {{a}}b | cluster keyslot '' | cluster keyslot 123456789
-cluster forget abc | cluster forget $ME | cluster forget ${STRANGER} | cluster forget $MEx
+cluster forget abc | cluster forget $ME | cluster forget ${UNKNOWN_ID} | cluster forget $MEx
 cluster replicate abc | cluster replicate $ME | cluster replicas abc | cluster replicas $ME | cluster slaves $ME
 cluster slaves x | cluster count-failure-reports x | cluster count-failure-reports $ME
 cluster failover | cluster failover x | cluster failover FORCE | cluster FAILOVER force x | cluster failover takeover
@@ -102,7 +102,7 @@ for (const mode of ["yes", "no"] as const) {
       const [theirs, ours] = await Promise.all(
         servers.map(async (server) => {
           const client = await server.connect({ protocol });
-          const id = mode === "yes" ? String(await client.ask("CLUSTER", "MYID")) : STRANGER;
+          const id = mode === "yes" ? String(await client.ask("CLUSTER", "MYID")) : UNKNOWN_ID;
           return { client, server, id };
         }),
       );

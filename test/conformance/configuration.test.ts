@@ -226,13 +226,13 @@ describe("a binary password", () => {
     await same(await both(), async (server) => {
       const client = await server.connect();
       const set = await client.ask("CONFIG", "SET", "requirepass", PASSWORD);
-      const stranger = await server.connect();
+      const unauthenticated = await server.connect();
       return [
         set,
-        await stranger.ask("PING"),
-        await stranger.ask("HELLO", 2, "AUTH", "default", bytes("\xff")),
-        await stranger.ask("AUTH", "default", PASSWORD),
-        await stranger.ask("PING"),
+        await unauthenticated.ask("PING"),
+        await unauthenticated.ask("HELLO", 2, "AUTH", "default", bytes("\xff")),
+        await unauthenticated.ask("AUTH", "default", PASSWORD),
+        await unauthenticated.ask("PING"),
       ];
     });
   });

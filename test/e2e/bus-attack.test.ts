@@ -93,14 +93,14 @@ test("a node survives unknown peers that declare huge packets, send partial ones
   const server = await startAcquainted();
   const client = await server.connect();
   const before = await residentBytes(client);
-  const stranger = Buffer.from(packets.find((packet) => packet.readUInt16BE(12) === 4)!); // a PUBLISH packet
-  stranger.fill("0", 40, 80);
+  const unknownPeerPacket = Buffer.from(packets.find((packet) => packet.readUInt16BE(12) === 4)!); // a PUBLISH packet
+  unknownPeerPacket.fill("0", 40, 80);
 
   const claims: Socket[] = [];
   for (let i = 0; i < 20; i++) {
     const socket = await open(server);
-    stranger.writeUInt32BE(i % 2 === 0 ? 0xffffffff : 1 << 29, 4);
-    socket.write(stranger);
+    unknownPeerPacket.writeUInt32BE(i % 2 === 0 ? 0xffffffff : 1 << 29, 4);
+    socket.write(unknownPeerPacket);
     claims.push(socket);
   }
   await eventually(
@@ -110,8 +110,9 @@ test("a node survives unknown peers that declare huge packets, send partial ones
   );
 
   // Declare the largest packet that an unknown peer may send, and never complete it.
-  stranger.writeUInt32BE(1 << 20, 4);
-  for (let i = 0; i < 10; i++) (await open(server)).write(Buffer.concat([stranger, Buffer.alloc(900_000)]));
+  unknownPeerPacket.writeUInt32BE(1 << 20, 4);
+  for (let i = 0; i < 10; i++)
+    (await open(server)).write(Buffer.concat([unknownPeerPacket, Buffer.alloc(900_000)]));
   const slow = await open(server);
   const ping = packets[0]!;
   for (const byte of ping) slow.write(Uint8Array.of(byte));

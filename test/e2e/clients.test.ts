@@ -112,8 +112,8 @@ describe("a cluster of three masters", () => {
     expect(await client.exists("key")).toBe(true);
     expect(await client.del("key")).toBe(1);
     expect(await client.get("key")).toBeNull();
-    const stranger = nodes.find(({ slots }) => slots.includes("0-5460"));
-    const lost = new Bun.RedisClient(`redis://127.0.0.1:${stranger?.port}`);
+    const nonOwner = nodes.find(({ slots }) => slots.includes("0-5460"));
+    const lost = new Bun.RedisClient(`redis://127.0.0.1:${nonOwner?.port}`);
     scope.defer(() => lost.close());
     await expectFailure(lost.get("key"), /MOVED 12539/);
   });

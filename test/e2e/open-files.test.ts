@@ -194,9 +194,9 @@ describe.if(isLinux)("open files", () => {
     await ownAllSlots(server);
     const operator = await server.connect();
     const clients = await idle(port, 300);
-    const strangers = await idle(port + BUS_OFFSET, 1000);
+    const unknownPeers = await idle(port + BUS_OFFSET, 1000);
     await eventually(
-      () => strangers.filter(({ isClosed }) => isClosed).length > 950,
+      () => unknownPeers.filter(({ isClosed }) => isClosed).length > 950,
       10_000,
       "most bus connections are closed",
     );
@@ -209,7 +209,7 @@ describe.if(isLinux)("open files", () => {
       "the two nodes are connected",
     );
     await isSound(server, operator);
-    for (const { socket } of [...clients, ...strangers]) socket.destroy();
+    for (const { socket } of [...clients, ...unknownPeers]) socket.destroy();
     await restartsSoundly(server, config);
   });
 

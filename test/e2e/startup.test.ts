@@ -331,12 +331,12 @@ describe("safe defaults", () => {
 
   test("a node with a password rejects unauthenticated clients", async () => {
     const server = await startSlotmesh(scope, {}, { password: "secret" });
-    const stranger = await Client.open(server.port);
-    scope.defer(() => stranger.close());
-    expect(await stranger.ask("GET", "a")).toBe("-NOAUTH Authentication required.");
-    expect(await stranger.ask("AUTH", "wrong")).toMatch(/^-WRONGPASS/);
-    expect(await stranger.ask("AUTH", "secret")).toBe("OK");
-    expect(await stranger.ask("GET", "a")).toBeNull();
+    const unauthenticated = await Client.open(server.port);
+    scope.defer(() => unauthenticated.close());
+    expect(await unauthenticated.ask("GET", "a")).toBe("-NOAUTH Authentication required.");
+    expect(await unauthenticated.ask("AUTH", "wrong")).toMatch(/^-WRONGPASS/);
+    expect(await unauthenticated.ask("AUTH", "secret")).toBe("OK");
+    expect(await unauthenticated.ask("GET", "a")).toBeNull();
     expect(await redisCli(["-p", server.port, "-a", "secret", "--no-auth-warning", "ping"])).toBe("PONG\n");
   });
 });

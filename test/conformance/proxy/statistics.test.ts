@@ -87,10 +87,10 @@ test.skipIf(!hasNutcracker)(
       await client.closed;
     }
     await alike("pool.client_eof 1");
-    const strangers = await Promise.all(proxies.map(({ port }) => Client.open(port)));
-    for (const stranger of strangers) {
-      stranger.write("*1\r\n!nonsense\r\n");
-      await stranger.closed;
+    const invalidClients = await Promise.all(proxies.map(({ port }) => Client.open(port)));
+    for (const invalidClient of invalidClients) {
+      invalidClient.write("*1\r\n!nonsense\r\n");
+      await invalidClient.closed;
     }
     await alike("pool.client_err 1");
     process.kill(shards[0]!.child.pid, "SIGSTOP");

@@ -13,7 +13,7 @@ import { feed } from "../../support/frames.ts";
 // The test with thousands of nodes is slow on a busy machine.
 setDefaultTimeout(30_000);
 
-const STRANGER = "1".repeat(40);
+const UNKNOWN_ID = "1".repeat(40);
 
 const HEADER: Header = {
   sender: B,
@@ -33,7 +33,7 @@ const HEADER: Header = {
 };
 
 const ENTRY: GossipEntry = {
-  id: STRANGER,
+  id: UNKNOWN_ID,
   pingSentAtSec: 0,
   pongReceivedAtSec: 0,
   ip: "10.0.0.9",
@@ -115,7 +115,7 @@ test("gossip entries with an invalid address are skipped, and the other entries 
   hear(node, {}, ping([...bad, ENTRY]));
   expect(node.state.malformed).toBe(0);
   expect(ids.filter((id) => node.state.nodes.has(id))).toEqual([]);
-  expect(node.state.nodes.get(STRANGER)?.ip).toBe("10.0.0.9");
+  expect(node.state.nodes.get(UNKNOWN_ID)?.ip).toBe("10.0.0.9");
 });
 
 test("the maximum epoch is never incremented", () => {
@@ -155,7 +155,7 @@ test("a connection without messages from a known node times out, and a known pee
     node.machine.step({ type: "accepted", link, localIp: "10.0.0.1", remoteIp: "10.0.0.5" }, node.nowMs);
   const [message] = feed(
     new FrameDecoder(),
-    encodeMessage({ header: { ...HEADER, sender: STRANGER }, body: ping() }),
+    encodeMessage({ header: { ...HEADER, sender: UNKNOWN_ID }, body: ping() }),
   ).messages as [BusMessage];
   node.wait(20_000);
   node.machine.step({ type: "partialData", link: -2 }, node.nowMs); // an incomplete message does not reset the timeout

@@ -119,8 +119,8 @@ test("subscription messages round-trip, are not resent in full, and never go to 
   const lengths = bodies.map((body) => ends.say(ends.called, { header: HEADER, body }).length);
   expect(lengths[1]).toBeGreaterThan(64);
   expect(lengths[2]).toBeLessThan(16);
-  const strangers = new Ends(true, false);
-  for (const body of bodies) expect(strangers.called.encode({ header: HEADER, body }, true).length).toBe(0);
+  const unsupported = new Ends(true, false);
+  for (const body of bodies) expect(unsupported.called.encode({ header: HEADER, body }, true).length).toBe(0);
 });
 
 test("overlong strings are truncated as in Redis's format, and the link stays open", () => {
@@ -181,8 +181,8 @@ describe("format negotiation", () => {
   test("a compact frame without prior negotiation is malformed", () => {
     const ends = new Ends().greet();
     const frame = ends.caller.encode(heartbeat("ping"), true);
-    const stranger = new LinkCodec(new SharedCodec(true), false);
-    expect(feed(stranger.frames, frame).malformed).toBe(
+    const unnegotiated = new LinkCodec(new SharedCodec(true), false);
+    expect(feed(unnegotiated.frames, frame).malformed).toBe(
       "Bad message length or signature received from Cluster bus: bad signature",
     );
   });
