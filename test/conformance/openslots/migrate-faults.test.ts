@@ -178,10 +178,10 @@ const SCENES: Readonly<Record<string, Scene>> = {
  * If this process stalls for this long, a MIGRATE with a short timeout may expire before the fake target
  * replies.
  */
-const STANDSTILL_MS = 200;
+const STALL_MS = 200;
 
 /** Runs `work`, and runs it again if this process stalled meanwhile, which can happen on a busy machine. */
-async function withoutStandstill<T>(work: () => Promise<T>): Promise<T> {
+async function retryIfStalled<T>(work: () => Promise<T>): Promise<T> {
   for (;;) {
     let lastMs = performance.now();
     let longestMs = 0;
@@ -193,13 +193,13 @@ async function withoutStandstill<T>(work: () => Promise<T>): Promise<T> {
     const timer = setInterval(note, 10);
     const result = await work().finally(() => clearInterval(timer));
     note();
-    if (longestMs < STANDSTILL_MS) return result;
+    if (longestMs < STALL_MS) return result;
   }
 }
 
 for (const [name, scene] of Object.entries(SCENES)) {
   test(name, async () => {
-    const [theirs, ours] = await withoutStandstill(() =>
+    const [theirs, ours] = await retryIfStalled(() =>
       Promise.all(sources.map((source) => play(source, scene))),
     );
     const comparable = (lines: readonly string[]): readonly string[] =>

@@ -121,7 +121,7 @@ function expectFixed({ outcome, output }: FixResult, { lost = [] }: FixCase): vo
   const details = outputs.join("\n--\n");
   expect([fix.code, after.code], details).toEqual([0, 0]);
   expect(isSettled(slot)).toBe(true);
-  const [owner] = Object.values(slot).map((stand) => stand.replace("owner ", ""));
+  const [owner] = Object.values(slot).map((state) => state.replace("owner ", ""));
   const places = Object.values(keys).map((place) => place.replace(/:\w{40}$/, ""));
   expect(
     places.filter((place) => place !== owner),

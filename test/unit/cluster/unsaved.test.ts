@@ -50,7 +50,7 @@ function settled(text: string): OneNode {
   return node;
 }
 
-const STANDINGS = {
+const CONFS = {
   master: THREE_MASTERS,
   replica: AS_REPLICA,
   new: "",
@@ -81,7 +81,7 @@ describe("a request that cannot be saved changes nothing", () => {
     ["new", "set-config-epoch 7"],
     ["new", "addslotsrange 0 16383"],
   ] as const)("%s: %s", (who, line) => {
-    const node = settled(STANDINGS[who]);
+    const node = settled(CONFS[who]);
     const before = picture(node.state);
     const serves = Buffer.from(node.machine.serveHere).toString("base64");
     node.cluster(line);

@@ -89,7 +89,7 @@ class Copying {
     node.changes.flush();
     for (const run of node.backlog.peekAll(this.#log)) copy.dispatcher.receive(stream, run.slice());
     node.backlog.close(this.#log);
-    expect(standing(copy)).toEqual(standing(node));
+    expect(dataSummary(copy)).toEqual(dataSummary(node));
     copy.stop();
   }
 }
@@ -109,7 +109,7 @@ function expectOnce(node: Node, rdb: Uint8Array): void {
   new RdbReader(checker, codecOf(node.rdb)).feed(rdb);
 }
 
-function standing(node: Node): unknown {
+function dataSummary(node: Node): unknown {
   const counts = (database: number): number[] =>
     TAGS.map((tag) => node.keys.countInSlot(node.keys.slotOf(Buffer.from(`{${tag}}`)), database));
   return {
@@ -286,7 +286,7 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
       copies = [];
     }
     follower.follow();
-    expect(standing(follower.node)).toEqual(standing(node));
+    expect(dataSummary(follower.node)).toEqual(dataSummary(node));
     expect(checked).toBeGreaterThan(0);
     expect(slots.some(({ adoptions }) => adoptions > 0)).toBe(true);
   });
