@@ -88,13 +88,13 @@ function hasSlots(node: ClusterNode, claimed: SlotBitmap): boolean {
 function applyRole(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (header.master === null) {
-    if (!state.turnIntoMaster(sender)) return;
+    if (!state.setMasterRole(sender)) return;
   } else {
     if (isReplica(sender) && sender.masterId === header.master) return;
     if (state.nodes.get(header.master)?.masterId === sender.id)
       state.replacedBy.set(sender.id, header.master);
     const released = state.myself.masterId === sender.id ? slotsIn(slotRanges(sender.slots)) : [];
-    state.turnIntoReplica(sender, header.master);
+    state.setReplicaRole(sender, header.master);
     markDeparted(step, released);
   }
   step.saveSoon();
@@ -302,7 +302,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   const node = state.nodes.get(body.node);
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
   const isPromotedReplica = state.isReplicaInShard(node);
-  if (state.turnIntoMaster(node)) step.markTopologyChanged();
+  if (state.setMasterRole(node)) step.markTopologyChanged();
   if (isPromotedReplica) noteMemberRole(step, node);
   node.configEpoch = body.configEpoch;
   step.saveSoon();

@@ -28,7 +28,7 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
   // The keys that this node imported stay in its data until a full sync replaces them.
   for (const slot of state.slots.importing.keys()) state.slots.replicatedImports.add(slot);
-  state.turnIntoReplica(state.myself, master.id);
+  state.setReplicaRole(state.myself, master.id);
   state.slots.migrating.clear();
   state.slots.importing.clear();
   state.slots.leaving.clear();
@@ -69,7 +69,7 @@ export function replicateFromMaster(step: StepContext, sharesHistory = true): vo
 /** Makes this node a master. The caller assigns its slots. */
 export function becomeMaster(step: StepContext): void {
   const { state } = step;
-  if (!state.turnIntoMaster(state.myself)) return;
+  if (!state.setMasterRole(state.myself)) return;
   step.replicationTarget = undefined;
   state.shardChange = undefined;
   releaseFenceForWinner(step, state.myself.id);

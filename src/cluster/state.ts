@@ -387,7 +387,7 @@ export class ClusterState {
    * Makes a node a master.
    * @returns false if it was already a master
    */
-  turnIntoMaster(node: ClusterNode): boolean {
+  setMasterRole(node: ClusterNode): boolean {
     if (isMaster(node)) return false;
     node.votedAtMs = 0; // the vote concerned slots that it owned earlier
     node.votedFor = undefined;
@@ -399,7 +399,7 @@ export class ClusterState {
   }
 
   /** Makes a node the replica of `masterId`, and unassigns its slots. */
-  turnIntoReplica(node: ClusterNode, masterId: NodeId): void {
+  setReplicaRole(node: ClusterNode, masterId: NodeId): void {
     if (isMaster(node)) this.slots.clear(node);
     dropFlags(node, FLAG_MASTER | FLAG_MIGRATE_TO);
     addFlags(node, FLAG_REPLICA);

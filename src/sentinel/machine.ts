@@ -27,7 +27,7 @@ import { StepContext } from "./step-context.ts";
 const SAVE_RETRY_MS = 1000;
 
 export class SentinelMachine {
-  readonly #turn: StepContext;
+  readonly #step: StepContext;
   #lastTickMs: number;
   #saveFailedAtMs = 0;
 
@@ -36,7 +36,7 @@ export class SentinelMachine {
     random: Random,
     nowMs: number,
   ) {
-    this.#turn = new StepContext(state, random);
+    this.#step = new StepContext(state, random);
     this.#lastTickMs = nowMs;
   }
 
@@ -65,7 +65,7 @@ export class SentinelMachine {
     nowMs: number,
     work: (step: StepContext) => Answer,
   ): { answer: Answer; effects: SentinelEffect[] } {
-    const step = this.#turn;
+    const step = this.#step;
     step.nowMs = nowMs;
     step.effects = [];
     step.mustSave = false;

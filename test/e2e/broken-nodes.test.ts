@@ -280,9 +280,9 @@ test("failover() and fill() reject immediately on a paused node", async () => {
 
 test("a server that is killed at any point during startup can be restarted", async () => {
   const server = await started(startServer());
-  for (let turns = 0, isLate = false; !isLate; turns++) {
+  for (let iterations = 0, isLate = false; !isLate; iterations++) {
     const start = server.restart().then(() => (isLate = true));
-    for (let turn = 0; turn < turns; turn++) await setImmediate();
+    for (let iteration = 0; iteration < iterations; iteration++) await setImmediate();
     const isOver: boolean = isLate;
     await server.kill();
     await start.catch(() => {});

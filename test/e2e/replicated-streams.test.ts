@@ -129,16 +129,16 @@ function hyperLogLogWithin(random: Random, mode: Mode): Step {
 async function write(master: Client, random: Random, steps: number): Promise<void> {
   let inside = false;
   for (let i = 0; i < steps; i++) {
-    if (random.chance(0.1)) inside = await turn(master, inside);
+    if (random.chance(0.1)) inside = await toggleTransaction(master, inside);
     const step = random.pick(STREAMS)(random, "alone");
     if (!isProbe(step)) await master.reply(...step.args);
     else if (!inside) await step.find(master);
   }
-  if (inside) await turn(master, inside);
+  if (inside) await toggleTransaction(master, inside);
 }
 
 /** Sends EXEC inside a transaction, and MULTI otherwise. Returns true if a transaction is now open. */
-async function turn(master: Client, inside: boolean): Promise<boolean> {
+async function toggleTransaction(master: Client, inside: boolean): Promise<boolean> {
   await master.reply(inside ? "EXEC" : "MULTI");
   return !inside;
 }

@@ -312,10 +312,10 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
   const whole = Buffer.concat([copy, Buffer.alloc(8)]);
   const damaged = Buffer.concat([copy, Buffer.alloc(8, 1)]);
   const hasLooked = Promise.withResolvers<void>();
-  const master = await startFakeMaster(scope, (socket, turn) => {
+  const master = await startFakeMaster(scope, (socket, attempt) => {
     socket.write(`+FULLRESYNC ${id} 100\r\n$${whole.length}\r\n`);
-    if (turn === 0) socket.end(whole.subarray(0, 15));
-    else if (turn === 1) socket.write(damaged);
+    if (attempt === 0) socket.end(whole.subarray(0, 15));
+    else if (attempt === 1) socket.write(damaged);
     // The third RDB is valid. One complete and one partial command follow in the same write.
     else
       void hasLooked.promise.then(() =>

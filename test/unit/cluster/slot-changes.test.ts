@@ -65,8 +65,8 @@ test("the cached slot text and the routing table match the current state after a
     undo?.();
     if (what === 3) state.ok = !state.ok;
     if (what === 4) state.solo = random.below(4) === 0;
-    if (what === 5 && random.below(4) === 0) state.turnIntoReplica(state.myself, B);
-    if (what === 6) state.turnIntoMaster(state.myself);
+    if (what === 5 && random.below(4) === 0) state.setReplicaRole(state.myself, B);
+    if (what === 6) state.setMasterRole(state.myself);
 
     const lines = describeNodes(state).trimEnd().split("\n");
     const told = lines.map((line) =>

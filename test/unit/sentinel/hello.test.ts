@@ -23,7 +23,7 @@ function sentinel(): SentinelMachine {
 
 test("a hello adds its sender as a known sentinel and announces a newer master", () => {
   const machine = sentinel();
-  machine.runRequest((turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,10.0.0.5,6380,3`), 0);
+  machine.runRequest((step) => handleHello(step, `10.0.0.2,26379,${OTHER},3,m,10.0.0.5,6380,3`), 0);
   const master = machine.state.masters.get("m")!;
   expect([...master.sentinels.keys()]).toEqual([OTHER]);
   expect([master.address.host, master.configEpoch, machine.state.currentEpoch]).toEqual(["10.0.0.5", 3, 3]);
@@ -33,7 +33,7 @@ test("at equal epochs the higher sentinel ID wins, but never with the previous m
   const machine = sentinel();
   const hear = (address: string, epoch: number): string => {
     machine.runRequest(
-      (turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,${address},6379,${epoch}`),
+      (step) => handleHello(step, `10.0.0.2,26379,${OTHER},3,m,${address},6379,${epoch}`),
       0,
     );
     return machine.state.masters.get("m")!.address.host;
@@ -50,7 +50,7 @@ test("a hostname in a hello is resolved before the master is compared", () => {
   const { state } = machine;
   const master = state.masters.get("m")!;
   const hello = `10.0.0.2,26379,${OTHER},1,m,db.example,6379,1`;
-  const hear = () => machine.runRequest((turn) => handleHello(turn, hello), 0).effects;
+  const hear = () => machine.runRequest((step) => handleHello(step, hello), 0).effects;
   hear();
   expect(master.configEpoch).toBe(0); // resolve-hostnames is off
   state.settings.resolvesHostnames = true;
@@ -87,9 +87,9 @@ test("the rewritten configuration can be parsed again after any input", async ()
     for (let i = 0; i < 3000; i++) {
       const hello = [random.pick(hosts), number(), random.pick(ids), number(), random.pick(names)];
       const text = [...hello, random.pick(hosts), number(), number()].join();
-      machine.runRequest((turn) => handleHello(turn, text), i);
+      machine.runRequest((step) => handleHello(step, text), i);
       const candidate = random.pick(ids);
-      machine.runRequest((turn) => viewOfMaster(turn, "10.0.0.1", 6379, Number(number()), candidate), i);
+      machine.runRequest((step) => viewOfMaster(step, "10.0.0.1", 6379, Number(number()), candidate), i);
       machine.step({ type: "saved" }, i);
     }
     const { state } = machine;
@@ -106,7 +106,7 @@ test("the number of known sentinels is limited to 128", () => {
   for (let i = 1; i < 1000; i++) {
     const id = i.toString(16).padStart(40, "0");
     machine.runRequest(
-      (turn) => handleHello(turn, `10.0.${i >> 8}.${i & 255},26379,${id},0,m,10.0.0.1,6379,0`),
+      (step) => handleHello(step, `10.0.${i >> 8}.${i & 255},26379,${id},0,m,10.0.0.1,6379,0`),
       0,
     );
   }

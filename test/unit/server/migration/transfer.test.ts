@@ -62,13 +62,13 @@ function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
   const outcomes: Outcome[] = [];
   new Transfer(host, request, (outcome) => outcomes.push(outcome)).begin();
   const sent = async (byteCount: number): Promise<number[]> => {
-    const turns = [socket.sentBytes];
+    const bytesPerIteration = [socket.sentBytes];
     for (let before = socket.sentBytes; before < byteCount; before = socket.sentBytes) {
       await new Promise((resolve) => setImmediate(resolve));
-      turns.push(socket.sentBytes - before);
-      if (turns.length > 1000) throw new Error("the transfer has stalled");
+      bytesPerIteration.push(socket.sentBytes - before);
+      if (bytesPerIteration.length > 1000) throw new Error("the transfer has stalled");
     }
-    return turns;
+    return bytesPerIteration;
   };
   return { socket, outcomes, sent };
 }
@@ -79,9 +79,9 @@ test("a socket without backpressure gets a limited number of bytes per event-loo
   const blocks = Array.from({ length: 97 }, (_, i) => block(100_000 + i, i));
   const whole = Buffer.concat(blocks);
   const { socket, sent, outcomes } = stage([...blocks]);
-  const turns = await sent(whole.length);
-  expect(Math.max(...turns)).toBeLessThanOrEqual(BYTES_PER_ITERATION + PIECE_BYTES);
-  expect(turns.length).toBeGreaterThan(whole.length / (BYTES_PER_ITERATION + PIECE_BYTES));
+  const bytesPerIteration = await sent(whole.length);
+  expect(Math.max(...bytesPerIteration)).toBeLessThanOrEqual(BYTES_PER_ITERATION + PIECE_BYTES);
+  expect(bytesPerIteration.length).toBeGreaterThan(whole.length / (BYTES_PER_ITERATION + PIECE_BYTES));
   expect(Buffer.concat(socket.pieces).equals(whole)).toBe(true);
   socket.handler?.received(Buffer.from("+OK\r\n"));
   expect(outcomes).toEqual([{ acknowledged: [true], error: undefined }]);

@@ -14,7 +14,7 @@ import { expectServes } from "../../../support/serves.ts";
 const scope = fileScope();
 afterEach(() => setSystemTime());
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const OFFSETS = [
   "0",
@@ -110,7 +110,7 @@ async function follow(node: Node): Promise<void> {
   let mark: string | undefined;
   // The limit is in event-loop iterations, not in time.
   for (let i = 0; i < 5000 && (mark === undefined || !sent.endsWith(mark)); i++) {
-    await turn();
+    await nextIteration();
     sent += replica.takeOutput();
     mark ??= /\$EOF:(.{40})\r\n/.exec(sent)?.[1];
   }
@@ -126,7 +126,7 @@ async function follow(node: Node): Promise<void> {
   replica.submit("REPLCONF", "ACK", Number(offset));
   const writer = new Peer(node);
   writer.ask("SET", "last", "word");
-  await turn();
+  await nextIteration();
   expect(replica.takeOutput()).toEndWith("$3\r\nSET\r\n$4\r\nlast\r\n$4\r\nword\r\n");
   replica.close();
   writer.close();
@@ -146,13 +146,13 @@ test("a master survives invalid requests from replicas", async () => {
       for (let i = 0; i < 400; i++) {
         act(random, node, peers, writer);
         expect(writer.ask("PING")).toBe("+PONG\r\n");
-        if (random.chance(0.3)) await turn();
+        if (random.chance(0.3)) await nextIteration();
       }
       expect(node.replication.master.fullSyncBytes).toBeLessThan(40 << 20);
       for (const { ackOffset } of node.replication.master.replicas)
         expect(ackOffset).toBeLessThanOrEqual(node.backlog.end);
       for (const peer of peers) peer.close();
-      await turn();
+      await nextIteration();
       expect(node.replication.master.replicas).toEqual([]);
       expect(node.replication.master.fullSyncBytes).toBe(0);
       expect([...node.clients.all()].length).toBe(1);

@@ -64,7 +64,7 @@ function replica(node: Node, { reads = true, capabilities = ["eof", "psync2"], r
 /** Total size of the two +OK replies to REPLCONF capa. */
 const OKS = 10;
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /**
  * Runs the event loop until the transfers stop making progress. Returns the most bytes sent to `peers` in one
@@ -75,7 +75,7 @@ async function quiet(node: Node, peers: readonly Peer[]): Promise<number> {
   let [before, madeBefore, most, calm] = [sent(), piecesOf(node), 0, 0];
   const other = new Peer(node);
   while (calm < 5) {
-    await turn();
+    await nextIteration();
     expect(other.ask("PING")).toBe("+PONG\r\n");
     const [now, made] = [sent(), piecesOf(node)];
     most = Math.max(most, now - before);
@@ -187,7 +187,7 @@ test("a waiting replica gets a parallel full sync, so that a slow but steady rep
   for (let i = 0; i < 70; i++) {
     for (let n = 0; n < 4; n++) steady.drain();
     later(node, 100);
-    await turn();
+    await nextIteration();
   }
   await quiet(node, [late]);
   expect(steady.isClosed).toBe(false);
@@ -229,7 +229,7 @@ test("with a small dataset, new replicas join a full sync as long as one replica
   const { keys, line } = read(node, late.takeOutput());
   expect(keys).toBe(20);
   late.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
-  await turn();
+  await nextIteration();
   expect(node.replication.master.replicas.at(-1)?.phase).toBe("online");
   expect(late.takeOutput()).toEndWith("$9\r\nmeanwhile\r\n$1\r\n1\r\n");
   expect(node.replication.master.fullSyncBytes).toBeLessThan(4 << 20);
@@ -258,7 +258,7 @@ test("a replica whose RDB file cannot be written is disconnected and retains no 
   const refused = replica(node, { capabilities: [] });
   let most = 0;
   for (let i = 0; i < 400; i++) {
-    await turn();
+    await nextIteration();
     most = Math.max(most, node.replication.master.fullSyncBytes);
   }
   await quiet(node, [reader]);
@@ -281,16 +281,16 @@ test("writes during a full sync are not in the snapshot and follow it in the str
   const { keys, line } = read(node, one.takeOutput());
   expect(keys).toBe(300);
   one.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
-  await turn();
+  await nextIteration();
   expect(one.takeOutput().match(/\$3\r\nSET\r\n/g)?.length).toBe(301);
 }, 60_000);
 
 test("a full sync waits for repl-diskless-sync-delay, or until repl-diskless-sync-max-replicas are waiting", async () => {
   const node = filled(1, { "repl-diskless-sync-delay": "5", "repl-diskless-sync-max-replicas": "3" });
   const [first, second] = [replica(node), replica(node)];
-  await turn();
+  await nextIteration();
   later(node, 3000);
-  await turn();
+  await nextIteration();
   // Only keepalive newlines so far.
   expect([first.takeOutput(), second.takeOutput()]).toEqual(["\n", "\n"]);
   expect(new Peer(node).ask("INFO", "replication")).toContain("state=wait_bgsave");

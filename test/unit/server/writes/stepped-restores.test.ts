@@ -10,7 +10,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 const scope = fileScope();
 
 /** Waits one event-loop iteration, in which one step runs. */
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const OUT = "+OK\r\n";
 const MEMBERS = 30_000;
@@ -53,10 +53,10 @@ function send(peer: Peer, bytes: Uint8Array): string {
  */
 async function answered({ sender, other }: Bench, replies: string): Promise<[string, number]> {
   let answers = replies;
-  for (let turns = 0; turns < 5000; turns++) {
-    if (answers !== "") return [answers, turns];
+  for (let iterations = 0; iterations < 5000; iterations++) {
+    if (answers !== "") return [answers, iterations];
     expect(other.ask("PING")).toBe("+PONG\r\n");
-    await turn();
+    await nextIteration();
     answers += sender.takeOutput();
   }
   throw new Error("no reply after 5000 event-loop iterations");
@@ -73,8 +73,8 @@ describe("RESTORE of a large value", () => {
     expect(send(sender, sent)).toBe(OUT);
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     expect(other.ask("INCR", "n")).toBe(":2\r\n");
-    const [answers, turns] = await answered(all, "");
-    expect(turns).toBeGreaterThan(3);
+    const [answers, iterations] = await answered(all, "");
+    expect(iterations).toBeGreaterThan(3);
     expect(answers).toBe(
       `+OK\r\n:3\r\n:${MEMBERS}\r\n-BUSYKEY Target key name already exists.\r\n$1\r\n3\r\n`,
     );
@@ -145,12 +145,12 @@ describe("RESTORE of a large value", () => {
     const { node, sender, other, payload } = bench();
     while (node.keys.release(100_000)) continue;
     const before = node.memory.usedBytes;
-    for (let turns = 0; turns < 3; turns++) {
+    for (let iterations = 0; iterations < 3; iterations++) {
       const peer = new Peer(node);
       send(peer, encodeRequest(["RESTORE", "big", 0, payload]));
-      for (let i = 0; i < turns; i++) await turn();
+      for (let i = 0; i < iterations; i++) await nextIteration();
       peer.close();
-      await turn();
+      await nextIteration();
       while (node.keys.release(100_000)) continue;
       expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
       expect(node.memory.usedBytes).toBe(before);
@@ -185,9 +185,9 @@ describe("RESTORE of a large value", () => {
     const all = bench();
     const { node, sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
-    await turn();
+    await nextIteration();
     other.ask("CLIENT", "PAUSE", 100_000, "WRITE");
-    for (let i = 0; i < 400; i++) await turn();
+    for (let i = 0; i < 400; i++) await nextIteration();
     expect(sender.takeOutput()).toBe("");
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     node.pauses.end("operator");
@@ -198,7 +198,7 @@ describe("RESTORE of a large value", () => {
   test("is rejected if the node has become a replica in the meantime", async () => {
     const all = bench();
     send(all.sender, encodeRequest(["RESTORE", "big", 0, all.payload]));
-    await turn();
+    await nextIteration();
     all.other.ask("REPLICAOF", "127.0.0.1", 1);
     expect((await answered(all, ""))[0]).toStartWith("-READONLY");
     all.other.ask("REPLICAOF", "NO", "ONE");
@@ -274,10 +274,10 @@ describe("RESTORE of a large value", () => {
     const peers = Array.from({ length: 4 }, () => new Peer(all.node));
     peers.forEach((peer, i) => send(peer, encodeRequest(["RESTORE", `big${i}`, 0, all.payload])));
     const done = new Set<Peer>();
-    for (let turns = 0; done.size < peers.length; turns++) {
-      await turn();
+    for (let iterations = 0; done.size < peers.length; iterations++) {
+      await nextIteration();
       for (const peer of peers) if (peer.takeOutput() === OUT) done.add(peer);
-      expect(turns).toBeLessThan(5000);
+      expect(iterations).toBeLessThan(5000);
     }
     const digests = peers.map((_, i) => all.other.ask("DEBUG", "DIGEST-VALUE", `big${i}`));
     expect(new Set(digests).size).toBe(1);

@@ -21,7 +21,7 @@ import { encodeRequest } from "../../../../support/resp.ts";
 import { tempDir } from "../../../../support/temp.ts";
 
 const scope = fileScope();
-const turnOver = (): Promise<void> => new Promise(soon);
+const nextIteration = (): Promise<void> => new Promise(soon);
 const FULL = "No space left on device";
 
 /** An AOF file whose write errors and fsync completions the test controls. */
@@ -157,23 +157,23 @@ test("always: the writes of one event-loop iteration share a write and an fsync,
   world.answer(a, "a1");
   world.set("2");
   world.answer(b, "b1");
-  await turnOver();
+  await nextIteration();
   expect([world.file.appends, world.file.syncs.length, a.seen, b.seen]).toEqual([1, 1, "", ""]);
   world.answer(b, "read");
   world.set("3");
   world.answer(a, "a2");
-  await turnOver();
+  await nextIteration();
   expect([world.file.appends, world.file.syncs.length]).toEqual([1, 1]);
   world.ms += 5; // Slow enough that the next fsync also runs in the background.
   world.file.synced();
   expect([a.seen, b.seen]).toEqual(["a1", "b1"]);
   world.ms += 5;
-  await turnOver();
+  await nextIteration();
   expect([world.file.appends, world.file.syncs.length]).toEqual([2, 1]);
   world.file.synced();
   expect([a.seen, b.seen]).toEqual(["a1a2", "b1read"]);
   world.answer(a, "idle");
-  await turnOver();
+  await nextIteration();
   expect([world.file.syncs.length, a.seen]).toEqual([0, "a1a2idle"]);
 });
 
@@ -190,24 +190,24 @@ test("always: the next fsync waits for the clients of the previous batch, for at
   };
   ask(a);
   ask(b);
-  await turnOver();
+  await nextIteration();
   sync();
   ask(a);
-  await turnOver();
+  await nextIteration();
   expect(world.file.syncs.length).toBe(0);
   ask(b);
-  await turnOver();
+  await nextIteration();
   expect(world.file.syncs.length).toBe(1);
   sync();
   expect([a.seen, b.seen]).toEqual(["++", "++"]);
   ask(a);
-  await turnOver();
+  await nextIteration();
   expect(world.file.syncs.length).toBe(0);
   world.ms += 8;
   await eventually(() => world.file.syncs.length === 1, 5000, "the writer stops waiting for client b");
   sync();
   ask(a); // Client b is no longer expected.
-  await turnOver();
+  await nextIteration();
   expect(world.file.syncs.length).toBe(1);
 });
 
@@ -219,7 +219,7 @@ test("always: fsync blocks the event loop on a fast disk, and moves to the backg
     const { syncsWithin } = file;
     world.set("key");
     world.answer(client, "+");
-    await turnOver();
+    await nextIteration();
     if (file.syncsWithin > syncsWithin) return "held";
     expect(file.syncs.length).toBe(1);
     world.ms += 1;
@@ -248,7 +248,7 @@ test("always: if a fast disk stalls, the event loop continues and client replies
   const ask = async (): Promise<void> => {
     world.set("key");
     world.answer(a, "+");
-    await turnOver();
+    await nextIteration();
   };
   await ask();
   world.ms += 1;
@@ -265,7 +265,7 @@ test("always: if a fast disk stalls, the event loop continues and client replies
   file.synced();
   expect([a.seen, b.seen]).toEqual(["++", ""]);
   world.ms += 10;
-  await turnOver();
+  await nextIteration();
   expect([file.syncsWithin, file.syncs.length]).toEqual([1, 1]); // The next fsync runs in the background.
   file.synced();
   expect([a.seen, b.seen]).toEqual(["+++", "read"]);
@@ -294,7 +294,7 @@ test("always: a reply is sent only after all writes that preceded it are on disk
       asked++;
       world.output.take(random.pick(clients), text, 0, text.length);
     }
-    if (random.chance(0.5)) await turnOver();
+    if (random.chance(0.5)) await nextIteration();
     world.ms += random.below(3);
     if (world.file.syncs.length > 0 && random.chance(0.4)) world.file.synced();
     if (random.chance(0.01)) world.writer.finish();
@@ -312,7 +312,7 @@ test("always: replies of any length keep their order, and afterAll callbacks run
   let seenAtEnd = "";
   world.output.afterAll(() => (seenAtEnd = client.seen));
   world.answer(client, "late");
-  await turnOver();
+  await nextIteration();
   expect(client.seen).toBe("");
   world.file.synced();
   expect(seenAtEnd).toBe(texts.join(""));
@@ -323,12 +323,12 @@ test("always: too much buffered output forces a blocking fsync", async () => {
   const world = new World("always");
   const client = new Client();
   world.set("1");
-  await turnOver();
+  await nextIteration();
   const much = "x".repeat(40_000_000);
   world.answer(client, much);
   world.answer(client, much);
   world.set("2");
-  await turnOver();
+  await nextIteration();
   expect([world.file.syncsNow, client.seen.length]).toEqual([1, 2 * much.length]);
 });
 
@@ -340,7 +340,7 @@ test("always: a write or fsync error stops the node without sending replies", as
     world.set("1");
     world.answer(client, "OK");
   }
-  await turnOver();
+  await nextIteration();
   broken.file.synced(new DiskError("file", "Input/output error"));
   for (const { lastWords } of [full, broken])
     expect(lastWords).toContain("Can't recover from AOF write error");
@@ -359,7 +359,7 @@ test("always: an error in a blocking fsync also stops the node", async () => {
     const client = new Client();
     world.set("1");
     world.answer(client, "OK");
-    await turnOver();
+    await nextIteration();
     // The kernel reports an fsync error only once, so a retry would succeed.
     world.file.whileHeld = () => {
       world.file.whileHeld = () => {};
@@ -378,7 +378,7 @@ test("everysec: data is written before replies are sent, and synced once per sec
   const client = new Client();
   world.set("1");
   world.answer(client, "OK");
-  await turnOver();
+  await nextIteration();
   expect([world.file.appends, client.seen]).toEqual([1, "OK"]);
   world.writer.tick();
   expect(world.file.syncs.length).toBe(0);
@@ -394,11 +394,11 @@ test("everysec: data is written before replies are sent, and synced once per sec
 test("everysec: writes are postponed for up to two seconds during a slow fsync", async () => {
   const world = new World("everysec");
   world.set("1");
-  await turnOver();
+  await nextIteration();
   world.ms += 1000;
   world.writer.tick();
   world.set("2");
-  await turnOver();
+  await nextIteration();
   expect([world.file.appends, world.writer.delayedSyncs]).toEqual([1, 0]);
   world.ms += 1999;
   world.writer.tick();
@@ -408,7 +408,7 @@ test("everysec: writes are postponed for up to two seconds during a slow fsync",
   expect([world.file.appends, world.writer.delayedSyncs]).toEqual([2, 1]);
   expect(world.log.join()).toContain("Asynchronous AOF fsync is taking too long");
   world.set("3");
-  await turnOver();
+  await nextIteration();
   expect(world.file.appends).toBe(2);
   world.file.synced();
   expect(world.file.appends).toBe(3);
@@ -421,7 +421,7 @@ test("fsync is skipped while no-appendfsync-on-rewrite applies", async () => {
     world.skipsSync = true;
     world.set("1");
     world.answer(client, "OK");
-    await turnOver();
+    await nextIteration();
     world.ms += 2000;
     world.writer.tick();
     expect([world.file.appends, world.file.syncs.length, client.seen]).toEqual([1, 0, "OK"]);
@@ -434,9 +434,9 @@ test.each(["everysec", "no"] as const)(
     const world = new World(policy);
     world.file.isFull = true;
     world.set("1");
-    await turnOver();
+    await nextIteration();
     world.set("2");
-    await turnOver();
+    await nextIteration();
     world.writer.tick();
     expect([world.writer.writeError, world.faults, world.log]).toEqual([
       FULL,
@@ -454,7 +454,7 @@ test.each(["everysec", "no"] as const)(
 test("everysec: an fsync error persists until an fsync succeeds, and triggers a rewrite", async () => {
   const world = new World("everysec");
   world.set("1");
-  await turnOver();
+  await nextIteration();
   world.ms += 1000;
   world.writer.tick();
   world.file.synced(new DiskError("file", "Input/output error"));
@@ -477,7 +477,7 @@ test("switching files flushes the old file first, and fails without losing data 
   world.writer.switchTo(next);
   expect([world.file.appends, next.appends]).toEqual([1, 0]);
   world.set("2");
-  await turnOver();
+  await nextIteration();
   expect([world.file.appends, next.appends]).toEqual([1, 0]); // The new file is not written until the old one is synced.
   world.file.synced();
   expect([world.file.appends, next.appends]).toEqual([1, 1]);
@@ -489,7 +489,7 @@ test("the synced offset covers only data written before the last successful fsyn
   const { file, stream, writer } = world;
   world.set("1");
   const first = stream.end;
-  await turnOver();
+  await nextIteration();
   expect(writer.syncedTo).toBe(0);
   world.ms += 1000;
   writer.tick();
@@ -511,7 +511,7 @@ test("unsynced data in the previous file holds back the synced offset until it i
     writer.switchTo(next);
     const middle = stream.end;
     world.set("2");
-    await turnOver();
+    await nextIteration();
     world.ms += 2000; // After two seconds, writes stop waiting for the previous file's fsync.
     writer.tick();
     next.synced();
@@ -529,13 +529,13 @@ test("always: an fsync skipped during a rewrite runs afterwards, even without an
   const world = new World("always");
   world.skipsSync = true;
   world.set("1");
-  await turnOver();
+  await nextIteration();
   world.writer.tick();
-  await turnOver();
+  await nextIteration();
   expect(world.file.syncs.length).toBe(0);
   world.skipsSync = false;
   world.writer.tick();
-  await turnOver();
+  await nextIteration();
   world.file.synced();
   expect(world.writer.syncedTo).toBe(world.stream.end);
 });
@@ -545,14 +545,14 @@ test("buffered replies are sent when the policy changes from always", async () =
   const client = new Client();
   world.set("1");
   world.answer(client, "OK");
-  await turnOver();
+  await nextIteration();
   world.set("2");
   world.answer(client, "OK");
   world.writer.policy = "no";
   expect([client.seen, world.output]).toEqual(["OKOK", writeBatch]);
   expect([world.stream.length, world.file.syncsNow]).toEqual([0, 1]); // The data was written and synced before the replies were sent.
   world.file.synced();
-  await turnOver();
+  await nextIteration();
   expect(client.seen).toBe("OKOK");
 });
 
