@@ -555,8 +555,8 @@ export function connect(host: string, port: number, timeoutMs: number): Promise<
   const open = (): Promise<Connection> =>
     connectBy((own) => transport.connect(host, port, undefined, own), `${host}:${port}`, timeoutMs);
   for (const network of faultyNetworks) {
-    const arrival = network.waitUntilReachable(port, timeoutMs);
-    if (arrival !== undefined) return arrival.then(() => domain!.within(open));
+    const reachable = network.waitUntilReachable(port, timeoutMs);
+    if (reachable !== undefined) return reachable.then(() => domain!.within(open));
   }
   return open();
 }

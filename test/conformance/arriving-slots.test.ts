@@ -24,7 +24,7 @@ const ALONE = { "cluster-enabled": "no" };
 const KEYS = 3000;
 /** The tests import the slots from `HALF` upwards. */
 const HALF = SLOT_COUNT / 2;
-const ARRIVING = Array.from({ length: HALF }, (_, i) => HALF + i);
+const IMPORTED_SLOTS = Array.from({ length: HALF }, (_, i) => HALF + i);
 
 const fileWide = fileScope();
 let scope: Scope;
@@ -146,12 +146,12 @@ const CHANGES = [
   ["INCR", "key:5"],
 ];
 
-function isArriving(words: readonly (string | number)[]): boolean {
+function isInImportedSlots(words: readonly (string | number)[]): boolean {
   const key = words[1];
   return key === undefined || source.keys.slotOf(Buffer.from(String(key))) >= HALF;
 }
 
-function arrive(
+function feedImport(
   target: Target,
   from: number,
   to: number,
@@ -165,7 +165,7 @@ function change(target: Target): void {
   const { importStaging, dispatcher } = target.node;
   const stream = streamTo(target.node);
   const peer = new Peer(source);
-  for (const words of CHANGES.filter(isArriving)) {
+  for (const words of CHANGES.filter(isInImportedSlots)) {
     peer.ask(...words);
     importStaging.run(() => dispatcher.receive(stream, encodeRequest(words)));
   }
@@ -175,11 +175,11 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   const target = await Target.start();
   const early = await followersOf(target);
   const half = Math.floor(rdb.length / 2);
-  const copy = arrive(target, 0, half);
+  const copy = feedImport(target, 0, half);
   expect(target.node.keys.size(IMPORTING_DATABASE)).toBeGreaterThan(100);
   const late = await followersOf(target);
   expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
-  arrive(target, half, rdb.length, copy);
+  feedImport(target, half, rdb.length, copy);
   expect(copy.done).toBe(true);
   change(target);
   const followers = [...early, ...late];
@@ -187,7 +187,7 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   const own = await sized(target.client);
   const all = own + source.keys.size(0);
   await expectSizes(followers, [all, own, all, own]);
-  target.node.importStaging.commit(ARRIVING);
+  target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, followers);
   await expectSizes(followers, [all, all, all, all]);
   await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
@@ -201,7 +201,7 @@ test("a target that crashes before it owns the slots discards the imported keys,
   const target = await Target.start();
   const followers = await followersOf(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
-  arrive(target, 0, rdb.length);
+  feedImport(target, 0, rdb.length);
   change(target);
   await expectSame(target, followers);
   await target.restart();
@@ -217,7 +217,7 @@ test("a target that crashes before it owns the slots discards the imported keys,
 test("a target that crashes after it owns the slots, but before the commit, commits the import on restart", async () => {
   const target = await Target.start();
   const followers = await followersOf(target);
-  arrive(target, 0, rdb.length);
+  feedImport(target, 0, rdb.length);
   change(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
@@ -233,15 +233,15 @@ test("sub-replicas that attach during an import receive the rest of the import",
   const middle = await startSlotmesh(scope, { ...ALONE, "repl-diskless-sync-delay": 0 });
   const replica = await attachReplica(middle, target);
   const half = Math.floor(rdb.length / 2);
-  const copy = arrive(target, 0, half);
+  const copy = feedImport(target, 0, half);
   await expectSame(target, [replica]);
   const servers = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, middle)));
-  arrive(target, half, rdb.length, copy);
+  feedImport(target, half, rdb.length, copy);
   change(target);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await sized(target.client)]);
-  target.node.importStaging.commit(ARRIVING);
+  target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await sized(target.client)]);
 }, 120_000);
@@ -250,16 +250,16 @@ test("replicas that reconnect during an import continue it with a partial resync
   const target = await Target.start();
   const followers = await followersOf(target);
   const half = Math.floor(rdb.length / 2);
-  const copy = arrive(target, 0, half);
+  const copy = feedImport(target, 0, half);
   await expectSame(target, followers);
   const { fullSyncs } = target.node.stats.totals;
   expect(await target.client.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(2);
-  arrive(target, half, rdb.length, copy);
+  feedImport(target, half, rdb.length, copy);
   change(target);
   await expectSame(target, followers);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([followers[1]], [await sized(target.client)]);
-  target.node.importStaging.commit(ARRIVING);
+  target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, followers);
 }, 120_000);
 
@@ -269,17 +269,17 @@ test("a replica that restarts during an import continues it with a partial resyn
   const server = await startSlotmesh(scope, flags);
   const half = Math.floor(rdb.length / 2);
   await expectSame(target, [await server.connect()]);
-  const copy = arrive(target, 0, half);
+  const copy = feedImport(target, 0, half);
   await expectSame(target, [await server.connect()]);
   const { fullSyncs } = target.node.stats.totals;
   await server.stop("SIGTERM");
-  arrive(target, half, rdb.length, copy);
+  feedImport(target, half, rdb.length, copy);
   change(target);
   const replica = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
   await expectSame(target, [replica]);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([replica], [await sized(target.client)]);
-  target.node.importStaging.commit(ARRIVING);
+  target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, [replica]);
   await expectSizes([replica], [await sized(target.client)]);
 }, 120_000);
@@ -287,13 +287,13 @@ test("a replica that restarts during an import continues it with a partial resyn
 test("replicas keep the keys of exported slots until the master deletes them, but only Redis replicas count them", async () => {
   const target = await Target.start();
   const own = await sized(target.client);
-  arrive(target, 0, rdb.length);
-  target.node.importStaging.commit(ARRIVING);
+  feedImport(target, 0, rdb.length);
+  target.node.importStaging.commit(IMPORTED_SLOTS);
   const all = await sized(target.client);
   const early = await followersOf(target);
   const { slotDeletions } = target.node;
   slotDeletions.step = () => false;
-  target.node.exportTracker.onSlotsLost(ARRIVING);
+  target.node.exportTracker.onSlotsLost(IMPORTED_SLOTS);
   const followers = [...early, ...(await followersOf(target))];
   await expectSame(target, followers);
   await expectSizes([target.client, ...followers], [own, all, own, all, own]);
@@ -305,11 +305,11 @@ test("replicas keep the keys of exported slots until the master deletes them, bu
 test("a node that crashes before it has deleted the keys of exported slots deletes them on restart", async () => {
   const target = await Target.start();
   const digest = await target.client.ask("DEBUG", "DIGEST");
-  arrive(target, 0, rdb.length);
-  target.node.importStaging.commit(ARRIVING);
+  feedImport(target, 0, rdb.length);
+  target.node.importStaging.commit(IMPORTED_SLOTS);
   const followers = await followersOf(target);
   target.node.slotDeletions.step = () => false;
-  target.node.exportTracker.onSlotsLost(ARRIVING);
+  target.node.exportTracker.onSlotsLost(IMPORTED_SLOTS);
   await expectSame(target, followers);
   await target.restart();
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
@@ -323,10 +323,10 @@ test.each(["FLUSHALL", "FLUSHDB"])(
     const followers = await followersOf(target);
     const { fullSyncs } = target.node.stats.totals;
     const own = await sized(target.client);
-    arrive(target, 0, rdb.length);
+    feedImport(target, 0, rdb.length);
     await expectSame(target, followers);
     await target.client.ok(flush);
-    target.node.importStaging.discard(ARRIVING);
+    target.node.importStaging.discard(IMPORTED_SLOTS);
     expect(target.node.keys.total()).toBe(0);
     await target.fill();
     await expectSame(target, followers);
@@ -344,12 +344,12 @@ test.each(["yes", "no"])(
     const target = await Target.start();
     await target.client.ok("CONFIG", "SET", "aof-use-rdb-preamble", hasRdb);
     const half = Math.floor(rdb.length / 2);
-    const copy = arrive(target, 0, half);
+    const copy = feedImport(target, 0, half);
     expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
     await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
-    arrive(target, half, rdb.length, copy);
+    feedImport(target, half, rdb.length, copy);
     change(target);
-    target.node.importStaging.commit(ARRIVING.slice(0, 5000));
+    target.node.importStaging.commit(IMPORTED_SLOTS.slice(0, 5000));
     const digest = await target.client.ask("DEBUG", "DIGEST");
     target.node.simulateCrash();
     const dir = tempDir(scope);
@@ -383,7 +383,7 @@ test.each([
     await eventually(async () => (await replica.client.ask("CLUSTER", "REPLICATE", id)) === "OK", 10_000);
     await expectSame(target, [replica.client]);
     const own = await sized(target.client);
-    arrive(target, 0, rdb.length);
+    feedImport(target, 0, rdb.length);
     change(target);
     if (hasSlots) await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
     await expectSame(target, [replica.client]);

@@ -216,7 +216,7 @@ class Moving {
 }
 
 /** Imports the key's slot from a new source node into the staging database, and returns the slot. */
-function arrive(node: Node, key: string): number {
+function importKey(node: Node, key: string): number {
   const source = bareNode(scope);
   new Peer(source).ask("SET", key, "theirs");
   const slot = source.keys.slotOf(Buffer.from(key));
@@ -230,11 +230,11 @@ test("a slot that is lost and reimported during a snapshot appears in the snapsh
   node.backlog.window = 1;
   const client = new Peer(node);
   client.ask("SET", "key", "ours");
-  arrive(node, "other"); // Makes the snapshot include the staging database.
+  importKey(node, "other"); // Makes the snapshot include the staging database.
   const copying = new Copying(node);
   copying.snapshot.writeDatabase(0, () => true);
   node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
-  const slot = arrive(node, "key");
+  const slot = importKey(node, "key");
   copying.check();
   node.importStaging.commit([slot]);
   expect(client.ask("GET", "key")).toBe("$6\r\ntheirs\r\n");

@@ -51,7 +51,7 @@ test("30 000 keys of all types are invisible while staged and identical to the s
   });
 }, 120_000);
 
-function arrived(): { readonly node: Node; readonly peer: Peer } {
+function nodeWithStagedKeys(): { readonly node: Node; readonly peer: Peer } {
   const source = bareNode(scope);
   new Peer(source).ask("MSET", "there", "1", "other", "2");
   const node = bareNode(scope);
@@ -68,7 +68,7 @@ test.each([
   "ECHO slotmesh:arriving",
   "ECHO 'slotmesh:arrived 0-16383'",
 ])("a client cannot access the staging database: %s", (request) => {
-  const { node, peer } = arrived();
+  const { node, peer } = nodeWithStagedKeys();
   peer.ask("SET", "here", "1");
   peer.chunk(`${request}\r\n`);
   expect(peer.ask("MGET", "here", "there")).toBe("*2\r\n$1\r\n1\r\n$-1\r\n");
@@ -119,7 +119,7 @@ test("staged keys are neither expired nor evicted", () => {
 });
 
 test("an expired staged key remains until the source deletes it or the import is committed", () => {
-  const { node, peer } = arrived();
+  const { node, peer } = nodeWithStagedKeys();
   const stream = streamTo(node);
   const run = (...words: string[]): void =>
     node.importStaging.run(() => node.dispatcher.receive(stream, encodeRequest(words)));
@@ -138,7 +138,7 @@ test("an expired staged key remains until the source deletes it or the import is
 });
 
 test("writes to staged keys do not reach subscribers, monitors, blocked clients or WATCH", () => {
-  const { node, peer } = arrived();
+  const { node, peer } = nodeWithStagedKeys();
   const [listener, waiting, watching] = [new Peer(node), new Peer(node), new Peer(node)];
   peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
   listener.ask("PSUBSCRIBE", "*");
@@ -294,7 +294,7 @@ test("adding to a large staged value waits for a snapshot that has not written t
 });
 
 test("corrupt RDB data is rejected, and the node keeps serving", () => {
-  const { node, peer } = arrived();
+  const { node, peer } = nodeWithStagedKeys();
   const copy = node.importStaging.open(streamTo(node));
   expect(() => copy.feed(Buffer.from("REDIS0010\x63what"))).toThrow(RdbError);
   copy.abandon();
