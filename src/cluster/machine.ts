@@ -61,7 +61,12 @@ import { replicateFromMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
 import { slotsIn } from "./bus/slot-bitmap.ts";
 import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
-import { noteReplicatedImports, noteResync, suspectDepartedKeys, verifyDepartures } from "./stale-keys.ts";
+import {
+  noteReplicatedImports,
+  noteResync,
+  markMovedSlotsUnverified,
+  verifyMovedSlots,
+} from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
 import { ageShardChange, restoreSuccessor } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
@@ -206,7 +211,7 @@ class Machine implements ClusterMachine {
         step.isStarting &&= this.#ticks < START_TICKS;
         tick(step, ++this.#ticks);
         if (state.isLoading) return;
-        verifyDepartures(step);
+        verifyMovedSlots(step);
         return ageShardChange(step);
       case "linked":
         return onLinkUp(step, event.link, event.localIp);
@@ -283,7 +288,7 @@ class Machine implements ClusterMachine {
       this.#health.onResume(step);
       if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = step.nowMs;
     }
-    suspectDepartedKeys(step);
+    markMovedSlotsUnverified(step);
     if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step);
   }
 

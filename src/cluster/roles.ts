@@ -4,7 +4,7 @@ import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
-import { markDeparted, suspectDepartedKeys } from "./stale-keys.ts";
+import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
 import { isBeingReplaced, successorOf } from "./failover/successor.ts";
 import type { StepContext } from "./step-context.ts";
@@ -36,7 +36,7 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   state.replacedTicks = 0;
   state.shardChange = undefined;
   forEachSlot(master.slots, (slot) => void state.slots.unmarkDeparted(slot));
-  suspectDepartedKeys(step);
+  markMovedSlotsUnverified(step);
   markDeparted(step, formerSlots);
   // Data from another master must not qualify this replica for a failover before its first sync. The same
   // applies if the stream's in-sync replicas exclude the promoted replica: the old master then kept writing

@@ -39,7 +39,7 @@ export function markDeparted({ state }: StepContext, departed: Iterable<number>)
  * Marks the departed slots that contain keys as unverified. Called when the keys come from a file or from
  * another master's stream.
  */
-export function suspectDepartedKeys({ state: { slots }, keyspace }: StepContext): void {
+export function markMovedSlotsUnverified({ state: { slots }, keyspace }: StepContext): void {
   for (const slot of slots.departed)
     if (!slots.importing.has(slot) && keyspace.countKeysInSlot(slot) > 0)
       slots.unverified.set(slot, UNKNOWN_OFFSET);
@@ -104,7 +104,7 @@ function compareWithMaster({ state: { slots } }: StepContext, { offset, slots: c
  * Replica, called at every tick. Verifies the slots for which this node has caught up, and pings the master
  * if the remaining slots need a new heartbeat.
  */
-export function verifyDepartures(step: StepContext): void {
+export function verifyMovedSlots(step: StepContext): void {
   const { state } = step;
   const { replication, slots } = state;
   const master = state.masterOf(state.myself);

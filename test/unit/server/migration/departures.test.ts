@@ -22,7 +22,7 @@ test("a promoted replica deletes only the keys of slots that its master had expo
   master.exportTracker.clearLeaving([c]);
   // Slot c also has another owner, but is no longer marked as leaving, so its keys must stay.
   const cluster = { ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
-  const departures = new ExportTracker({
+  const exportTracker = new ExportTracker({
     changes: replica.changes,
     cluster,
     feed: replica.feed,
@@ -33,12 +33,12 @@ test("a promoted replica deletes only the keys of slots that its master had expo
     slotDeletions: replica.slotDeletions,
     snapshots: replica.snapshots,
   });
-  Object.defineProperty(replica, "exportTracker", { value: departures });
+  Object.defineProperty(replica, "exportTracker", { value: exportTracker });
   const stream = streamTo(replica);
   stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([1, 1, 1, 1]);
-  expect(departures.recover()).toEqual(new Map([[b, TARGET]]));
+  expect(exportTracker.recover()).toEqual(new Map([[b, TARGET]]));
   while (replica.frame.run(() => replica.slotDeletions.step()));
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([0, 1, 1, 1]);
 });
