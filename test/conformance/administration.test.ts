@@ -103,7 +103,7 @@ test("a client that kills itself receives the reply to CLIENT KILL and no later 
 test("CLIENT KILL selects clients by ID, address and type, and skips the caller", () =>
   same(async (server) => {
     const killer = await server.connect();
-    const told: unknown[] = [];
+    const results: unknown[] = [];
     for (const by of ["ID", "ADDR", "old"] as const) {
       const victim = await server.connect();
       const line = String(await victim.ask("CLIENT", "INFO"));
@@ -111,12 +111,12 @@ test("CLIENT KILL selects clients by ID, address and type, and skips the caller"
       const address = / addr=(\S+)/.exec(line)?.[1] ?? "";
       const filter =
         by === "ID" ? ["ID", id] : by === "ADDR" ? ["TYPE", "normal", "ADDR", address] : [address];
-      told.push(await killer.ask("CLIENT", "KILL", ...filter));
+      results.push(await killer.ask("CLIENT", "KILL", ...filter));
       await victim.untilClosed();
     }
-    told.push(await killer.ask("CLIENT", "KILL", "TYPE", "normal", "LADDR", "127.0.0.1:1"));
-    told.push(await killer.ask("PING"));
-    return told;
+    results.push(await killer.ask("CLIENT", "KILL", "TYPE", "normal", "LADDR", "127.0.0.1:1"));
+    results.push(await killer.ask("PING"));
+    return results;
   }));
 
 test("CLIENT INFO and CLIENT LIST have the same fields as in Redis, in the same order", () =>
@@ -137,12 +137,12 @@ test("CLIENT LIST shows the last command even if it was rejected, queued or unkn
   same(async (server) => {
     const [client, other] = [await server.connect(), await server.connect()];
     const id = String(await client.ask("CLIENT", "ID"));
-    const told: (string | undefined)[] = [];
+    const results: (string | undefined)[] = [];
     for (const line of ["NOSUCH", "GET", "CLIENT NOSUCH", "CLIENT", "MULTI", "SET a b", "NOSUCH", "EXEC"]) {
       await client.ask(...line.split(" "));
-      told.push(/ cmd=(\S+)/.exec(await other.text("CLIENT", "LIST", "ID", id))?.[1]);
+      results.push(/ cmd=(\S+)/.exec(await other.text("CLIENT", "LIST", "ID", id))?.[1]);
     }
-    return told;
+    return results;
   }));
 
 test("CLIENT PAUSE WRITE delays writes until CLIENT UNPAUSE, and allows reads", () =>
@@ -179,7 +179,7 @@ test.each([
     await client.ok("SET", "{t}new", "v");
     const { value } = await client.reply("DUMP", "{t}new");
     const payload = value.kind === "bulk" ? value.bytes : "";
-    const told = await say(
+    const results = await say(
       client,
       ["MULTI"],
       ["CLIENT", "PAUSE", "60000", "WRITE"],
@@ -190,7 +190,7 @@ test.each([
       ["EXEC"],
       ["CLIENT", "UNPAUSE"],
     );
-    return [told, await client.ask("DBSIZE")];
+    return [results, await client.ask("DBSIZE")];
   }),
 );
 
@@ -264,7 +264,7 @@ test("setting requirepass affects new connections, but not existing ones", () =>
     const old = await server.connect();
     await old.ok("CONFIG", "SET", "requirepass", "sesame");
     const fresh = await server.connect();
-    const told = [
+    const results = [
       await fresh.ask("PING"),
       await fresh.ask("HELLO", "3"),
       await fresh.ask("HELLO", "3", "SETNAME", "kept", "AUTH", "default", "wrong"),
@@ -277,7 +277,7 @@ test("setting requirepass affects new connections, but not existing ones", () =>
       await old.ask("CONFIG", "SET", "requirepass", ""),
       await fresh.ask("PING"),
     ];
-    return told;
+    return results;
   }));
 
 test("CONFIG REWRITE updates existing lines in place and writes the same new lines as Redis", async () => {
@@ -304,7 +304,7 @@ test("LATENCY HISTOGRAM lists the commands that were called, with a separate ent
     await client.ok("CONFIG", "RESETSTAT");
     await client.pipeline(Array.from({ length: 20 }, () => ["GET", "k"]));
     await client.ask("CLIENT", "ID");
-    const told = await client.ask(
+    const results = await client.ask(
       "LATENCY",
       "HISTOGRAM",
       "client",
@@ -314,7 +314,7 @@ test("LATENCY HISTOGRAM lists the commands that were called, with a separate ent
       "config|resetstat",
     );
     // Durations depend on the machine, so compare only the command names and call counts.
-    const text = JSON.stringify(told);
+    const text = JSON.stringify(results);
     const calls = [...text.matchAll(/"([a-z|]+)"[,:][[{]+"calls"[,:](\d+)/g)].map(
       ([, name, count]) => `${name} ${count}`,
     );
@@ -326,7 +326,7 @@ test("CLIENT UNBLOCK unblocks WAIT, either like a timeout or with an error", () 
   same(async (server) => {
     const [other, waiting] = [await server.connect(), await server.connect()];
     const id = String(await waiting.ask("CLIENT", "ID"));
-    const told: unknown[] = [];
+    const results: unknown[] = [];
     for (const how of [[], ["TIMEOUT"], ["ERROR"]]) {
       waiting.write(encodeRequest(["WAIT", "3", "0"]));
       let unblocked: unknown = 0;
@@ -335,8 +335,8 @@ test("CLIENT UNBLOCK unblocks WAIT, either like a timeout or with an error", () 
         return unblocked === 1;
       };
       await eventually(tries, 5000, "the client is blocked");
-      told.push(unblocked, (await waiting.read()).raw.toString());
+      results.push(unblocked, (await waiting.read()).raw.toString());
     }
-    told.push(await other.ask("CLIENT", "UNBLOCK", id), await waiting.ask("PING"));
-    return told;
+    results.push(await other.ask("CLIENT", "UNBLOCK", id), await waiting.ask("PING"));
+    return results;
   }));

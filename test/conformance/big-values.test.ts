@@ -105,7 +105,7 @@ for (const [name, make] of Object.entries(VALUES))
       const moments = await Promise.all([judge, subject].map(({ client }) => client.ask("PTTL", "copy")));
       for (const ms of moments) expect(Number(ms)).toBeWithin(3_500_000, 3_600_001);
       const records = await Promise.all([judge.next(), subject.next()]);
-      const plain = records.map((told) => told.replaceAll(/\$13\r\n\d{13}\r\n/g, "AT "));
+      const plain = records.map((record) => record.replaceAll(/\$13\r\n\d{13}\r\n/g, "AT "));
       expect(plain[1] === plain[0]).toBe(true);
       // Both servers accept slotmesh's DUMP of the restored value.
       const dumped = await subject.client.reply("DUMP", "copy");

@@ -91,7 +91,7 @@ function changeOf(random: Random): Words {
 
 /** The connections to one of the two servers: the clients that block, and one writer. */
 class Side {
-  readonly #told: string[][] = Array.from({ length: CLIENTS }, () => []);
+  readonly #replies: string[][] = Array.from({ length: CLIENTS }, () => []);
   readonly #asked: number[] = Array.from({ length: CLIENTS }, () => 0);
   #waiting = new Set<number>();
 
@@ -122,10 +122,10 @@ class Side {
     if (unblocks) said.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
     for (const { raw } of await this.writer.pipeline(changes)) said.push(raw.toString("latin1"));
     await eventually(() => this.#isSettled(), 5000, "every client has its reply or is blocked");
-    const told = this.#told.map((replies) => replies.splice(0));
+    const clientReplies = this.#replies.map((replies) => replies.splice(0));
     this.#asked.fill(0);
     for (const waiter of this.#waiting) this.#asked[waiter] = 1;
-    return { said, told, waiting: [...this.#waiting].toSorted((a, b) => a - b) };
+    return { said, told: clientReplies, waiting: [...this.#waiting].toSorted((a, b) => a - b) };
   }
 
   close(): void {
@@ -133,7 +133,7 @@ class Side {
   }
 
   async #note(who: number, request: Words): Promise<void> {
-    this.#told[who]!.push((await this.clients[who]!.reply(...request)).raw.toString("latin1"));
+    this.#replies[who]!.push((await this.clients[who]!.reply(...request)).raw.toString("latin1"));
   }
 
   /**
@@ -145,7 +145,7 @@ class Side {
     const waiting = list.split("\n").filter((line) => / flags=\S*b/.test(line));
     this.#waiting = new Set(waiting.map((line) => this.ids.indexOf(Number(/\bid=(\d+)/.exec(line)?.[1]))));
     return this.#asked.every(
-      (count, who) => this.#told[who]!.length === count - (this.#waiting.has(who) ? 1 : 0),
+      (count, who) => this.#replies[who]!.length === count - (this.#waiting.has(who) ? 1 : 0),
     );
   }
 }

@@ -82,7 +82,12 @@ async function startBoth(flags: Flags): Promise<readonly [theirs: Server, ours: 
 }
 
 /** Sends a request and returns the reply, with placeholders for the node's ID, port and bus port. */
-async function told(client: Client, server: Server, id: string, request: readonly string[]): Promise<string> {
+async function normalizedReply(
+  client: Client,
+  server: Server,
+  id: string,
+  request: readonly string[],
+): Promise<string> {
   const args: Argument[] = request.map((word) => word.replace(ME, id));
   const { raw } = await client.reply(...args);
   // Mask the cluster state and size, because each node recomputes them on its own timer.
@@ -107,7 +112,7 @@ for (const mode of ["yes", "no"] as const) {
         }),
       );
       const ask = ({ client, server, id }: NonNullable<typeof theirs>, request: readonly string[]) =>
-        told(client, server, id, request);
+        normalizedReply(client, server, id, request);
       for (const [i, request] of requests.entries()) {
         const expected = await ask(theirs!, request);
         expect(await ask(ours!, request), `step ${i}: ${printRequest(request)}`).toBe(expected);
@@ -174,7 +179,11 @@ function comparable(raw: Uint8Array, { servers, ids }: Pair): string {
   return comparableText(raw, nodes);
 }
 
-async function tellAll(pair: Pair, role: "master" | "replica", protocol: 2 | 3): Promise<readonly string[]> {
+async function runScript(
+  pair: Pair,
+  role: "master" | "replica",
+  protocol: 2 | 3,
+): Promise<readonly string[]> {
   const client = await pair.servers[role].connect({ protocol });
   const replies: string[] = [];
   for (const request of parse(pairScript[role])) {
@@ -197,8 +206,8 @@ test("a master and its replica reply to CLUSTER subcommands as Redis does", asyn
   // an unpredictable time.
   for (const role of ["replica", "master"] as const) {
     for (const protocol of [2, 3] as const) {
-      const expected = await tellAll(theirs, role, protocol);
-      expect(await tellAll(ours, role, protocol), `${role}, RESP${protocol}`).toEqual([...expected]);
+      const expected = await runScript(theirs, role, protocol);
+      expect(await runScript(ours, role, protocol), `${role}, RESP${protocol}`).toEqual([...expected]);
     }
   }
 }, 60_000);

@@ -156,7 +156,7 @@ test("OBJECT REFCOUNT reports no shared integers when maxmemory is set with an L
 
 test("an error in a configuration on standard input is reported with its line number", async () => {
   const cwd = tempDir(scope);
-  const told = await Promise.all(
+  const results = await Promise.all(
     [["redis-server"], OURS].map(async (command) => {
       const { code, output } = await run([...command, "--hz", "7", "-"], {
         cwd,
@@ -165,8 +165,8 @@ test("an error in a configuration on standard input is reported with its line nu
       return [code, output.trimEnd().split("\n").slice(-2), /line 2$/m.test(output)];
     }),
   );
-  expect(told[1]).toEqual(told[0]);
-  expect(told[0]?.[0]).toBe(1);
+  expect(results[1]).toEqual(results[0]);
+  expect(results[0]?.[0]).toBe(1);
 });
 
 describe("a binary password", () => {
@@ -198,10 +198,10 @@ describe("a binary password", () => {
   }
 
   test("works in a configuration file, AUTH, CONFIG GET and CONFIG REWRITE", async () => {
-    const told = [];
+    const results = [];
     for (const command of [["redis-server"], OURS]) {
       const { file, client } = await guarded(command);
-      told.push([
+      results.push([
         await client.ask("PING"),
         await client.ask("AUTH", bytes('\xff\xfe"\0')),
         await client.ask("AUTH", '\u00ff\u00fe"\0\\'),
@@ -218,8 +218,8 @@ describe("a binary password", () => {
         await client.ask("AUTH", PASSWORD),
       ]);
     }
-    expect(told[1]).toEqual(told[0]);
-    expect(told[0]?.[3]).toBe("OK");
+    expect(results[1]).toEqual(results[0]);
+    expect(results[0]?.[3]).toBe("OK");
   });
 
   test("is required and accepted after CONFIG SET requirepass", async () => {
@@ -262,42 +262,42 @@ describe("a binary password", () => {
 test("a setting that is changed and then changed back has no lasting effect", async () => {
   await same(await both(), async (server) => {
     const client = await server.connect();
-    const told: unknown[] = [];
+    const results: unknown[] = [];
     const set = async (name: string, ...values: string[]): Promise<void> => {
-      for (const value of values) told.push(await client.ask("CONFIG", "SET", name, value));
+      for (const value of values) results.push(await client.ask("CONFIG", "SET", name, value));
     };
     await set("maxmemory", "1");
-    told.push(await client.ask("SET", "k", "v"));
+    results.push(await client.ask("SET", "k", "v"));
     await set("maxmemory", "0");
-    told.push(await client.ask("SET", "k", "v"));
+    results.push(await client.ask("SET", "k", "v"));
     await set("min-replicas-to-write", "1");
-    told.push(await client.ask("SET", "k", "v"));
+    results.push(await client.ask("SET", "k", "v"));
     await set("min-replicas-to-write", "0");
-    told.push(await client.ask("SET", "k", "v"));
+    results.push(await client.ask("SET", "k", "v"));
     const listener = await server.connect();
     await listener.reply("PSUBSCRIBE", "__key*");
     await set("notify-keyspace-events", "KEA", "");
-    told.push(await client.ask("SET", "k", "v"));
+    results.push(await client.ask("SET", "k", "v"));
     await set("notify-keyspace-events", "KAn", "AK"); // CONFIG GET shows the same text for both, but they differ
-    told.push(await client.ask("SET", "new", "v"));
-    told.push(await listener.read().then(({ raw: bytesRead }) => bytesRead.toString()));
+    results.push(await client.ask("SET", "new", "v"));
+    results.push(await listener.read().then(({ raw: bytesRead }) => bytesRead.toString()));
     await set("replica-announce-ip", "10.0.0.9", "");
     await set("replica-announce-port", "7", "0");
     await set("client-output-buffer-limit", "normal 1 0 0", "normal 0 0 0");
-    told.push(await client.ask("GET", "k"));
+    results.push(await client.ask("GET", "k"));
     await set("requirepass", "x", "");
-    told.push(await (await server.connect()).ask("GET", "k"));
+    results.push(await (await server.connect()).ask("GET", "k"));
     await set("timeout", "1000", "0");
     await set("slowlog-log-slower-than", "0", "-1");
-    told.push(
+    results.push(
       await client.ask("SLOWLOG", "RESET"),
       await client.ask("GET", "k"),
       await client.ask("SLOWLOG", "LEN"),
     );
     await set("replica-read-only", "no", "yes");
     await set("save", "1 1", "");
-    told.push(await client.ask("CONFIG", "GET", "save"));
-    return told;
+    results.push(await client.ask("CONFIG", "GET", "save"));
+    return results;
   });
 });
 
@@ -309,17 +309,17 @@ test("the master set by REPLICAOF appears in CONFIG GET and is saved by CONFIG R
       readFileSync(join(server.dir, "server.conf"), "utf8")
         .split("\n")
         .filter((line) => /^#|replicaof|slaveof/.test(line));
-    const told: unknown[] = [await client.ask("CONFIG", "GET", "replicaof")];
+    const results: unknown[] = [await client.ask("CONFIG", "GET", "replicaof")];
     for (const [host, port] of [
       ["127.0.0.1", "7"],
       ["127.0.0.1", "7"],
       ["no", "one"],
       ["localhost", "8"],
     ] as const) {
-      told.push(await client.ask("REPLICAOF", host, port), await client.ask("CONFIG", "GET", "slaveof"));
-      told.push(await client.ask("CONFIG", "REWRITE"), lines());
+      results.push(await client.ask("REPLICAOF", host, port), await client.ask("CONFIG", "GET", "slaveof"));
+      results.push(await client.ask("CONFIG", "REWRITE"), lines());
     }
-    return told;
+    return results;
   });
 });
 

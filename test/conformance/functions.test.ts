@@ -244,7 +244,7 @@ describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
 test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and is stopped by FUNCTION KILL", async () => {
   await same("FUNCTION", "LOAD", library(one("while true do end")));
   await same("CONFIG", "SET", "busy-reply-threshold", 20);
-  const told: string[][] = [];
+  const results: string[][] = [];
   for (const server of [judgeServer, subjectServer]) {
     const caller = await server.connect();
     const looker = await server.connect();
@@ -254,7 +254,7 @@ test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and
     await eventually(async () => (await text("GET", "a")).startsWith("-BUSY"), 10_000);
     const stats = await text("FUNCTION", "STATS");
     expect(stats).toMatch(/duration_ms\r\n:\d+\r\n/);
-    told.push([
+    results.push([
       stats.replace(/:\d+\r\n(?=\$7)/, ":n"),
       await text("GET", "a"),
       await text("SCRIPT", "KILL"),
@@ -263,7 +263,7 @@ test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and
       await text("FUNCTION", "STATS"),
     ]);
   }
-  expect(told[1]).toEqual(told[0]!);
+  expect(results[1]).toEqual(results[0]!);
   await same("CONFIG", "SET", "busy-reply-threshold", 5000);
 });
 

@@ -37,7 +37,7 @@ const MEANWHILE = [
  * Runs a script on each server until it is busy, sends `BUSY_REQUESTS` and `finalRequests` from a second
  * client, and calls `release`. Returns each server's replies, including the script's own.
  */
-async function told(
+async function repliesWhileBusy(
   script: string,
   ends: readonly string[],
   release = (_server: number): void => {},
@@ -67,7 +67,7 @@ test.each([
   "pcall(function() pcall(function() while true do end end) end)\nreturn 'never'",
   "local function f() while true do redis.call('get', 'a') end end f()",
 ])("SCRIPT KILL stops %s", async (script) => {
-  const [theirs, ours] = await told(script, ["SCRIPT KILL"]);
+  const [theirs, ours] = await repliesWhileBusy(script, ["SCRIPT KILL"]);
   expect(ours).toEqual(theirs!);
 });
 
@@ -82,7 +82,7 @@ test("SCRIPT KILL does not stop a script that has written, and the script runs t
   );
   const script =
     "redis.call('set', 'a', 'x') while redis.call('client', 'list'):find('name=witness') do for i = 1, 100000 do end end return redis.call('get', 'a')";
-  const [theirs, ours] = await told(script, ["SCRIPT KILL"], (i) => witnesses[i]!.close());
+  const [theirs, ours] = await repliesWhileBusy(script, ["SCRIPT KILL"], (i) => witnesses[i]!.close());
   expect(ours).toEqual(theirs!);
 });
 

@@ -45,7 +45,7 @@ describe("a Unix socket", () => {
       const client = await server.connect({ path });
       const monitor = await server.connect({ path });
       await monitor.ok("MONITOR");
-      const told = [
+      const results = [
         await client.ask("DEBUG", "SLEEP", "0"),
         await client.ask("CLIENT", "KILL", "ADDR", "./a b.sock:1"),
         (await client.ask("ECHO", "x")) === "x" && (await monitor.read()).raw.toString().replace(/^\S+/, ""),
@@ -60,7 +60,7 @@ describe("a Unix socket", () => {
       // A killed server leaves its socket file behind. That file must not prevent the next server from
       // starting.
       await server.stop("SIGKILL");
-      return [...told, existsSync(path)];
+      return [...results, existsSync(path)];
     });
     const again = await startSlotmesh(
       scope,
@@ -76,7 +76,7 @@ describe("a Unix socket", () => {
   test("keeps serving when port 0 disables TCP", async () => {
     await same(await both({ unixsocket: "s" }), async (server) => {
       const client = await server.connect({ path: join(server.dir, "s") });
-      const told = [
+      const results = [
         await client.ask("CONFIG", "SET", "port", "0"),
         await client.ask("CONFIG", "GET", "port"),
       ];
@@ -84,7 +84,7 @@ describe("a Unix socket", () => {
         () => false,
         () => true,
       );
-      return [...told, refused, await client.ask("CONFIG", "SET", "bind", "", "port", "1")];
+      return [...results, refused, await client.ask("CONFIG", "SET", "bind", "", "port", "1")];
     });
   });
 

@@ -79,23 +79,23 @@ test("a new command name can contain arbitrary bytes", async () => {
 });
 
 test("COMMAND INFO looks up the new name and reports the original name", async () => {
-  const told = await same(async ({ client }) => {
+  const result = await same(async ({ client }) => {
     const names = ["get", "fetch", "client|id", "klient|id", "klient|nope", "del", "expire"];
     const rows = (await client.ask("COMMAND", "INFO", ...names)) as (readonly unknown[] | null)[];
     return rows.map((row) => row?.[0]);
   });
-  expect(told[1]).toBe("get");
+  expect(result[1]).toBe("get");
 });
 
 test("commands propagate under the name that the client used, and rewritten commands under the original name", async () => {
-  const told = await same(async ({ client, next }) => {
+  const result = await same(async ({ client, next }) => {
     await client.reply("SET", "a", "1");
     await client.reply("evenmore", "a", "1");
     await client.reply("dEl", "a", "b");
     return next();
   });
-  expect(told).toContain("KEEPTTL");
-  expect(told).toContain("dEl");
+  expect(result).toContain("KEEPTTL");
+  expect(result).toContain("dEl");
 });
 
 test("MONITOR shows the name that the client used", async () => {

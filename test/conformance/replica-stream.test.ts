@@ -68,23 +68,23 @@ const scripts = [
 ];
 
 /** Masks the timestamps of relative TTLs. Each server converts them to PXAT using its own clock. */
-const withoutTimes = (told: string): string =>
-  told.replace(/PXAT\r\n\$13\r\n1\d{12}/g, "PXAT\r\n$13\r\n(soon)");
+const withoutTimes = (propagated: string): string =>
+  propagated.replace(/PXAT\r\n\$13\r\n1\d{12}/g, "PXAT\r\n$13\r\n(soon)");
 
 test.each(scripts)("%s", async (script) => {
-  const told: string[] = [];
+  const propagated: string[] = [];
   for (const { client, next } of parties) {
     for (const line of script.split("; ")) {
       const untilMs = Date.now() + SHORT_MS * 2;
       if (line === "~") await eventually(() => Date.now() > untilMs, 15_000, "the short TTLs elapse");
       else await client.reply(...line.split(" "));
     }
-    told.push(withoutTimes(await next()));
+    propagated.push(withoutTimes(await next()));
     await client.reply("FLUSHALL");
     await next();
   }
   // RANDOMKEY deletes expired keys in random order.
-  const [expected, found] = told.map((text) =>
+  const [expected, found] = propagated.map((text) =>
     script.endsWith("RANDOMKEY") ? text.split("\r\n").toSorted() : text.split("\r\n"),
   );
   expect(found).toEqual(expected);

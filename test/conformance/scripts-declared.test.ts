@@ -71,7 +71,7 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
     ],
   ],
 ])("script flags have the same effect %s", async (_, begin, end) => {
-  const told = await Promise.all(
+  const results = await Promise.all(
     clients.map(async (client) => {
       const ask = async (...request: readonly Argument[]): Promise<string> =>
         `${request.join(" ").replace("\n", " ")}: ${(await client.reply(...request)).raw.toString("latin1")}`;
@@ -84,11 +84,11 @@ test.each<readonly [state: string, begin: readonly Argument[][], end: readonly A
       return replies;
     }),
   );
-  expect(told[1]).toEqual(told[0]!);
+  expect(results[1]).toEqual(results[0]!);
 });
 
 test("CLIENT PAUSE WRITE pauses the same scripts", async () => {
-  const told = await Promise.all(
+  const results = await Promise.all(
     [pair.servers.theirs, pair.servers.ours].map(async (server, i) => {
       const client = clients[i]!;
       await client.ok("CLIENT", "PAUSE", 60_000, "WRITE");
@@ -104,6 +104,6 @@ test("CLIENT PAUSE WRITE pauses the same scripts", async () => {
       return requests.map((request, n) => `${request.join(" ")}: ${waits[n]! ? "waits" : "runs"}`);
     }),
   );
-  expect(told[1]).toEqual(told[0]!);
-  expect(told[0]!.some((line) => line.endsWith("waits"))).toBe(true);
+  expect(results[1]).toEqual(results[0]!);
+  expect(results[0]!.some((line) => line.endsWith("waits"))).toBe(true);
 });

@@ -84,14 +84,14 @@ describe("script effects replication", () => {
       ],
     ],
   ])("%s", async (_, requests) => {
-    const told: string[] = [];
+    const propagated: string[] = [];
     for (const { client, next } of parties) {
       for (const request of requests) await client.reply(...request);
-      told.push(await next());
+      propagated.push(await next());
       await client.reply("FLUSHALL");
       await next();
     }
-    expect(told[1]!.split("\r\n")).toEqual(told[0]!.split("\r\n"));
+    expect(propagated[1]!.split("\r\n")).toEqual(propagated[0]!.split("\r\n"));
   });
 });
 
@@ -225,11 +225,11 @@ describe("command durations", () => {
         new RegExp(`cmdstat_${name}:.*?usec=(\\d+)`).exec(await client.text("INFO", "commandstats"))![1],
       );
     // Retry, because a busy machine can deschedule the process while GET runs.
-    const isToldApart = async (): Promise<boolean> => {
+    const isTimedSeparately = async (): Promise<boolean> => {
       await client.ok("CONFIG", "RESETSTAT");
       await client.ask("EVAL", `${work} redis.call('get', KEYS[1]) ${work}`, 1, "a");
       return (await usOf("get")) < (await usOf("eval")) / 4;
     };
-    await eventually(isToldApart, 30_000, "GET takes less than a quarter of the script's time");
+    await eventually(isTimedSeparately, 30_000, "GET takes less than a quarter of the script's time");
   });
 });

@@ -251,7 +251,7 @@ const claimsByAge = (args: readonly Argument[]): boolean =>
  * Generates an XPENDING or XINFO request whose reply contains times, with a comparison that ignores those
  * times.
  */
-function tellsTimes(random: Random): Step {
+function timeDependentStep(random: Random): Step {
   return random.weighted<Step>([
     [3, () => ({ args: pending(random), compare: exceptIdle })],
     [2, () => ({ args: ["XINFO", "CONSUMERS", key(random), group(random)], compare: exceptMoments("idle") })],
@@ -287,7 +287,7 @@ function resized(random: Random): Probe {
 
 export function streamStep(random: Random): Step {
   if (random.chance(0.003)) return resized(random);
-  if (random.chance(0.08)) return tellsTimes(random);
+  if (random.chance(0.08)) return timeDependentStep(random);
   const args = random.weighted<Argument[]>([
     [30, () => add(random)],
     [10, () => addFar(random)],

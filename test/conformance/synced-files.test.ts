@@ -39,9 +39,9 @@ const cases: readonly { settings: Readonly<Record<string, string>>; holdsData: b
 
 describe.each(servers)("%s", (_name, start) => {
   const named = cases.map((each) => {
-    const told = Object.entries(each.settings).flat().join(" ");
+    const settingsText = Object.entries(each.settings).flat().join(" ");
     return [
-      `${told}, ${each.holdsData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.left}`,
+      `${settingsText}, ${each.holdsData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.left}`,
       each,
     ] as const;
   });

@@ -313,12 +313,12 @@ test("CLIENT GETREDIR returns the redirect target's ID", async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const [me, other] = [await server.connect(), await server.connect()];
     const id = await other.ask("CLIENT", "ID");
-    const told = [await me.ask(...REDIRECTED)];
+    const redirectIds = [await me.ask(...REDIRECTED)];
     await me.ok(...tracking("ON", "REDIRECT", String(id)));
-    told.push(await me.ask(...REDIRECTED));
+    redirectIds.push(await me.ask(...REDIRECTED));
     await me.ok(...tracking("ON"));
-    told.push(await me.ask(...REDIRECTED));
-    expect(told).toEqual([-1, id, 0]);
+    redirectIds.push(await me.ask(...REDIRECTED));
+    expect(redirectIds).toEqual([-1, id, 0]);
   }
 });
 

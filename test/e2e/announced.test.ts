@@ -49,8 +49,8 @@ test.each([
       eventually(
         async () => {
           const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
-          const told = [await places(client, id), await places(peer, id)];
-          return told.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
+          const reported = [await places(client, id), await places(peer, id)];
+          return reported.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
         },
         20_000,
         `both nodes report ${ip}:${port}`,
@@ -90,9 +90,9 @@ test("a restart without cluster-announce-ip drops the announced address", async 
   expect((await places(client, id))[1]).toBe(`:${second.port}`); // the IP is unknown until a peer connects
   const peer = await (await startSlotmesh(scope)).connect();
   await meet(second, peer);
-  const isTold = async (): Promise<boolean> =>
+  const hasLearnedAddress = async (): Promise<boolean> =>
     (await places(client, id)).every((each) => each.startsWith(`127.0.0.1:${second.port}`));
-  await eventually(isTold, 15_000, "the node has learned its address from the peer");
+  await eventually(hasLearnedAddress, 15_000, "the node has learned its address from the peer");
 });
 
 test("CONFIG SET rejects addresses that would corrupt nodes.conf or INFO", async () => {

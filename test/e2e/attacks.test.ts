@@ -55,16 +55,16 @@ describe("misbehaving clients", () => {
     return self;
   }
 
-  const ENDS: readonly (readonly [what: string, first: string, told: string])[] = [
+  const ENDS: readonly (readonly [what: string, first: string, expectedReply: string])[] = [
     ["a protocol error", "*1\r\nfoo\r\n", "-ERR Protocol error: expected '$', got 'f'\r\n"],
     ["QUIT", "QUIT\r\n", "+OK\r\n"],
   ];
 
-  test.each(ENDS)("a client that keeps sending after %s is disconnected", async (_, first, told) => {
+  test.each(ENDS)("a client that keeps sending after %s is disconnected", async (_, first, expectedReply) => {
     server = await startSubject(scope);
     const self = flood(server.port, first, new Uint8Array(65_536));
     await eventually(() => self.isOver, 10_000, "the connection is closed");
-    expect(self.heard).toBe(told);
+    expect(self.heard).toBe(expectedReply);
     expect(self.sentBytes).toBeLessThan(BORNE_BYTES);
   });
 

@@ -50,11 +50,11 @@ async function expectLoads(server: Server): Promise<void> {
   const client = await server.connect();
   expect(String(await client.ask("CLUSTER", "BUMPEPOCH"))).toMatch(/BUMPED|STILL/);
   await client.ok("CLUSTER", "SAVECONFIG");
-  const told = await client.text("CLUSTER", "MYID");
+  const nodeId = await client.text("CLUSTER", "MYID");
   expect(parseNodesConf(readFileSync(`${server.dir}/nodes.conf`, "utf8")).nodes.length).toBeGreaterThan(0);
   await server.stop("SIGKILL");
   const again = await startSlotmesh(scope, { "cluster-enabled": "yes" }, { dir: server.dir });
-  expect(await (await again.connect()).text("CLUSTER", "MYID")).toBe(told);
+  expect(await (await again.connect()).text("CLUSTER", "MYID")).toBe(nodeId);
   await again.stop();
 }
 

@@ -256,16 +256,16 @@ describe("embedded nodes", () => {
   });
 
   test("a server that crashes calls onCrash and releases its resources", async () => {
-    const told: [string, number][] = [];
+    const crashes: [string, number][] = [];
     const dir = tempDir(scope);
     const server = await startServer({
       dir,
       config: { "enable-debug-command": true },
-      onCrash: (error, port) => told.push([error.message, port]),
+      onCrash: (error, port) => crashes.push([error.message, port]),
     });
     await crash(server.port);
-    await eventually(() => told.length > 0, 5000, "onCrash is called");
-    expect(told).toEqual([[expect.stringContaining("Unreachable code"), server.port]]);
+    await eventually(() => crashes.length > 0, 5000, "onCrash is called");
+    expect(crashes).toEqual([[expect.stringContaining("Unreachable code"), server.port]]);
     expect(readFileSync(`${dir}/node.log`, "utf8")).toContain("  at assembly/keyspace/fault/fault\n");
     await expect(Client.open(server.port)).rejects.toThrow();
     await expect(Client.open(server.port + 10_000)).rejects.toThrow();
@@ -276,19 +276,19 @@ describe("embedded nodes", () => {
   });
 
   test("the other nodes of a cluster keep running and take over the crashed node's slots", async () => {
-    const told: number[] = [];
+    const crashes: number[] = [];
     const config = { "enable-debug-command": true, "cluster-node-timeout": 1000 };
     const cluster = await startCluster({
       masters: 3,
       replicas: 1,
       config,
-      onCrash: (_, port) => told.push(port),
+      onCrash: (_, port) => crashes.push(port),
     });
     running.push(cluster);
     const [victim = 0, ...rest] = cluster.ports;
     await crash(victim, "SEGFAULT");
-    await eventually(() => told.length > 0, 5000, "onCrash is called");
-    expect(told).toEqual([victim]);
+    await eventually(() => crashes.length > 0, 5000, "onCrash is called");
+    expect(crashes).toEqual([victim]);
     await eventually(
       async () => {
         const nodes = await nodesOf(rest[0]!);

@@ -101,8 +101,8 @@ test("under each runtime, the daemon is serving when the command exits, and keep
     const { dir, port } = await place("logfile node.log", "proc-title-template {title}:{port}");
     const command = [...slotmesh(runtime), "server", "redis.conf"];
     expect(await run(command, { cwd: dir, env })).toMatchObject({ code: 0, output: "" });
-    const { process_id: pid, config_file: file, runtime: told } = await info(port, "server");
-    expect(told?.toLowerCase()).toStartWith(runtime);
+    const { process_id: pid, config_file: file, runtime: reportedRuntime } = await info(port, "server");
+    expect(reportedRuntime?.toLowerCase()).toStartWith(runtime);
     expect(readFileSync(join(dir, "slotmesh.pid"), "utf8")).toBe(`${pid}\n`);
     expect(await seen(pid)).toBe(`1 slotmesh:${port}`);
     expect(file).toBe(join(dir, "redis.conf"));

@@ -55,14 +55,14 @@ test.skipIf(!isInstalled)(
       await exported(await startRedis(scope)),
       await exported(await startSlotmesh(scope, { "cluster-enabled": "no" })),
     ];
-    const names = (told: Map<string, string>): string[] =>
-      [...new Set([...told.keys()].map((name) => name.replace(/\{.*/, "")))].toSorted();
+    const names = (metrics: Map<string, string>): string[] =>
+      [...new Set([...metrics.keys()].map((name) => name.replace(/\{.*/, "")))].toSorted();
     expect(names(ours)).toEqual(names(theirs));
     expect(ours.get("redis_up")).toBe("1");
     expect(ours.get('redis_exporter_last_scrape_error{err=""}')).toBe("0");
     // Compare the values that come from XINFO and from the commands that count a key's elements.
-    const ofKeys = (told: Map<string, string>): string[] =>
-      [...told]
+    const ofKeys = (metrics: Map<string, string>): string[] =>
+      [...metrics]
         .filter(([name]) => /stream|redis_key_size/.test(name) && !/idle|cmd=/.test(name))
         .map((pair) => pair.join(" "))
         .toSorted();

@@ -47,7 +47,7 @@ describe.each([
   });
 
   test("all nodes report the whole cluster in CLUSTER INFO and CLUSTER SLOTS", async () => {
-    const tells = await Promise.all(
+    const views = await Promise.all(
       ports.map(async (port) => {
         const info = await clusterInfo(port);
         expect(info).toMatchObject({
@@ -63,7 +63,7 @@ describe.each([
         return slots.map((range) => JSON.stringify((range as unknown[]).slice(0, 3))).toSorted();
       }),
     );
-    for (const tell of tells) expect(tell).toEqual(tells[0] ?? []);
+    for (const view of views) expect(view).toEqual(views[0] ?? []);
   });
 
   test("keys written with redis-cli -c reach every master and replica", async () => {

@@ -31,7 +31,7 @@ async function start(): Promise<{ servers: readonly Server[]; other: string }> {
   return { servers, other: nodes.find(({ port }) => port === ports[1])!.id };
 }
 
-interface Told {
+interface SlotChange {
   readonly what: string;
   /** The slots to change, with one command each. */
   readonly slots: readonly number[];
@@ -43,14 +43,14 @@ interface Told {
 test("a node that is killed right after its reply restarts with the slot change", async () => {
   const { servers, other } = await start();
   let [victim] = servers as [Server];
-  const set = (...words: string[]): Told["words"] => {
+  const set = (...words: string[]): SlotChange["words"] => {
     return (slot) => ["CLUSTER", "SETSLOT", slot, ...words];
   };
   const migrating = (slots: readonly number[]): string[] => slots.map((slot) => `[${slot}->-${other}]`);
   const importing = range(6000, 6099).map((slot) => `[${slot}-<-${other}]`);
   const whole = ["0-5460"];
   const given = ["0-99", "200-5460"];
-  const steps: readonly Told[] = [
+  const steps: readonly SlotChange[] = [
     {
       what: "MIGRATING",
       slots: range(0, 199),

@@ -87,9 +87,9 @@ describe("one node", () => {
     await client.ok("SET", "key", "it never says that it has this");
     server.child.kill("SIGINT");
     await server.child.waitForOutput("Waiting for replicas before shutting down");
-    const toldAtMs = Date.now();
+    const signalledAtMs = Date.now();
     await eventually(
-      () => Date.now() > toldAtMs + 1050,
+      () => Date.now() > signalledAtMs + 1050,
       5000,
       "the second SIGINT no longer counts as a duplicate",
     );

@@ -162,12 +162,12 @@ async function held(client: Client): Promise<string[]> {
       ["ZRANGE", key, 0, -1, "WITHSCORES"],
     ]),
   );
-  const told = keys.map((key, i) => {
+  const lines = keys.map((key, i) => {
     const [digest, expiry, scores] = replies.slice(i * 3, i * 3 + 3);
     const holds = scores?.value.kind === "error" ? digest?.raw.toString("latin1") : scoresOf(scores);
     return `${key.toString("latin1")} ${holds} ${momentOf(expiry)}`;
   });
-  return told.toSorted();
+  return lines.toSorted();
 }
 
 /**

@@ -146,12 +146,12 @@ test("a chain of slotmesh and redis-server replicas forwards the stream exactly,
     );
     await expectSame(top, replica);
   }
-  const told = (field: string): Promise<(string | undefined)[]> =>
+  const fieldOfAll = (field: string): Promise<(string | undefined)[]> =>
     Promise.all(clients.map(async (client) => (await replicationInfo(client)).get(field)));
-  const ids = await told("master_replid");
+  const ids = await fieldOfAll("master_replid");
   expect(new Set(ids).size).toBe(1);
   // Poll, because a replication PING may be in flight.
-  const isEven = async (): Promise<boolean> => new Set(await told("master_repl_offset")).size === 1;
+  const isEven = async (): Promise<boolean> => new Set(await fieldOfAll("master_repl_offset")).size === 1;
   await eventually(isEven, 10_000, "all nodes have the same replication offset");
 
   const promoted = clients[1] as Client;

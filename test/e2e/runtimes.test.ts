@@ -43,8 +43,10 @@ describe("one cluster under three runtimes", () => {
   }, 120_000);
 
   test("each node reports its runtime in INFO", async () => {
-    const told = await Promise.all(servers.map(async ({ port }) => (await info(port, "server"))["runtime"]));
-    expect(told.map((runtime) => runtime?.split(" ")[0]?.toLowerCase())).toEqual([...runtimes]);
+    const reported = await Promise.all(
+      servers.map(async ({ port }) => (await info(port, "server"))["runtime"]),
+    );
+    expect(reported.map((runtime) => runtime?.split(" ")[0]?.toLowerCase())).toEqual([...runtimes]);
   });
 
   test.each(RUNTIMES)(

@@ -54,9 +54,9 @@ test("a master and its replica report their shard's slots, and a migrated slot's
   // A command that is rewritten for propagation counts with its rewritten size.
   await master!.ok("CONFIG", "RESETSTAT");
   await master!.ask("GETEX", `${TAG}key`, "EX", 100);
-  const [[, told]] = (await statsOf(master!, "SLOTSRANGE", 0, 0)) as [Row];
+  const [[, stats]] = (await statsOf(master!, "SLOTSRANGE", 0, 0)) as [Row];
   const record = ["PEXPIREAT", `${TAG}key`, "1700000000000"].map((word) => `$${word.length}\r\n${word}\r\n`);
-  expect(told.at(-1)).toBe("$5\r\nvalue\r\n".length + 4 + record.join("").length);
+  expect(stats.at(-1)).toBe("$5\r\nvalue\r\n".length + 4 + record.join("").length);
 
   const move = [
     "--cluster-from",

@@ -81,14 +81,19 @@ describe("a cluster of three masters with a replica each", () => {
     await expect(cluster.failover(replica)).rejects.toThrow("You should send CLUSTER FAILOVER to a replica");
     // `failover` has already waited for this failover, so it does not count again.
     await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has been promoted");
-    const told: ClusterEvent[] = [];
+    const received: ClusterEvent[] = [];
     for await (const event of events) {
-      told.push(event);
-      if (told.length === 3) break;
+      received.push(event);
+      if (received.length === 3) break;
     }
-    expect(told).toContainEqual({ type: "role", node: replica, role: "master", masterPort: undefined });
-    expect(told).toContainEqual({ type: "role", node: master, role: "replica", masterPort: replica.port });
-    expect(told).toContainEqual({ type: "slots", slots, from: master, to: replica });
+    expect(received).toContainEqual({ type: "role", node: replica, role: "master", masterPort: undefined });
+    expect(received).toContainEqual({
+      type: "role",
+      node: master,
+      role: "replica",
+      masterPort: replica.port,
+    });
+    expect(received).toContainEqual({ type: "slots", slots, from: master, to: replica });
   });
 
   test("reshard moves slots with their keys, and rejects if the target already owns them", async () => {
@@ -136,24 +141,24 @@ test("replicaOf returns undefined without replicas, and ownerOf throws after the
 
 test("reset restores the original topology after resharding, failovers, kills and pauses", async () => {
   await using cluster = await startCluster({ config: { "cluster-node-timeout": 1000 } });
-  const tell = ({ id, port, role, masterPort, slots }: ClusterMember): unknown => [
+  const describeNode = ({ id, port, role, masterPort, slots }: ClusterMember): unknown => [
     id,
     port,
     role,
     masterPort,
     slots,
   ];
-  const first = cluster.nodes.map(tell);
+  const first = cluster.nodes.map(describeNode);
   const [a, b, c] = cluster.nodes as [ClusterMember, ClusterMember, ClusterMember];
   await cluster.fill(100);
   await cluster.reshard({ slots: [{ start: 0, end: 99 }], to: b });
   await cluster.failover(cluster.nodes.find(({ masterPort }) => masterPort === c.port)!);
   await a.kill();
   await cluster.until("failed over");
-  expect(cluster.nodes.map(tell)).not.toEqual(first);
+  expect(cluster.nodes.map(describeNode)).not.toEqual(first);
   for (const _ of [1, 2]) {
     await cluster.reset();
-    expect(cluster.nodes.map(tell)).toEqual(first);
+    expect(cluster.nodes.map(describeNode)).toEqual(first);
     for (const port of cluster.ports) expect(await redisCli(["-p", port, "dbsize"])).toBe("0\n");
     await cluster.fill(100);
   }

@@ -102,8 +102,8 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
       "[OK] All 16384 slots covered.",
     );
     expect(await redisCli(["-c", "-p", firstPort, "set", "key", "value"])).toBe("OK\n");
-    const told = await redisCli(["--cluster", "set-timeout", `127.0.0.1:${firstPort}`, "7000"]);
-    expect(told).toContain("New node timeout set. 6 OK, 0 ERR.");
+    const output = await redisCli(["--cluster", "set-timeout", `127.0.0.1:${firstPort}`, "7000"]);
+    expect(output).toContain("New node timeout set. 6 OK, 0 ERR.");
 
     const pids = await pidsOf(ports);
     expect(new Set(pids).size).toBe(6);

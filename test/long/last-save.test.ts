@@ -13,13 +13,13 @@ test("SIGINT during the shutdown save exits the node and removes the unfinished 
   const pairs = (from: number): string[] =>
     Array.from({ length: 10_000 }, (_, i) => [`{many}:${from + i}`, "x"]).flat();
   for (let from = 0; from < 200_000; from += 10_000) await client.ok("MSET", ...pairs(from));
-  const toldAtMs = Date.now();
+  const signalledAtMs = Date.now();
   server.child.kill("SIGTERM");
   const isUnfinished = (): boolean => readdirSync(server.dir).some((name) => name.includes("tmp"));
   await eventually(isUnfinished, 10_000, "the save has started");
   server.child.kill("SIGSTOP");
   // Two signals within a second count as one.
-  await eventually(() => Date.now() - toldAtMs > 1100, 5000, "one second has passed");
+  await eventually(() => Date.now() - signalledAtMs > 1100, 5000, "one second has passed");
   server.child.kill("SIGINT");
   server.child.kill("SIGCONT");
   expect((await server.child.exited).code).toBe(1);

@@ -140,16 +140,16 @@ export async function runBoth(
     servers.ours.connect({ protocol }),
   ]);
   const pair = { theirs, ours };
-  const told = async (fault: string): Promise<string> =>
+  const withCrashOutput = async (fault: string): Promise<string> =>
     `${fault}${await lastWords(servers.theirs)}${await lastWords(servers.ours)}`;
   try {
     await Promise.all([theirs.ok("FLUSHALL"), ours.ok("FLUSHALL")]);
     const differences = await compareStream(pair, steps, mode);
     // Skip the keyspace comparison after a reply has differed: it would only report the same problem again.
     if (differences.length === 0 && withState) differences.push(...(await compareState(pair)));
-    return differences.length === 0 ? undefined : await told(report(differences));
+    return differences.length === 0 ? undefined : await withCrashOutput(report(differences));
   } catch (error) {
-    return await told(String(error));
+    return await withCrashOutput(String(error));
   } finally {
     theirs.close();
     ours.close();

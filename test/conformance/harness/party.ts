@@ -180,7 +180,7 @@ export class Party {
    * connection names.
    */
   async heard(): Promise<Readonly<Record<string, readonly string[]>>> {
-    const told: Record<string, readonly string[]> = { counts: this.#counts };
+    const received: Record<string, readonly string[]> = { counts: this.#counts };
     for (const [name, client] of this.clients) {
       if (!client.isClosed) await this.say(name);
       let text = printable(client.received.subarray(this.#from.get(name)), Infinity);
@@ -195,10 +195,10 @@ export class Party {
       const line = /[$=]\d+\\r\\n(?:txt:)?id=\d+ .*?( flags=\S+) .*?( redir=\S+) resp=\d\\n/g;
       text = text.replace(line, "$1$2");
       for (const [pattern, by] of this.#blots) text = text.replace(pattern, by);
-      told[name] = text.split("\\r\\n");
+      received[name] = text.split("\\r\\n");
       client.close();
     }
-    return told;
+    return received;
   }
 
   /** Waits until INFO contains `line`. */

@@ -64,7 +64,7 @@ scene(
 `,
 );
 
-const TOLD_TO_LEAVE = {
+const UNSUBSCRIBED_ON_ABORT = {
   reason:
     "slotmesh unsubscribes a client on the target when the import is aborted; redis-server keeps the subscription, which receives no messages",
   leftOut: /^b1< .*sunsubscribe.*$|^b1< .*the end of b1.*$|^b< \*.*$/g,
@@ -79,5 +79,5 @@ scene(
   b- cluster setslot 3300 stable
   b: pubsub shardchannels | spublish {b}ch x
 `,
-  [TOLD_TO_LEAVE],
+  [UNSUBSCRIBED_ON_ABORT],
 );

@@ -126,8 +126,8 @@ async function noteStreams(talk: Talk, { a, b }: Awaited<ReturnType<typeof liste
     ["a", a],
     ["b", b],
   ] as const) {
-    const told = (await stream.next()).replaceAll(/\b1\d{12}\b/g, "TIME");
-    talk.note(`replicas of ${name}: ${JSON.stringify(told)}`);
+    const propagated = (await stream.next()).replaceAll(/\b1\d{12}\b/g, "TIME");
+    talk.note(`replicas of ${name}: ${JSON.stringify(propagated)}`);
   }
 }
 

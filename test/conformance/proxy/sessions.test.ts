@@ -21,7 +21,7 @@ beforeAll(async () => {
 /** Runs lines of the form `connection: request`. Returns each line followed by its reply. */
 async function play(port: number, protocol: 2 | 3, lines: readonly string[]): Promise<string[]> {
   const clients = new Map<string, Client>();
-  const told: string[] = [];
+  const transcript: string[] = [];
   for (const line of lines) {
     const [name = "", rest = ""] = line.trim().split(": ");
     let client = clients.get(name);
@@ -31,10 +31,10 @@ async function play(port: number, protocol: 2 | 3, lines: readonly string[]): Pr
       clients.set(name, client);
     }
     const words = rest.split(" ").map((word) => (word === "''" ? "" : word));
-    told.push(`${line} -> ${printable((await client.reply(...words)).raw)}`);
+    transcript.push(`${line} -> ${printable((await client.reply(...words)).raw)}`);
   }
   for (const client of clients.values()) client.close();
-  return told;
+  return transcript;
 }
 
 const SCENARIOS: Readonly<Record<string, string>> = {
@@ -195,22 +195,22 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
         await speaker.reply("PUBLISH", channel, `to ${channel}`);
         await eventually(() => heard().includes(`to ${channel}`), 5000, "the message arrives");
       };
-      const tell = async (words: string, end: string): Promise<void> => {
+      const sendAndWaitFor = async (words: string, end: string): Promise<void> => {
         const from = heard().length;
         listener.write(`${words}\r\n`);
         await eventually(() => heard().slice(from).includes(end), 5000, `${words}: ${end}`);
       };
-      await tell("subscribe one two three four", ":4");
+      await sendAndWaitFor("subscribe one two three four", ":4");
       for (const channel of ["one", "two", "three", "four"]) await say(channel);
-      await tell("psubscribe p*", ":5");
+      await sendAndWaitFor("psubscribe p*", ":5");
       await say("pattern");
-      await tell("unsubscribe one none", "none");
-      await tell("ping", protocol === 2 ? "pong" : "PONG");
-      if (protocol === 2) await tell("get k", "in this context");
-      await tell("unsubscribe two three four", ":1");
-      await tell("punsubscribe", ":0");
-      await tell("unsubscribe", ":0");
-      await tell("get nokey", protocol === 2 ? "$-1" : "_");
+      await sendAndWaitFor("unsubscribe one none", "none");
+      await sendAndWaitFor("ping", protocol === 2 ? "pong" : "PONG");
+      if (protocol === 2) await sendAndWaitFor("get k", "in this context");
+      await sendAndWaitFor("unsubscribe two three four", ":1");
+      await sendAndWaitFor("punsubscribe", ":0");
+      await sendAndWaitFor("unsubscribe", ":0");
+      await sendAndWaitFor("get nokey", protocol === 2 ? "$-1" : "_");
       return heard();
     }),
   );

@@ -138,8 +138,8 @@ test("a client's requests stay in order with multiple server_connections", async
     return (await client.pipeline(requests)).map(({ value }) => plain(value));
   };
   const replies = await Promise.all(clients.map(writeAndRead));
-  for (const [n, told] of replies.entries())
-    expect(told).toEqual(KEYS.slice(0, 5).flatMap(() => ["OK", long.length, "OK", String(n)]));
+  for (const [n, clientReplies] of replies.entries())
+    expect(clientReplies).toEqual(KEYS.slice(0, 5).flatMap(() => ["OK", long.length, "OK", String(n)]));
   for (const shard of shards) {
     const list = await (await shard.connect()).text("CLIENT", "LIST");
     expect(list.split("\n").filter((line) => / cmd=(get|set|strlen) /.test(line))).toHaveLength(3);

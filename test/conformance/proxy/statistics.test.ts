@@ -40,14 +40,14 @@ test.skipIf(!hasNutcracker)(
       { port: theirs.ports[0]!, statsPort: theirs.statsPort, pool: "pool0." },
       { port: ours.port, statsPort, pool: "pool." },
     ];
-    const told = (): Promise<Map<string, number | string>[]> =>
+    const readBothStats = (): Promise<Map<string, number | string>[]> =>
       Promise.all(
         proxies.map(async (proxy) => {
           const all = flat(await numbersOf(proxy.statsPort));
           return new Map(all.map(([name, value]) => [name.replace(proxy.pool, "pool."), value]));
         }),
       );
-    const [first, second] = await told();
+    const [first, second] = await readBothStats();
     expect([...second!.keys()].toSorted()).toEqual([...first!.keys()].toSorted());
 
     const before = [first!, second!];
@@ -56,7 +56,7 @@ test.skipIf(!hasNutcracker)(
      * the two proxies count differently.
      */
     const changes = async (): Promise<string[][]> =>
-      (await told()).map((now, i) =>
+      (await readBothStats()).map((now, i) =>
         [...now]
           .filter(([name]) => name.startsWith("pool.") && !/client_connections|fragments/.test(name))
           .flatMap(([name, value]) => {

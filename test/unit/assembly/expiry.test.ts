@@ -119,17 +119,17 @@ test("active expiry deletes all expired keys and no others, in small steps", asy
       else living.set(database, (living.get(database) ?? 0) + 1);
     }
     space.memory.database = 7;
-    const told = new Set<string>();
+    const reported = new Set<string>();
     let idle = 0;
     for (let calls = 0; idle < 2000 && calls < 100_000; calls++) {
       const { expired, examined } = space.keys.expireCycle(40);
       expect(expired).toBeLessThanOrEqual(examined);
       expect(examined).toBeLessThan(400);
-      for (const record of takeExpired(space)) told.add(record);
+      for (const record of takeExpired(space)) reported.add(record);
       idle = expired === 0 ? idle + 1 : 0;
     }
     expect(space.memory.database).toBe(7);
-    expect(told).toEqual(due);
+    expect(reported).toEqual(due);
     for (const database of [0, 3]) {
       expect(space.keys.size(database)).toBe(living.get(database) ?? 0);
       space.memory.database = database;

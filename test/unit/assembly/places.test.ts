@@ -47,7 +47,7 @@ test("GEOSEARCH returns all members within the radius, nearest first", async () 
 
 test("the error for invalid coordinates formats them like printf's %f", () => {
   const engine = new InProcess();
-  const told = {
+  const cases = {
     "0x1p9": "512.000000",
     "-0x1.8p+8": "-384.000000",
     "+0xFF": "255.000000",
@@ -55,7 +55,7 @@ test("the error for invalid coordinates formats them like printf's %f", () => {
     "1e22": "10000000000000000000000.000000",
     "200.5": "200.500000",
   };
-  for (const [sent, shown] of Object.entries(told)) {
+  for (const [sent, shown] of Object.entries(cases)) {
     const { raw } = engine.run("GEOADD", "k", sent, "-0", "m").reply;
     expect(raw.toString()).toBe(`-ERR invalid longitude,latitude pair ${shown},-0.000000\r\n`);
   }

@@ -11,7 +11,7 @@ const REPL_ID = "1".repeat(40);
  * Delivers a status reply from the node `from`.
  * @param text the epoch, the replication offset, and 1 if the replica is in sync
  */
-function tell(node: Heard, from: string, question: string, text: string): void {
+function replyStatus(node: Heard, from: string, question: string, text: string): void {
   node.hearOurs(from, "statusReply", `${question} ${REPL_ID} ${text}`);
 }
 
@@ -26,8 +26,8 @@ describe("a restarted master", () => {
     node.wait(100);
     const asked = node.saidOurs("statusRequest");
     expect(asked.map(({ to }) => to)).toEqual([D, E]);
-    tell(node, D, asked[0]!.text, "1 500 1");
-    tell(node, E, asked[1]!.text, "2 300 1");
+    replyStatus(node, D, asked[0]!.text, "1 500 1");
+    replyStatus(node, E, asked[1]!.text, "2 300 1");
     node.wait(100);
     expect(node.saidOurs("takeOver")).toEqual([{ to: E, text: `${D} ${E}` }]);
   });
@@ -64,14 +64,14 @@ describe("a replica whose master has failed", () => {
     const node = candidate();
     const [asked] = node.saidOurs("statusRequest");
     expect(asked!.to).toBe(E);
-    tell(node, E, asked!.text, "2 100 1");
+    replyStatus(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
     expect(node.saidOurs("inSync").length).toBeGreaterThan(0);
   });
 
   test("discards the sibling's status when the master turns out to have been alive after it", () => {
     const node = candidate();
-    tell(node, E, node.saidOurs("statusRequest")[0]!.text, "2 100 1");
+    replyStatus(node, E, node.saidOurs("statusRequest")[0]!.text, "2 100 1");
     node.live(1500, [B]);
     const { slots } = node.header(B);
     node.take("send");
@@ -85,7 +85,7 @@ describe("a replica whose master has failed", () => {
     const node = candidate();
     const [asked] = node.saidOurs("statusRequest");
     node.nowMs += 60_000;
-    tell(node, E, asked!.text, "2 100 1");
+    replyStatus(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
     expect(node.saidOurs("inSync")).toEqual([]);
   });

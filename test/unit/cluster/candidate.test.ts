@@ -38,9 +38,9 @@ function replica(siblingsOffset: number): Heard {
 test("the best-ranked replica requests votes as soon as it receives FAIL, and first forwards the FAIL to each voter", () => {
   const node = replica(OFFSET - 1);
   node.hear(C, { type: "fail", node: B });
-  const told = spoken(node);
-  expect(told.length).toBeGreaterThanOrEqual(3);
-  for (const types of told) expect(types).toEqual(["fail", "authRequest"]);
+  const sent = spoken(node);
+  expect(sent.length).toBeGreaterThanOrEqual(3);
+  for (const types of sent) expect(types).toEqual(["fail", "authRequest"]);
 });
 
 test("a replica waits as long as redis-server would for a responsive sibling with a higher offset", () => {

@@ -20,7 +20,7 @@ function configure(node: OneNode, options: Partial<ClusterOptions>): void {
 const place = (node: OneNode): string => describeNode(node.state, node.state.myself).split(" ")[1] ?? "";
 
 /** Returns this node's `host:port` entries in CLUSTER SLOTS and CLUSTER SHARDS. */
-function told(node: OneNode): string[] {
+function listedEndpoints(node: OneNode): string[] {
   const slots = listSlots(node.state).flatMap(({ nodes }) => nodes.filter(({ id }) => id === A));
   const shards = listShards(node.state).flatMap(({ nodes }) => nodes.filter(({ id }) => id === A));
   return [
@@ -36,13 +36,13 @@ test("removing the announced address restores the real one, in nodes.conf too", 
   step({ type: "accepted", link: -1, localIp: "10.0.0.1", remoteIp: "10.0.0.2" });
   configure(node, ANNOUNCED);
   expect(place(node)).toBe("203.0.113.9:9001@9101,nine.example");
-  expect(told(node)).toEqual(["203.0.113.9:9001", "203.0.113.9:9001"]);
+  expect(listedEndpoints(node)).toEqual(["203.0.113.9:9001", "203.0.113.9:9001"]);
   node.wait(200);
   node.effects = [];
 
   configure(node, {});
   expect(place(node)).toBe("10.0.0.1:7001@17001");
-  expect(told(node)).toEqual(["10.0.0.1:7001", "10.0.0.1:7001"]);
+  expect(listedEndpoints(node)).toEqual(["10.0.0.1:7001", "10.0.0.1:7001"]);
   expect(formatNodesConf(node.state)).toContain(`${A} 10.0.0.1:7001@17001 myself,master `);
   expect(formatNodesConf(node.state)).not.toMatch(/203\.0\.113|nine/);
   node.wait(200);

@@ -17,9 +17,9 @@ test("a node is marked PFAIL after the node timeout, then FAIL with a majority, 
   node.effects = [];
   node.hear(B, report(C, SUSPECTED));
   expect(node.saw(C)).toBe("fail");
-  const told = node.take("send").filter(({ message }) => message.body.type === "fail");
-  expect(told.length).toBeGreaterThanOrEqual(2);
-  expect(told[0]?.message.body).toEqual({ type: "fail", node: C });
+  const sent = node.take("send").filter(({ message }) => message.body.type === "fail");
+  expect(sent.length).toBeGreaterThanOrEqual(2);
+  expect(sent[0]?.message.body).toEqual({ type: "fail", node: C });
 });
 
 test("FAIL needs a local PFAIL, and reports that are expired or from replicas do not count", () => {

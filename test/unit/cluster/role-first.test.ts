@@ -20,6 +20,6 @@ test("a master that lost its last slot delays announcing its replica role, so th
   }
   expect(node.take("send")).toEqual([]);
   node.wait(200);
-  const told = node.take("send").filter(({ message }) => message.header.master === B);
-  expect(told.length).toBeGreaterThanOrEqual(3);
+  const sent = node.take("send").filter(({ message }) => message.header.master === B);
+  expect(sent.length).toBeGreaterThanOrEqual(3);
 });

@@ -69,13 +69,13 @@ test("the cached slot text and the routing table match the current state after a
     if (what === 6) state.setMasterRole(state.myself);
 
     const lines = describeNodes(state).trimEnd().split("\n");
-    const told = lines.map((line) =>
+    const reported = lines.map((line) =>
       line
         .split(" ")
         .slice(8)
         .filter((field) => !field.startsWith("[")),
     );
-    expect(told).toEqual(nodes.map((node) => runsOf(state, node)));
+    expect(reported).toEqual(nodes.map((node) => runsOf(state, node)));
     routes.refresh(state);
     const fresh = new RouteTable();
     fresh.refresh(state);
@@ -165,11 +165,11 @@ test("a claim updates every slot as the ownership rule requires, however little 
 
     const message = pong(sender, configEpoch, state.currentEpoch + 1, withinPacket(claimed, random.below(5)));
     node.effects.push(...node.machine.step({ type: "received", link: sender.link!, message }, node.nowMs));
-    const told = node.take("send").filter(({ message: { body } }) => body.type === "update");
-    expect(told.map(({ message: { body } }) => body.type === "update" && body.node)).toEqual(
+    const reported = node.take("send").filter(({ message: { body } }) => body.type === "update");
+    expect(reported.map(({ message: { body } }) => body.type === "update" && body.node)).toEqual(
       winner === undefined ? [] : [winner.id],
     );
-    updates += told.length;
+    updates += reported.length;
     disowned += isGone.filter(Boolean).length;
     for (let slot = 0; slot < SLOTS; slot++) {
       const owner = state.slots.owner(slot);

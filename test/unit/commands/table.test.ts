@@ -161,12 +161,12 @@ test("findKeys handles a request with 1000 keys", () => {
   expect(found.flags(999)).toEqual(["OW", "update"]);
 });
 
-const told = (...words: string[]): string => notFound(table, new TextArgs(words)).message;
+const errorText = (...words: string[]): string => notFound(table, new TextArgs(words)).message;
 
 test("errors for unknown commands and wrong arity quote the request", () => {
-  expect(told("foo")).toBe("ERR unknown command 'foo', with args beginning with: ");
-  expect(told("Foo", "a", "b")).toBe("ERR unknown command 'Foo', with args beginning with: 'a' 'b' ");
-  expect(told("Client", "Foo", "b")).toBe("ERR unknown subcommand 'Foo'. Try CLIENT HELP.");
+  expect(errorText("foo")).toBe("ERR unknown command 'foo', with args beginning with: ");
+  expect(errorText("Foo", "a", "b")).toBe("ERR unknown command 'Foo', with args beginning with: 'a' 'b' ");
+  expect(errorText("Client", "Foo", "b")).toBe("ERR unknown subcommand 'Foo'. Try CLIENT HELP.");
   expect(wrongArity(table, id("client|kill")).message).toBe(
     "ERR wrong number of arguments for 'client|kill' command",
   );

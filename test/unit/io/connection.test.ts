@@ -161,9 +161,9 @@ test("the number of connections waiting for the peer to close is bounded, and ea
 });
 
 test("a lingering connection is closed in its own fault domain, even if another domain exceeded the limit", () => {
-  const told: unknown[] = [];
-  const domain = new FaultDomain((cause) => told.push(cause));
-  const other = new FaultDomain(() => told.push("the other"));
+  const errors: unknown[] = [];
+  const domain = new FaultDomain((cause) => errors.push(cause));
+  const other = new FaultDomain(() => errors.push("the other"));
   const oldest = domain.within(() => open().connection);
   let closedIn: FaultDomain | undefined;
   oldest.handler = {
@@ -177,7 +177,7 @@ test("a lingering connection is closed in its own fault domain, even if another 
   const all = other.within(() => Array.from({ length: 100 }, () => open().connection));
   for (const connection of all) other.run(() => connection.finish(), undefined, undefined);
   expect(closedIn).toBe(domain);
-  expect(told).toEqual([new Error("handler error")]);
+  expect(errors).toEqual([new Error("handler error")]);
   expect(other.hasEnded).toBe(false);
   for (const connection of all) connection.close();
 });

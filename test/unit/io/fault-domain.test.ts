@@ -5,26 +5,26 @@ import { FaultDomain } from "../../../src/io/fault-domain.ts";
 
 test("callbacks postponed by a pause run in order on resume, unless they were cancelled", async () => {
   const domain = new FaultDomain(() => {});
-  const told: string[] = [];
+  const calls: string[] = [];
   const begin = (): void => {
     soon(() => {
-      told.push("soon");
+      calls.push("soon");
       taken.stop();
     });
-    after(1, () => told.push("after"));
-    every(1, () => told.push("every"));
+    after(1, () => calls.push("after"));
+    every(1, () => calls.push("every"));
   };
   domain.run(begin, undefined, undefined);
-  const taken = domain.within(() => after(2, () => told.push("cancelled")));
+  const taken = domain.within(() => after(2, () => calls.push("cancelled")));
   domain.pause();
   domain.pause();
-  domain.run((what) => told.push(what), "run", undefined);
+  domain.run((what) => calls.push(what), "run", undefined);
   await pause(20);
-  expect(told).toEqual([]);
+  expect(calls).toEqual([]);
   domain.resume();
-  expect(told).toEqual(["run", "soon", "after"]);
+  expect(calls).toEqual(["run", "soon", "after"]);
   domain.resume();
-  while (!told.includes("every")) await pause(1);
+  while (!calls.includes("every")) await pause(1);
   domain.abort();
 });
 

@@ -111,12 +111,12 @@ describe.each([true, false])("a NewFile (durable: %p)", (isDurable) => {
   test("does not call the completion callback when abandoned during its final sync", async () => {
     const file = new NewFile(path, isDurable);
     fill(file);
-    let told = 0;
-    if (isDurable) file.finishLater(() => told++);
+    let callbackCount = 0;
+    if (isDurable) file.finishLater(() => callbackCount++);
     file.abandon();
     const other = new NewFile(join(directory, "other"), true);
     expect(await later(other)).toBeUndefined();
-    expect(told).toBe(0);
+    expect(callbackCount).toBe(0);
     expect(readdirSync(directory)).toEqual(["other"]);
   });
 
@@ -125,11 +125,11 @@ describe.each([true, false])("a NewFile (durable: %p)", (isDurable) => {
     async (isFinishing) => {
       writeFileSync(path, "old");
       const domain = new FaultDomain(() => {});
-      let told = 0;
+      let callbackCount = 0;
       const file = domain.within(() => {
         const begun = new NewFile(path, isDurable);
         fill(begun);
-        if (isFinishing && isDurable) begun.finishLater(() => told++);
+        if (isFinishing && isDurable) begun.finishLater(() => callbackCount++);
         return begun;
       });
       expect(filesOpenIn(directory)).toBe(1);
@@ -140,7 +140,7 @@ describe.each([true, false])("a NewFile (durable: %p)", (isDurable) => {
       file.abandon();
       expect(readdirSync(directory).length).toBe(2);
       expect(readFileSync(path, "utf8")).toBe("old");
-      expect(told).toBe(0);
+      expect(callbackCount).toBe(0);
     },
   );
 

@@ -34,7 +34,7 @@ class Source {
   }
 
   /** Advances the migration until the source has asked the target to take ownership. */
-  tellToTake(): this {
+  requestTransfer(): this {
     this.step({ type: "connected" });
     this.hear("+OK");
     this.step({ type: "copied" });
@@ -77,7 +77,7 @@ test("the source waits for a preparing target as long as it sends keepalives", (
 });
 
 test("if the target needs a new epoch, the source serves the slots until the target has one", () => {
-  const source = new Source().tellToTake();
+  const source = new Source().requestTransfer();
   source.nowMs = 5;
   expect(source.hear("-EPOCH")).toEqual([
     { type: "release", isInDoubt: false },
@@ -93,7 +93,7 @@ test("if the target needs a new epoch, the source serves the slots until the tar
 });
 
 test("after an unknown transfer outcome, the source keeps asking the target and ignores other replies", () => {
-  for (const source of [new Source("doubting"), new Source().tellToTake()]) {
+  for (const source of [new Source("doubting"), new Source().requestTransfer()]) {
     if (source.machine.phase === "taking") source.step({ type: "closed", reason: "broken" });
     expect(source.machine.phase).toBe("doubting");
     source.step({ type: "connected" });
@@ -109,7 +109,7 @@ test("after an unknown transfer outcome, the source keeps asking the target and 
 });
 
 test("the source takes the slots back from a failed target as soon as it can save a new epoch", () => {
-  const source = new Source().tellToTake();
+  const source = new Source().requestTransfer();
   source.step({ type: "closed", reason: "broken" });
   expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
   source.step({ type: "closed", reason: "refused" });
@@ -129,7 +129,7 @@ test("an unreachable target is retried repeatedly, with one connection at a time
 });
 
 test("a target that is marked as failed but is reachable is still asked for the outcome", () => {
-  const source = new Source().tellToTake();
+  const source = new Source().requestTransfer();
   expect(source.wait(500, "abandoned")).toEqual([]);
   source.step({ type: "closed", reason: "broken" });
   expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
@@ -139,7 +139,7 @@ test("a target that is marked as failed but is reachable is still asked for the 
 });
 
 test("after TAKEN, the source keeps asking until the cluster state confirms the transfer", () => {
-  const source = new Source().tellToTake();
+  const source = new Source().requestTransfer();
   expect(source.hear("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
   source.step({ type: "tick", fate: "open" });
   expect(source.machine.isOver).toBe(false);

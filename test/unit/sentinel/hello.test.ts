@@ -57,9 +57,9 @@ test("a hostname in a hello is resolved before the master is compared", () => {
   expect(hear()).toContainEqual({ type: "resolve", host: "db.example" });
   expect(master.configEpoch).toBe(0);
   machine.step({ type: "resolved", host: "db.example", ip: "10.0.0.1" }, 0);
-  const told = hear().flatMap((effect) => (effect.type === "event" ? [effect.name] : []));
+  const events = hear().flatMap((effect) => (effect.type === "event" ? [effect.name] : []));
   expect(master.configEpoch).toBe(1);
-  expect(told).not.toContain("+switch-master"); // the name resolves to the current master
+  expect(events).not.toContain("+switch-master"); // the name resolves to the current master
   expect(master.replicas.size).toBe(0);
 });
 

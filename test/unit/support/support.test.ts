@@ -52,8 +52,8 @@ test("parallel test processes allocate ports from separate ranges", () => {
 });
 
 test("namePorts replaces ports, but not digits inside longer numbers or IDs", () => {
-  const told = "127.0.0.1:12337@22337 :12337\\r\\n22337 9223372036854775807 ab12337c 123370";
-  expect(namePorts(told, 12_337)).toBe(
+  const text = "127.0.0.1:12337@22337 :12337\\r\\n22337 9223372036854775807 ab12337c 123370";
+  expect(namePorts(text, 12_337)).toBe(
     "127.0.0.1:PORT@BUS :PORT\\r\\nBUS 9223372036854775807 ab12337c 123370",
   );
 });

@@ -33,7 +33,7 @@ function expectSaved(node: OneNode): void {
   const { state } = node;
   const saved = parseNodesConf(formatNodesConf(state));
   expect([saved.currentEpoch, saved.lastVoteEpoch]).toEqual([state.currentEpoch, state.lastVoteEpoch]);
-  const told = ({ id, ip, port, busPort, hostname, flags, masterId, slots }: SavedNode): unknown[] => [
+  const savedFields = ({ id, ip, port, busPort, hostname, flags, masterId, slots }: SavedNode): unknown[] => [
     id, ip, port, busPort, hostname, flags, masterId, slots,
   ]; // prettier-ignore
   const known = [...state.nodes.values()].filter((seen) => (seen.flags & HANDSHAKE) === 0);
@@ -41,7 +41,7 @@ function expectSaved(node: OneNode): void {
     const flags = seen.flags & ~(128 | 256); // the MEET and MIGRATE_TO flags are not saved
     const masterId = (seen.flags & 2) === 0 ? null : seen.masterId;
     const own = seen === state.myself ? state.options.hostname : seen.hostname;
-    return told({
+    return savedFields({
       ...seen,
       hostname: own,
       flags,
@@ -49,7 +49,7 @@ function expectSaved(node: OneNode): void {
       slots: slotRanges(seen.slots),
     } as unknown as SavedNode);
   });
-  expect(saved.nodes.map(told)).toEqual(expected);
+  expect(saved.nodes.map(savedFields)).toEqual(expected);
   for (const seen of saved.nodes) expect([1, 2]).toContain(seen.flags & 3);
 }
 

@@ -36,7 +36,7 @@ function agreedAt(rank: number, silent: readonly string[] = []): Heard {
 }
 
 /** Returns the nodes to which FAIL was sent since the last call. */
-const told = (node: Heard): (string | undefined)[] =>
+const takeFailRecipients = (node: Heard): (string | undefined)[] =>
   node
     .take("send")
     .filter(({ message }) => message.body.type === "fail")
@@ -45,7 +45,7 @@ const told = (node: Heard): (string | undefined)[] =>
 /** Returns the milliseconds until the node broadcasts FAIL, or undefined if it does not within a second. */
 function waitOf(node: Heard): number | undefined {
   for (let waitedMs = 0; waitedMs <= 1000; waitedMs += 100) {
-    if (told(node).includes(THIRD)) return waitedMs;
+    if (takeFailRecipients(node).includes(THIRD)) return waitedMs;
     node.live(100, [DEAD]);
   }
   return undefined;
@@ -71,12 +71,12 @@ test("a node broadcasts FAIL to all peers once when its delay ends", () => {
   const node = agreedAt(9);
   node.effects = [];
   node.live(1000, [DEAD]);
-  expect(told(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed node may be up
+  expect(takeFailRecipients(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed node may be up
 });
 
 describe("a node with a delayed broadcast", () => {
   test("sends FAIL to the failed master's replica at once", () => {
-    expect(told(agreedAt(17))).toEqual([REPLICA]);
+    expect(takeFailRecipients(agreedAt(17))).toEqual([REPLICA]);
   });
 
   test("cancels the broadcast when it receives the FAIL", () => {

@@ -94,9 +94,9 @@ test("a change is saved before it is broadcast", () => {
   node.effects = [];
   expect(node.cluster(`setslot 6000 node ${A}`)).toBe("OK");
   expect(node.effects[0]).toEqual({ type: "persist", sync: true });
-  const told = node.take("send").map(({ message }) => message);
-  expect(told.map(({ body }) => body.type)).toEqual(["pong", "pong", "pong"]);
-  expect(told[0]?.header.slots[6000 >> 3]).toBe(1);
+  const sent = node.take("send").map(({ message }) => message);
+  expect(sent.map(({ body }) => body.type)).toEqual(["pong", "pong", "pong"]);
+  expect(sent[0]?.header.slots[6000 >> 3]).toBe(1);
 });
 
 test("changes that redis-cli makes node by node are saved, and propagate only with later heartbeats", () => {

@@ -52,7 +52,7 @@ test("a replica reports its master's epoch", () => {
 
 test("every node lists replicas in the same order, regardless of the order in which it met them", () => {
   const [first, last] = ["0".repeat(40), "f".repeat(40)];
-  const told = [
+  const orders = [
     [first, last],
     [last, first],
   ].map((met) => {
@@ -61,8 +61,8 @@ test("every node lists replicas in the same order, regardless of the order in wh
       nodes.map(({ id }) => id),
     );
   });
-  expect(told[0]).toContainEqual([B, first, D, last]);
-  expect(told[1]!.toSorted()).toEqual(told[0]!.toSorted());
+  expect(orders[0]).toContainEqual([B, first, D, last]);
+  expect(orders[1]!.toSorted()).toEqual(orders[0]!.toSorted());
 });
 
 test("SLOTS lists slot ranges with the master first, and replicas only once they have data", () => {
@@ -84,17 +84,17 @@ test("SLOTS lists slot ranges with the master first, and replicas only once they
 test("a replica broadcasts at once when its offset becomes nonzero or returns to zero", () => {
   const node = new OneNode(AS_REPLICA);
   node.linkAll();
-  const told = (offset: number): number[] => {
+  const announcedOffsets = (offset: number): number[] => {
     node.effects.length = 0;
     node.nowMs += 10;
     const facts = { offset, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
     node.effects.push(...node.machine.step({ type: "replication", facts }, node.nowMs));
     return node.take("send").map(({ message }) => message.header.offset);
   };
-  expect(told(0)).toEqual([]);
-  expect(told(14)).toEqual([14, 14, 14]);
-  expect(told(28)).toEqual([]);
-  expect(told(0)).toEqual([0, 0, 0]);
+  expect(announcedOffsets(0)).toEqual([]);
+  expect(announcedOffsets(14)).toEqual([14, 14, 14]);
+  expect(announcedOffsets(28)).toEqual([]);
+  expect(announcedOffsets(0)).toEqual([0, 0, 0]);
 });
 
 test("endpoints have the preferred type, and the other types appear as metadata", () => {

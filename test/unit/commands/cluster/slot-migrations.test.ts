@@ -216,10 +216,10 @@ describe("Valkey's commands", () => {
       { start: 7, end: 9 },
     ];
     const job = { ...exported, ...active, ranges, backlogBytes: 1234 };
-    const told = ask("getslotmigrations", { migrations: new NotedMigrations([job]) });
-    expect(told).toContain("$7\r\n5-5 7-9\r\n");
-    expect(told).toContain("remaining_repl_size\r\n:1234\r\n");
-    expect(told).toContain("snapshotting");
+    const reply = ask("getslotmigrations", { migrations: new NotedMigrations([job]) });
+    expect(reply).toContain("$7\r\n5-5 7-9\r\n");
+    expect(reply).toContain("remaining_repl_size\r\n:1234\r\n");
+    expect(reply).toContain("snapshotting");
   });
 
   test("GETSLOTMIGRATIONS returns an empty array if there are no jobs", () => {
@@ -326,20 +326,20 @@ describe("Redis's commands", () => {
         write_pause_ms: 0,
       };
       const newer = { ...older, ...ends, ...soFar, id: X };
-      const told = (line: string): string => ask(line, { migrations, protocol });
-      expect(told("migration status all")).toBe(
+      const reply = (line: string): string => ask(line, { migrations, protocol });
+      expect(reply("migration status all")).toBe(
         `*2\r\n${wireMap(protocol, newer)}${wireMap(protocol, older)}`,
       );
-      expect(told(`migration status id ${JOB}`)).toBe(`*1\r\n${wireMap(protocol, older)}`);
-      expect(told(`migration status id ${A}`)).toBe("*0\r\n");
+      expect(reply(`migration status id ${JOB}`)).toBe(`*1\r\n${wireMap(protocol, older)}`);
+      expect(reply(`migration status id ${A}`)).toBe("*0\r\n");
     },
   );
 
   test("MIGRATION STATUS reports that the user cancelled a job", () => {
     const migrations = new NotedMigrations([{ ...exported, phase: "cancelled" }]);
-    const told = ask("migration status all", { migrations });
-    expect(told).toContain("$8\r\ncanceled\r\n");
-    expect(told).toContain("Cancelled due to user request");
+    const reply = ask("migration status all", { migrations });
+    expect(reply).toContain("$8\r\ncanceled\r\n");
+    expect(reply).toContain("Cancelled due to user request");
   });
 
   test("MIGRATION CANCEL returns the number of cancelled jobs", () => {

@@ -149,26 +149,26 @@ test("in every plan, each slot has one owner and moves at most once, no master b
     const { masters, loads } = draw(random);
     const moves = planMoves(masters, loads);
     const ended = after(masters, moves);
-    const told = `seed ${seed}, round ${round}`;
+    const context = `seed ${seed}, round ${round}`;
     expect(
       counts(ended).reduce((sum, each) => sum + each, 0),
-      told,
+      context,
     ).toBe(SLOT_COUNT);
     const givers = new Set(moves.map(({ source }) => source));
     const takers = new Set(moves.map(({ target }) => target));
     expect(
       [...givers].filter((id) => takers.has(id)),
-      told,
+      context,
     ).toEqual([]);
     for (const { id, role, weight, slots } of ended) {
-      if (role === "take") expect(givers.has(id), told).toBe(false);
-      if (role === "give") expect(takers.has(id), told).toBe(false);
-      if (weight === 0) expect(slots, told).toEqual([]);
+      if (role === "take") expect(givers.has(id), context).toBe(false);
+      if (role === "give") expect(takers.has(id), context).toBe(false);
+      if (weight === 0) expect(slots, context).toEqual([]);
     }
     // The tolerance is twice the average slot load, because the planner averages only over the masters that
     // take part.
     const average = loadOf([range(0, SLOT_COUNT - 1)], loads) / SLOT_COUNT;
-    expect(gainOfOneMore(ended, loads), told).toBeLessThanOrEqual(2 * average);
+    expect(gainOfOneMore(ended, loads), context).toBeLessThanOrEqual(2 * average);
   }
 });
 

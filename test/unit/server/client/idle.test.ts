@@ -8,10 +8,10 @@ const LONG_MS = 60_000;
 
 test("a client that reads its reply slowly or receives a push message is not closed as idle", () => {
   const node = bareNode(scope, { timeout: "10" });
-  const [speaker, slow, told, stuck, silent] = Array.from({ length: 5 }, () => new Peer(node)) as [
+  const [speaker, slow, tracking, stuck, silent] = Array.from({ length: 5 }, () => new Peer(node)) as [
     Peer, Peer, Peer, Peer, Peer,
   ]; // prettier-ignore
-  told.chunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
+  tracking.chunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
   for (const peer of [slow, stuck]) {
     peer.reads = false;
     peer.ask("ECHO", "x".repeat(1000));
@@ -20,8 +20,8 @@ test("a client that reads its reply slowly or receives a push message is not clo
   for (const client of node.clients.all()) client.lastActiveAtMs -= LONG_MS;
   slow.queuedBytes -= 100;
   speaker.ask("SET", "k", "v");
-  expect(told.takeOutput()).toContain("invalidate");
+  expect(tracking.takeOutput()).toContain("invalidate");
   node.cron.run();
-  expect([speaker, slow, told].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
+  expect([speaker, slow, tracking].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
   expect([stuck, silent].map(({ isClosed }) => isClosed)).toEqual([true, true]);
 });

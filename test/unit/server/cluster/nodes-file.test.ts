@@ -163,8 +163,8 @@ test("the previous journal record stays valid if neither the journal nor the fil
     file.writeJournal(${JSON.stringify(noted)});
     attempt(() => file.writeJournal(${JSON.stringify(longer)}));`;
   // Limit files to 4 KiB: the first record fits, and the second is truncated.
-  const told = inChild(code, ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "bash"]);
-  expect(told).toBe("DiskError");
+  const output = inChild(code, ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "bash"]);
+  expect(output).toBe("DiskError");
   expect(readAnew()).toEqual({ text: noted, isBehind: true });
 });
 
@@ -178,8 +178,8 @@ test("a journal record is read back after a replacement failed because the direc
     file.writeJournal("three\\n");`;
   // Root can open the directory regardless of its mode, unless these capabilities are dropped.
   const powerless = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"];
-  const told = inChild(code, process.getuid!() === 0 ? powerless : [], true);
-  expect(told).toBe("DiskError");
+  const output = inChild(code, process.getuid!() === 0 ? powerless : [], true);
+  expect(output).toBe("DiskError");
   expect(readFileSync(path, "utf8")).toBe("one\n");
   expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
 });

@@ -24,14 +24,14 @@ test("a BCAST tracking client receives an invalidation for each key of the slot,
   caching.ask("HELLO", "3");
   expect(caching.ask("CLIENT", "TRACKING", "ON", "BCAST")).toBe("+OK\r\n");
   node.disownedKeys.add([slot]);
-  let told = "";
+  let received = "";
   let steps = 0;
   for (let hasMore = true; hasMore; steps++) {
     hasMore = node.frame.run(() => node.disownedKeys.step());
-    told += caching.takeOutput();
+    received += caching.takeOutput();
   }
   expect(steps).toBeGreaterThan(10);
-  const names = new Set(told.match(/\{gone\}\d+|stays/g));
+  const names = new Set(received.match(/\{gone\}\d+|stays/g));
   expect(names).toEqual(new Set(keys));
   expect(peer.ask("DBSIZE")).toBe(`:${MANY + 1}\r\n`);
 });

@@ -197,11 +197,11 @@ describe("cpu-usec", () => {
     const used = [...text.matchAll(/cmdstat_(?:lpush|sadd|scard):calls=\d+,usec=(\d+)/g)].map(([, us]) =>
       Number(us),
     );
-    const told = Object.values(figures(node, ["cpu-usec"])).flat();
+    const reported = Object.values(figures(node, ["cpu-usec"])).flat();
     const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
     expect(used.length).toBe(3);
-    expect(told.length).toBeGreaterThan(10);
-    expect(Math.abs(sum(told) - sum(used))).toBeLessThan(60); // Each slot's value is rounded down.
+    expect(reported.length).toBeGreaterThan(10);
+    expect(Math.abs(sum(reported) - sum(used))).toBeLessThan(60); // Each slot's value is rounded down.
   });
 });
 
@@ -258,12 +258,12 @@ describe("memory-bytes", () => {
     ask("SADD", "{key}set", ...Array.from({ length: 3000 }, (_, i) => `member:${i + 1000}`));
     ask("HSET", "{key}hash", ...Array.from({ length: 400 }, (_, i) => "x".repeat(i % 97) + i)); // All fields and values are distinct.
     ask("RPUSH", "{key}list", ...Array.from({ length: 30 }, () => "x".repeat(1000)));
-    const told = bytesOf(node, KEY_SLOT);
+    const reported = bytesOf(node, KEY_SLOT);
     const used = node.memory.usedBytes;
-    expect(told).toBe(Math.trunc(told));
+    expect(reported).toBe(Math.trunc(reported));
     ask("DEL", "{key}set", "{key}hash", "{key}list", ...Array.from({ length: 2000 }, (_, i) => `{key}${i}`));
     while (node.keys.release(1000));
-    expect(Math.abs(told / (used - node.memory.usedBytes) - 1)).toBeLessThan(0.05); // Collection sizes are estimated from five elements.
+    expect(Math.abs(reported / (used - node.memory.usedBytes) - 1)).toBeLessThan(0.05); // Collection sizes are estimated from five elements.
     expect(bytesOf(node, KEY_SLOT)).toBe(0);
   });
 

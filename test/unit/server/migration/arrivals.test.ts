@@ -238,13 +238,13 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
     sender.ask("PEXPIREAT", "long", "99999999999999");
     const rdb = rdbOf(source);
     const node = bareNode(scope);
-    let told = 0;
+    let propagatedBytes = 0;
     node.mutations.add({
       wantsRecords: true,
       bySlot: false,
       beginUnit: () => {},
       append: (_database, _slot, record) => {
-        told +=
+        propagatedBytes +=
           record instanceof Uint8Array ? record.length : sizeOf([record.head, ...record.blocks, record.tail]);
       },
       endUnit: () => {},
@@ -252,9 +252,9 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
     const copy = node.importStaging.open(streamTo(node));
     const steps: number[] = [];
     for (let at = 0; at < rdb.length; at += PIECE_BYTES) {
-      told = 0;
+      propagatedBytes = 0;
       copy.feed(rdb.subarray(at, at + PIECE_BYTES));
-      steps.push(told);
+      steps.push(propagatedBytes);
     }
     expect(copy.done).toBe(true);
     expect(sizeOf(steps.map((length) => ({ length })))).toBeGreaterThan(1_000_000);

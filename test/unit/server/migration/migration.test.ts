@@ -42,7 +42,7 @@ async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<S
   return made;
 }
 
-async function told(peer: Peer): Promise<string> {
+async function nextReply(peer: Peer): Promise<string> {
   await eventually(() => peer.peek() !== "", WAIT_MS, "a reply");
   return peer.takeOutput();
 }
@@ -53,7 +53,7 @@ test("reads of a key in flight and writes to other keys do not wait", async () =
   expect(other.ask("SET", "another", 1)).toBe(OK);
   expect(other.ask("MGET", "k", "another")).toBe("*2\r\n$5\r\nold k\r\n$1\r\n1\r\n");
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
 
@@ -65,7 +65,7 @@ test("a snapshot started while a key is in flight contains the key, even if MIGR
   const snapshot = new Snapshot(node.snapshots.source, writer, origin);
   node.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined(), isWaitedFor: () => {} });
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   expect(node.keys.size(0)).toBe(0);
   snapshot.complete();
   node.snapshots.remove(snapshot);
@@ -80,7 +80,7 @@ test("a graceful shutdown waits for a key in flight, which is then deleted", asy
   node.shutdown.request({ save: false, now: false, force: false }, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   await eventually(() => hasEnded, WAIT_MS, "the shutdown");
   expect(answers).toEqual([undefined]);
   expect(node.keys.size(0)).toBe(0);
@@ -96,8 +96,8 @@ for (const [how, said, left] of [
     expect(other.ask("PING")).toBe(""); // Queued behind the APPEND.
     target.write(said);
     const error = "-ERR Target instance replied with error: BUSYKEY Target key name already exists.\r\n";
-    expect(await told(mover)).toBe(said.includes("BUSYKEY") ? error : OK);
-    expect(await told(other)).toBe(`:${left.length}\r\n+PONG\r\n`);
+    expect(await nextReply(mover)).toBe(said.includes("BUSYKEY") ? error : OK);
+    expect(await nextReply(other)).toBe(`:${left.length}\r\n+PONG\r\n`);
     expect(other.ask("GET", "k")).toBe(`$${left.length}\r\n${left}\r\n`);
   });
 }
@@ -114,7 +114,7 @@ for (const [about, request, answer] of waiting) {
     const { target, other } = await inFlight(["k"]);
     expect(other.ask(...request)).toBe("");
     target.write("+OK\r\n+OK\r\n");
-    expect(await told(other)).toBe(answer);
+    expect(await nextReply(other)).toBe(answer);
   });
 }
 
@@ -123,7 +123,7 @@ test("EXEC waits if a queued command writes a key in flight, but queuing does no
   for (const request of [["MULTI"], ["INCR", "n"], ["SET", "k", "new"]]) other.ask(...request);
   expect(other.ask("EXEC")).toBe("");
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(other)).toBe("*2\r\n:1\r\n+OK\r\n");
+  expect(await nextReply(other)).toBe("*2\r\n:1\r\n+OK\r\n");
 });
 
 test("EXEC that writes other keys does not wait", async () => {
@@ -142,7 +142,7 @@ test("BLMOVE to a key in flight stays blocked until the source has an element an
   expect(other.ask("RPUSH", "source", "new")).toBe(":1\r\n");
   expect(blocked.takeOutput()).toBe("");
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(blocked)).toBe("$3\r\nnew\r\n");
+  expect(await nextReply(blocked)).toBe("$3\r\nnew\r\n");
   expect(other.ask("LRANGE", "k", 0, -1)).toBe("*1\r\n$3\r\nnew\r\n");
 });
 
@@ -158,22 +158,22 @@ test("a BLMOVE that blocked before the MIGRATE is served once neither of its key
   second.ask("MIGRATE", "127.0.0.1", target.port, "source", 0, LONG_MS);
   await target.untilReceived(4);
   target.sockets[0]!.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   // The source list is in flight, so neither client gets an element.
   expect([feeder.takeOutput(), popper.takeOutput()]).toEqual(["", ""]);
   expect(other.ask("LLEN", "source")).toBe(":2\r\n");
   target.write("+OK\r\n-BUSYKEY Target key name already exists.\r\n");
-  await told(second);
-  expect(await told(feeder)).toBe("$1\r\na\r\n");
-  expect(await told(popper)).toBe("*2\r\n$6\r\nsource\r\n$1\r\nb\r\n");
+  await nextReply(second);
+  expect(await nextReply(feeder)).toBe("$1\r\na\r\n");
+  expect(await nextReply(popper)).toBe("*2\r\n$6\r\nsource\r\n$1\r\nb\r\n");
 });
 
 test("a second MIGRATE of the same key waits and then replies NOKEY", async () => {
   const { target, mover, other } = await inFlight(["k"]);
   expect(other.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS)).toBe("");
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
-  expect(await told(other)).toBe("+NOKEY\r\n");
+  expect(await nextReply(mover)).toBe(OK);
+  expect(await nextReply(other)).toBe("+NOKEY\r\n");
 });
 
 test("concurrent MIGRATE commands use separate connections, which are cached and reused without SELECT", async () => {
@@ -183,9 +183,9 @@ test("concurrent MIGRATE commands use separate connections, which are cached and
   other.ask("MIGRATE", "127.0.0.1", target.port, "j", 0, LONG_MS);
   await target.untilReceived(4);
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(other)).toBe(OK);
+  expect(await nextReply(other)).toBe(OK);
   first!.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   expect(node.migration.cachedLinkCount).toBe(2);
   other.ask("SET", "i", 1);
   other.ask("MIGRATE", "127.0.0.1", target.port, "i", 0, LONG_MS);
@@ -198,7 +198,7 @@ test("MIGRATE reconnects once if the connection breaks before any key is acknowl
   target.hangUp();
   await target.untilReceived(4);
   target.hangUp();
-  expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
+  expect(await nextReply(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
   expect(target.requests).toEqual(["SELECT 0", "RESTORE k", "SELECT 0", "RESTORE k"]);
   expect(other.ask("APPEND", "k", "!")).toBe(":6\r\n");
 });
@@ -208,7 +208,7 @@ test("if the connection breaks, acknowledged keys are deleted and the others rem
   target.write("+OK\r\n+OK\r\n+OK\r\n-BUSY");
   await eventually(() => target.sockets[0]!.bytesWritten > 15, WAIT_MS, "the target has written its replies");
   target.sockets[0]!.end();
-  expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
+  expect(await nextReply(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
   expect(target.sockets.length).toBe(1);
   expect(other.ask("EXISTS", "a", "b", "c")).toBe(":1\r\n");
   expect(other.ask("SET", "c", "new")).toBe(OK);
@@ -217,15 +217,15 @@ test("if the connection breaks, acknowledged keys are deleted and the others rem
 test("the key remains if the target does not reply within the timeout", async () => {
   const { target, mover, other } = await inFlight(["k"], 200);
   const atOnce = other.ask("APPEND", "k", "!"); // On a busy machine the timeout may already have expired.
-  expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
-  expect(atOnce || (await told(other))).toBe(":6\r\n");
+  expect(await nextReply(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
+  expect(atOnce || (await nextReply(other))).toBe(":6\r\n");
   expect(target.sockets.length).toBe(1);
 });
 
 test("a connection is not reused if the target sends more replies than expected", async () => {
   const { node, target, mover, other } = await inFlight(["k"]);
   target.write("+OK\r\n+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
   expect(node.migration.cachedLinkCount).toBe(0);
 });
@@ -241,7 +241,7 @@ test("MIGRATE replies IOERR and keeps the key if it cannot connect", async () =>
     ["-1", "connecting to the client"],
   ] as const) {
     mover.ask("MIGRATE", "127.0.0.1", badPort, "k", 0, LONG_MS);
-    expect(await told(mover)).toBe(`-IOERR error or timeout ${what}\r\n`);
+    expect(await nextReply(mover)).toBe(`-IOERR error or timeout ${what}\r\n`);
   }
   expect(port).toBeGreaterThan(0);
   expect(other.ask("APPEND", "k", "!")).toBe(":4\r\n");
@@ -260,7 +260,7 @@ test("a connection is not reused if the target replies before it has received th
   mover.ask("MIGRATE", "127.0.0.1", target.port, "long", 0, LONG_MS);
   await target.untilReceived(1);
   target.write("-ERR no\r\n-ERR no\r\n");
-  expect(await told(mover)).toBe("-ERR Target instance replied with error: ERR no\r\n");
+  expect(await nextReply(mover)).toBe("-ERR Target instance replied with error: ERR no\r\n");
   expect(node.migration.cachedLinkCount).toBe(0);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "short", 0, LONG_MS);
   await target.untilReceived(3);
@@ -304,7 +304,7 @@ describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_ab
     const size = Number(other.ask("DBSIZE").slice(1));
     const keys = Array.from({ length: size }, (_, i) => `k${i}`);
     mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", ...keys);
-    const answer = await told(mover);
+    const answer = await nextReply(mover);
     expect(other.ask("EXISTS", ...keys)).toBe(`:${size}\r\n`);
     expect(node.migration.inFlight.isEmpty).toBe(true);
     await eventually(() => node.migration.cachedLinkCount === 0, WAIT_MS, "the connection is closed");
@@ -347,7 +347,7 @@ test("a timeout above the runtime's maximum timer delay does not overflow", asyn
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, "9223372036854775807");
   await target.untilReceived(2);
   target.write("+OK\r\n+OK\r\n");
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   process.off("warning", note);
   expect(warnings).toEqual([]); // An overflow would emit a TimeoutOverflowWarning and set the timer to 1 ms.
 });
@@ -363,7 +363,7 @@ test("an acknowledged key is deleted even if the client has disconnected", async
 test("a node that becomes a replica aborts MIGRATE and keeps the key", async () => {
   const { target, mover, other, node } = await inFlight(["k"]);
   expect(other.ask("REPLICAOF", "127.0.0.1", 1)).toBe(OK);
-  expect(await told(mover)).toBe(
+  expect(await nextReply(mover)).toBe(
     "-UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)\r\n",
   );
   await eventually(
@@ -380,7 +380,7 @@ test("a postponed write gets READONLY if the node has become a replica", async (
   const writer = new Peer(node);
   expect(writer.ask("SET", "k", "new")).toBe("");
   other.ask("REPLICAOF", "127.0.0.1", 1);
-  expect(await told(writer)).toBe("-READONLY You can't write against a read only replica.\r\n");
+  expect(await nextReply(writer)).toBe("-READONLY You can't write against a read only replica.\r\n");
 });
 
 test("MIGRATE is rejected inside a transaction, which cannot block", async () => {
@@ -432,8 +432,8 @@ for (const [what, fill, write, left] of big) {
     await target.untilReceived(2);
     expect(target.words[1]).toEqual(["RESTORE", "k", "0", payload, "REPLACE"]);
     target.write("+OK\r\n+OK\r\n");
-    expect(await told(mover)).toBe(OK);
-    expect(await told(other)).toBe(left);
+    expect(await nextReply(mover)).toBe(OK);
+    expect(await nextReply(other)).toBe(left);
   });
 }
 
@@ -446,7 +446,7 @@ test("a large value that expires while it is being encoded is not sent", async (
   await eventually(() => target.requests.includes("RESTORE j"), WAIT_MS);
   const sent = target.requests.length;
   target.write("+OK\r\n".repeat(sent));
-  expect(await told(mover)).toBe(OK);
+  expect(await nextReply(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k", "j")).toBe(":0\r\n");
 });
 
@@ -494,7 +494,7 @@ for (const count of COUNTS) {
     const isRefused = keys.map(() => random.below(3) === 0);
     target.write(OK + isRefused.map((refused) => (refused ? "-ERR no\r\n" : OK)).join(""));
     const error = "-ERR Target instance replied with error: ERR no\r\n";
-    expect(await told(mover)).toBe(isRefused.includes(true) ? error : OK);
+    expect(await nextReply(mover)).toBe(isRefused.includes(true) ? error : OK);
     for (const [i, key] of keys.entries())
       expect(other.ask("EXISTS", key)).toBe(isRefused[i] ? ":1\r\n" : ":0\r\n");
   });

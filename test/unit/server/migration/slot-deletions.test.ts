@@ -135,9 +135,9 @@ test("while writes are paused, the keys are invisible, but nothing is deleted or
   node.frame.run(() => node.slotDeletions.step());
   expect(leftOf(node)).toBeLessThan(MANY);
   // The control record for the lost slot precedes the first DEL in the stream.
-  const told = Buffer.concat(node.backlog.peekAll(reader)).toString();
-  expect(told.indexOf(`slotmesh:left ${slot}`)).toBeGreaterThan(0);
-  expect(told.indexOf("DEL")).toBeGreaterThan(told.indexOf("slotmesh:left"));
+  const propagated = Buffer.concat(node.backlog.peekAll(reader)).toString();
+  expect(propagated.indexOf(`slotmesh:left ${slot}`)).toBeGreaterThan(0);
+  expect(propagated.indexOf("DEL")).toBeGreaterThan(propagated.indexOf("slotmesh:left"));
 });
 
 test("the snapshot saved at shutdown contains no keys of the lost slot", () => {

@@ -117,7 +117,7 @@ test("a migration fails when a slow target exceeds the replica output buffer lim
   await eventually(() => peer.peek() !== "", WAIT_MS, "the target accepts the migration");
   expect(peer.takeOutput()).toBe("+OK\r\n");
   node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // More than the socket buffers can take.
-  const told = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
-  await eventually(() => told().includes("failed"), WAIT_MS, "the migration fails");
-  expect(told()).toContain("the replica class of client-output-buffer-limit");
+  const migrationStatus = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
+  await eventually(() => migrationStatus().includes("failed"), WAIT_MS, "the migration fails");
+  expect(migrationStatus()).toContain("the replica class of client-output-buffer-limit");
 });

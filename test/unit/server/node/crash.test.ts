@@ -142,9 +142,9 @@ test("the crash report marks a section as unavailable if collecting it throws", 
 
 describe("FaultDomain", () => {
   test("reports only the first failure and runs no callbacks afterwards", async () => {
-    const told: unknown[] = [];
+    const reported: unknown[] = [];
     const ran: string[] = [];
-    const domain = new FaultDomain((cause) => told.push(cause));
+    const domain = new FaultDomain((cause) => reported.push(cause));
     const other = new FaultDomain(() => ran.push("never"));
     let later: () => void = () => {};
     domain.within(() => {
@@ -165,7 +165,7 @@ describe("FaultDomain", () => {
     later();
     domain.run(() => ran.push("run"), undefined, undefined);
     await passed;
-    expect(told).toEqual(["second"]);
+    expect(reported).toEqual(["second"]);
     expect(ran).toEqual(["before"]);
   });
 
@@ -195,8 +195,8 @@ describe("FaultDomain", () => {
   });
 
   test("is inherited by nested callbacks and does not leak to other code", async () => {
-    const told: string[] = [];
-    const domain = new FaultDomain((cause) => told.push(String(cause)));
+    const reported: string[] = [];
+    const domain = new FaultDomain((cause) => reported.push(String(cause)));
     const inner = (): void => {
       throw new Error("deep");
     };
@@ -204,8 +204,8 @@ describe("FaultDomain", () => {
       soon(() => after(0, () => soon(inner)));
     });
     expect(FaultDomain.current).toBeUndefined();
-    await eventually(() => told.length > 0, 2000, "the error is reported");
-    expect(told).toEqual(["Error: deep"]);
+    await eventually(() => reported.length > 0, 2000, "the error is reported");
+    expect(reported).toEqual(["Error: deep"]);
     expect(FaultDomain.current).toBeUndefined();
   });
 });

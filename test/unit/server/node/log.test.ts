@@ -69,6 +69,6 @@ test.each(Object.entries(MOMENTS))("local time in %s", async (TZ, moments) => {
       log.notice("");
     }`;
   const { stdout } = await run([process.execPath, "-e", script], { env: { TZ } });
-  const told = Array.from(stdout.matchAll(/^\d+:M (.*)\.000 \* $/gm), ([, moment]) => moment);
-  expect(told).toEqual(Object.values(moments));
+  const logged = Array.from(stdout.matchAll(/^\d+:M (.*)\.000 \* $/gm), ([, moment]) => moment);
+  expect(logged).toEqual(Object.values(moments));
 });

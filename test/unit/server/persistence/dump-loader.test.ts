@@ -32,19 +32,21 @@ test.each([
   ["a string", STRING],
   ["a list", LIST],
 ])("an expired key is reported with its database number: %s", (_, key) => {
-  const told: number[] = [];
-  expect(load([254, 15, ...EXPIRED, ...key], (database) => told.push(database))).toEqual({
+  const databases: number[] = [];
+  expect(load([254, 15, ...EXPIRED, ...key], (database) => databases.push(database))).toEqual({
     keys: 0,
     expired: 1,
   });
-  expect(told).toEqual([15]);
+  expect(databases).toEqual([15]);
 });
 
 test.each([
   ["a string", STRING],
   ["a list", LIST],
 ])("an out-of-range database is rejected even if its key has expired: %s", (_, key) => {
-  const told: number[] = [];
-  expect(() => load([254, 16, ...EXPIRED, ...key], (database) => told.push(database))).toThrow(StartError);
-  expect(told).toEqual([]);
+  const databases: number[] = [];
+  expect(() => load([254, 16, ...EXPIRED, ...key], (database) => databases.push(database))).toThrow(
+    StartError,
+  );
+  expect(databases).toEqual([]);
 });

@@ -262,7 +262,7 @@ function draw(random: Random): Lie {
 }
 
 /** Sends the invalid data in chunks of a random size, then closes the connection. */
-function tell(socket: Socket, lie: Lie, random: Random): void {
+function sendInChunks(socket: Socket, lie: Lie, random: Random): void {
   const all = Buffer.concat(lie.pieces);
   const size = random.pick([1, 7, 1000, all.length + 1]);
   let at = 0;
@@ -283,7 +283,7 @@ async function follow(random: Random): Promise<void> {
   let liar: Socket | undefined;
   const lies = (socket: Socket): void => {
     liar = socket;
-    tell(socket, lie, random);
+    sendInChunks(socket, lie, random);
   };
   const master = await startFakeMaster(
     scope,

@@ -39,24 +39,24 @@ test("changed keys are grouped by prefix and sorted, each with the ID of its las
     ["bz", 0],
   ] as const)
     broadcasts.changed(key, by);
-  const told: unknown[] = [];
+  const notified: unknown[] = [];
   const take = (): void =>
-    broadcasts.take((id, keys, by) => told.push([id, keys, keys.map((key) => by.get(key))]));
+    broadcasts.take((id, keys, by) => notified.push([id, keys, keys.map((key) => by.get(key))]));
   take();
-  expect(told).toEqual([
+  expect(notified).toEqual([
     [1, ["a", "ba", "bz"], [2, 2, 0]],
     [2, ["ba", "bz"], [2, 0]],
     [1, ["ba", "bz"], [2, 0]],
   ]);
   take();
-  expect(told.length).toBe(3);
+  expect(notified.length).toBe(3);
   broadcasts.changed("ba", 1);
   broadcasts.remove("", 1);
   broadcasts.remove("b", 1);
   broadcasts.remove("b", 1);
   expect(broadcasts.prefixCount).toBe(1);
   take();
-  expect(told.slice(3)).toEqual([[2, ["ba"], [1]]]);
+  expect(notified.slice(3)).toEqual([[2, ["ba"], [1]]]);
   broadcasts.remove("b", 2);
   expect(broadcasts.prefixCount).toBe(0);
 });

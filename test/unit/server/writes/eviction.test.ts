@@ -183,9 +183,9 @@ test("a DEL is propagated for each evicted key, before the write that caused the
   const reader = log.open("test")!;
   bench.fill("n", 50);
   node.frame.flushLog();
-  const told = Buffer.from(log.peek(reader)).toString();
-  expect(told.indexOf(gone[0]!)).toBeLessThan(told.indexOf("$2\r\nn1\r\n"));
-  expect(told.match(/DEL\r\n/g)?.length).toBe(gone.length);
+  const propagated = Buffer.from(log.peek(reader)).toString();
+  expect(propagated.indexOf(gone[0]!)).toBeLessThan(propagated.indexOf("$2\r\nn1\r\n"));
+  expect(propagated.match(/DEL\r\n/g)?.length).toBe(gone.length);
   expect(gone.length).toBeGreaterThan(30);
   expect(gone.length).toBe(node.changes.evictedKeys);
 });

@@ -256,8 +256,8 @@ test("always: if a fast disk stalls, the event loop continues and client replies
   file.isStalling = true;
   await ask();
   expect([file.syncsWithin, a.seen]).toEqual([1, "+"]);
-  const told = Buffer.from("PONG");
-  if (!writeBatch.take(peer, told, 0, told.length)) peer.write(told, 0, told.length); // Cluster bus output does not wait for the fsync.
+  const pong = Buffer.from("PONG");
+  if (!writeBatch.take(peer, pong, 0, pong.length)) peer.write(pong, 0, pong.length); // Cluster bus output does not wait for the fsync.
   world.answer(b, "read");
   await ask();
   expect([peer.seen, a.seen, b.seen, file.appends]).toEqual(["PONG", "+", "", 2]);
