@@ -378,9 +378,9 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
     const written = writer.reply("SET", "a", "d");
     // Requests on different connections can arrive in any order. Wait until all three have arrived before
     // aborting.
-    const held = async (): Promise<boolean> =>
+    const areAllBlocked = async (): Promise<boolean> =>
       (await client.text("CLIENT", "LIST")).match(/ flags=b /g)?.length === 3;
-    await eventually(held, 10_000, "both SHUTDOWN clients and the writer are blocked");
+    await eventually(areAllBlocked, 10_000, "both SHUTDOWN clients and the writer are blocked");
     expect(await client.ask("SHUTDOWN", "ABORT")).toBe("OK");
     expect((await asked).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     expect((await alsoAsked).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");

@@ -26,33 +26,33 @@ const servers: readonly [string, Start][] = [
 type Left = "synced" | "unchanged" | "absent";
 const COUNTS: Readonly<Record<Left, number>> = { synced: KEYS, unchanged: 1, absent: 0 };
 
-const cases: readonly { settings: Readonly<Record<string, string>>; holdsData: boolean; left: Left }[] = [
-  { settings: { "rdb-del-sync-files": "no" }, holdsData: false, left: "synced" },
-  { settings: { "rdb-del-sync-files": "no" }, holdsData: true, left: "synced" },
-  { settings: { "rdb-del-sync-files": "yes" }, holdsData: false, left: "absent" },
-  { settings: { "rdb-del-sync-files": "yes" }, holdsData: true, left: "absent" },
-  { settings: { "rdb-del-sync-files": "yes", save: "3600 1000000" }, holdsData: true, left: "synced" },
-  { settings: { "repl-diskless-load": "on-empty-db" }, holdsData: false, left: "unchanged" },
-  { settings: { "repl-diskless-load": "on-empty-db" }, holdsData: true, left: "synced" },
-  { settings: { "repl-diskless-load": "swapdb" }, holdsData: true, left: "unchanged" },
+const cases: readonly { settings: Readonly<Record<string, string>>; hasData: boolean; left: Left }[] = [
+  { settings: { "rdb-del-sync-files": "no" }, hasData: false, left: "synced" },
+  { settings: { "rdb-del-sync-files": "no" }, hasData: true, left: "synced" },
+  { settings: { "rdb-del-sync-files": "yes" }, hasData: false, left: "absent" },
+  { settings: { "rdb-del-sync-files": "yes" }, hasData: true, left: "absent" },
+  { settings: { "rdb-del-sync-files": "yes", save: "3600 1000000" }, hasData: true, left: "synced" },
+  { settings: { "repl-diskless-load": "on-empty-db" }, hasData: false, left: "unchanged" },
+  { settings: { "repl-diskless-load": "on-empty-db" }, hasData: true, left: "synced" },
+  { settings: { "repl-diskless-load": "swapdb" }, hasData: true, left: "unchanged" },
 ];
 
 describe.each(servers)("%s", (_name, start) => {
   const named = cases.map((each) => {
     const settingsText = Object.entries(each.settings).flat().join(" ");
     return [
-      `${settingsText}, ${each.holdsData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.left}`,
+      `${settingsText}, ${each.hasData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.left}`,
       each,
     ] as const;
   });
-  test.each(named)("%s", async (_title, { settings, holdsData, left }) => {
+  test.each(named)("%s", async (_title, { settings, hasData, left }) => {
     const [master, replica] = [await start({ "repl-diskless-sync-delay": 0 }), await start({ save: "" })];
     const writes = await master.connect();
     await writes.pipeline(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));
     const client = await replica.connect();
     await client.ok("SET", "old", 1);
     await client.ok("SAVE");
-    if (!holdsData) await client.ask("DEL", "old");
+    if (!hasData) await client.ask("DEL", "old");
     for (const [name, value] of Object.entries(settings)) {
       await client.ok("CONFIG", "SET", name, value);
       expect(await client.ask("CONFIG", "GET", name)).toEqual([name, value]);

@@ -51,7 +51,7 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
       await party.say("reader", ["MGET", "k", "l", "e"]);
       await writer.ok(...write);
       await untilCaughtUp(writer, witness);
-      if (write[1] === "e") await party.holds(2); // wait until "e" has expired on the replica too
+      if (write[1] === "e") await party.untilKeyCount(2); // wait until "e" has expired on the replica too
     }
     witness.close();
     return party.heard();

@@ -408,7 +408,7 @@ describe("invalidations on expiry, flush and disconnect", () => {
         await party.say("other", ["GET", "e4"]);
         await party.say("me", ["SET", "active", "v", "PX", "100"], ["GET", "active"]);
         await party.say("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "1"]);
-        await party.holds(1);
+        await party.untilKeyCount(1);
       }));
 
   test("FLUSHALL and FLUSHDB notify the caller, other tracking clients and redirect targets", () =>

@@ -65,7 +65,7 @@ test(
     const master = cluster.ownerOf("key");
     const replicas = cluster.nodes.filter(({ masterPort }) => masterPort === master.port);
     const [candidate, sibling] = [replicas[0]!, replicas[1]!];
-    const holds = (file: string, text: string) => (): boolean =>
+    const fileContains = (file: string, text: string) => (): boolean =>
       readFileSync(join(sibling.dir, file), "latin1").includes(text);
     const untilWritten = (value: string): Promise<unknown> =>
       eventually(
@@ -79,7 +79,7 @@ test(
     cluster.delay(candidate, voters, 3_600_000); // the candidate cannot win the election
     await ask(candidate, "CLUSTER", "FAILOVER");
     await eventually(
-      holds("nodes.conf", `rivals ${candidate.id}`),
+      fileContains("nodes.conf", `rivals ${candidate.id}`),
       LIMIT_MS,
       "the sibling has saved its fence",
     );
@@ -87,7 +87,7 @@ test(
     cluster.delay(candidate, voters, 0);
     await sibling.restart();
     await eventually(
-      holds("node.log", `${candidate.id} may have taken over`),
+      fileContains("node.log", `${candidate.id} may have taken over`),
       LIMIT_MS,
       "the sibling is still fenced after the restart",
     );

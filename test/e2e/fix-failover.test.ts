@@ -239,13 +239,13 @@ describe("a failover during a reshard under load loses no key", () => {
     await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
     // As in Redis, keys that the target has not replicated are lost when it is killed. Pause redis-cli until
     // the target's replica has caught up.
-    const hold = how !== "a manual failover" && end === "B";
-    if (hold) {
+    const pausesReshard = how !== "a manual failover" && end === "B";
+    if (pausesReshard) {
       mover.kill("SIGSTOP");
       await untilCaughtUp(target.client, (await pairOf(stage, "B")).replica.client);
     }
     const taking = takeOver(stage, end, how);
-    if (hold) mover.kill("SIGCONT");
+    if (pausesReshard) mover.kill("SIGCONT");
     const former = await taking;
     const { output } = await mover.exited;
     await writer.stop();

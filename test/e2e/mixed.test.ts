@@ -74,12 +74,12 @@ describe.each([
     for (const replica of nodes.filter(({ flags }) => flags.includes("slave"))) {
       const master = nodes.find(({ id }) => id === replica.master);
       const [theirs, copy] = [await Client.open(master?.port ?? 0), await Client.open(replica.port)];
-      const held = await theirs.ask("DBSIZE");
-      expect(Number(held)).toBeGreaterThan(20);
+      const keyCount = await theirs.ask("DBSIZE");
+      expect(Number(keyCount)).toBeGreaterThan(20);
       await eventually(
-        async () => (await copy.ask("DBSIZE")) === held,
+        async () => (await copy.ask("DBSIZE")) === keyCount,
         10_000,
-        `the replica has ${String(held)} keys`,
+        `the replica has ${String(keyCount)} keys`,
       );
       theirs.close();
       copy.close();

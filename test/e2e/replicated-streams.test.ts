@@ -72,7 +72,7 @@ test("a slotmesh replica applies its master's writes even if strings exceed its 
   await master.ask("BITFIELD", "bits", "SET", "u8", 17_000_000, 9);
   await hasHeardAll(master, replica);
   expect(await replica.ask("STRLEN", "ranges")).toBe(2_000_002);
-  expect(await held(replica)).toEqual(await held(master));
+  expect(await contents(replica)).toEqual(await contents(master));
 }, 60_000);
 
 async function follow(
@@ -102,7 +102,10 @@ async function follow(
   for (const database of DATABASES) {
     await master.ok("SELECT", database);
     await replica.ok("SELECT", database);
-    expect({ database, held: await held(replica) }).toEqual({ database, held: await held(master) });
+    expect({ database, countExisting: await contents(replica) }).toEqual({
+      database,
+      countExisting: await contents(master),
+    });
   }
 }
 
@@ -151,7 +154,7 @@ async function offsetOf(client: Client): Promise<string | undefined> {
  * Returns every key with its contents and expiry time. Encodings are not compared: they may differ, because
  * INCRBYFLOAT is replicated as a SET of its result.
  */
-async function held(client: Client): Promise<string[]> {
+async function contents(client: Client): Promise<string[]> {
   const { value } = await client.reply("KEYS", "*");
   const keys =
     value.kind === "array" ? value.items.flatMap((item) => (item.kind === "bulk" ? [item.bytes] : [])) : [];
@@ -164,8 +167,8 @@ async function held(client: Client): Promise<string[]> {
   );
   const lines = keys.map((key, i) => {
     const [digest, expiry, scores] = replies.slice(i * 3, i * 3 + 3);
-    const holds = scores?.value.kind === "error" ? digest?.raw.toString("latin1") : scoresOf(scores);
-    return `${key.toString("latin1")} ${holds} ${momentOf(expiry)}`;
+    const content = scores?.value.kind === "error" ? digest?.raw.toString("latin1") : scoresOf(scores);
+    return `${key.toString("latin1")} ${content} ${momentOf(expiry)}`;
   });
   return lines.toSorted();
 }

@@ -132,12 +132,12 @@ describe("redis-cli --cluster create on six nodes", () => {
       const master = masters().find(({ id }) => id === replica.master);
       if (master === undefined) throw new Error(`replica ${replica.port} has no master`);
       const [theirs, copy] = [await Client.open(master.port), await Client.open(replica.port)];
-      const held = Number(await theirs.ask("DBSIZE"));
-      expect(held).toBeGreaterThan(50);
+      const keyCount = Number(await theirs.ask("DBSIZE"));
+      expect(keyCount).toBeGreaterThan(50);
       await eventually(
-        async () => (await copy.ask("DBSIZE")) === held,
+        async () => (await copy.ask("DBSIZE")) === keyCount,
         10_000,
-        `replica ${replica.port} has ${held} keys`,
+        `replica ${replica.port} has ${keyCount} keys`,
       );
       await copy.ok("READONLY");
       const names = await theirs.reply("KEYS", "*");

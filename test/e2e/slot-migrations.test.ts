@@ -74,12 +74,12 @@ async function ends(): Promise<Ends> {
   return { source, target, atSource, atTarget: await servers.get(target.port)!.connect() };
 }
 
-async function heldByMasters(): Promise<ClusterContents> {
+async function contentsOfMasters(): Promise<ClusterContents> {
   return readContents((await untilWhole()).filter(isMaster).map(({ port }) => port));
 }
 
 /** Waits until every replica has the same DEBUG DIGEST as its master. */
-async function untilReplicasHoldTheSame(): Promise<void> {
+async function untilReplicasMatch(): Promise<void> {
   const nodes = await untilWhole();
   const isSame = async (): Promise<boolean> => {
     const digests = new Map<string, unknown>();
@@ -161,13 +161,13 @@ test("clients under load see at most one MOVED per migrated slot, and no errors,
   expect(report).toMatchObject({ ...clean, asked: 0, tryAgain: 0 });
   expect(report.moved).toBeGreaterThan(0);
   expect(report.moved).toBeLessThanOrEqual(moves * clients * FIRST_SLOTS.length);
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
 });
 
 test("values of every type are migrated unchanged, with their expiry times", async () => {
   const { source, target, atSource, atTarget } = await ends();
   await fill(source.port, 30);
-  const before = await heldByMasters();
+  const before = await contentsOfMasters();
   await atSource.ok("SET", `{${TAG}}:brief`, "", "PX", 1);
   await atSource.ok("SET", `{${TAG}}:soon`, "", "PX", 2000);
   const all = Array.from({ length: 16384 }, (_, slot) => slot);
@@ -177,10 +177,10 @@ test("values of every type are migrated unchanged, with their expiry times", asy
   const gone = async (): Promise<boolean> =>
     (await atTarget.ask("EXISTS", `{${TAG}}:brief`, `{${TAG}}:soon`)) === 0;
   await eventually(gone, LIMIT_MS, "the short-lived keys have expired");
-  const after = await heldByMasters();
+  const after = await contentsOfMasters();
   expect(changes(before, after)).toEqual([]);
   expect(after.expiries).toEqual(before.expiries);
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
 });
 
 test("the source serves clients during the migration, then redirects blocked clients and open transactions", async () => {
@@ -225,7 +225,7 @@ test("the source serves clients during the migration, then redirects blocked cli
   expect(await atTarget.ask("MGET", key("old"), key("new"))).toEqual(["2", "2"]);
   expect(await atTarget.ask("LRANGE", key("jobs"), 0, -1)).toEqual(["b"]);
   expect(Number(await atTarget.ask("TTL", key("expires")))).toBeGreaterThan(900);
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
 });
 
 test("WATCH and tracking on a missing key are triggered when the key arrives with an imported slot", async () => {
@@ -245,7 +245,7 @@ test("WATCH and tracking on a missing key are triggered when the key arrives wit
   await migrateSlots(source, [0], target.id);
   await atTarget.ok("SET", key, 1);
   await migrateSlots((await ends()).source, [0], source.id);
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
   expect(await atSource.ask("GET", key)).toBe("1");
   for (const { watcher, reader } of clients) {
     await watcher.ok("MULTI");
@@ -271,7 +271,7 @@ test("every key is visible on exactly one master as soon as the migration ends",
   expect(await atReplica.ask("KEYS", `{${TAG}}*`)).toEqual([]);
   await migrateSlots((await ends()).source, [0], source.id);
   expect(await sizes()).toBe(before);
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
 });
 
 test("the source is idle while it waits for the target, and keeps all keys if the migration is cancelled", async () => {
@@ -287,7 +287,7 @@ test("the source is idle while it waits for the target, and keeps all keys if th
   expect((await slotMigrations(atSource))[0]).toMatchObject({ state: "cancelled" });
   expect(await sizes()).toEqual(before);
   await migrateSlots(both.source, [0], both.target.id); // succeeds even if the target has not seen the cancellation yet
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
 });
 
 test("MIGRATESLOTS replies with an error if the migration is cancelled before the target accepts it", async () => {
@@ -314,7 +314,7 @@ test("FLUSHALL on the source fails the migration, and no key reappears", async (
   expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "failed" });
   expect(await untilMigrationEnds(atTarget)).toMatchObject({ state: "failed" });
   expect([await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")]).toEqual([0, before]);
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
 });
 
 test("FLUSHALL on the target fails the migration, and FLUSHALL on the source then leaves no keys", async () => {
@@ -330,7 +330,7 @@ test("FLUSHALL on the target fails the migration, and FLUSHALL on the source the
     message: expect.stringContaining("the target was flushed during the migration"),
   });
   await atSource.ok("FLUSHALL");
-  await untilReplicasHoldTheSame();
+  await untilReplicasMatch();
   expect([await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")]).toEqual([0, 0]);
 });
 
@@ -349,7 +349,7 @@ test("CLUSTER MIGRATION IMPORT pulls slots to the target, and both nodes keep th
   const { source, target, atSource, atTarget } = await ends();
   await fill(source.port, 10);
   await atSource.ok("SET", `{${TAG}}:fetched`, 1);
-  const before = await heldByMasters();
+  const before = await contentsOfMasters();
   const id = await atTarget.text("CLUSTER", "MIGRATION", "IMPORT", 0, 59);
   expect(await untilMigrationEnds(atTarget)).toMatchObject({
     name: id,
@@ -362,8 +362,8 @@ test("CLUSTER MIGRATION IMPORT pulls slots to the target, and both nodes keep th
     await servers.get(port)!.stop(port === source.port ? "SIGKILL" : "SIGTERM");
     servers.set(port, await startSlotmesh(scope, FLAGS, { port, dir }));
   }
-  expect(changes(before, await heldByMasters())).toEqual([]);
-  await untilReplicasHoldTheSame();
+  expect(changes(before, await contentsOfMasters())).toEqual([]);
+  await untilReplicasMatch();
 });
 
 test("atomic migration to or from a redis-server is refused, but redis-cli migrates slots key by key", async () => {
@@ -372,7 +372,7 @@ test("atomic migration to or from a redis-server is refused, but redis-cli migra
   await redisCli(["--cluster", "add-node", redis.address, `127.0.0.1:${source.port}`]);
   servers.set(redis.port, redis);
   const target = (await untilWhole()).find(({ port }) => port === redis.port)!;
-  const before = await heldByMasters();
+  const before = await contentsOfMasters();
   const refusal = await atSource.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
   expect(refusal).toContain(
     "-ERR Target node does not support atomic slot migration and cannot import the slots",
@@ -390,7 +390,7 @@ test("atomic migration to or from a redis-server is refused, but redis-cli migra
   expect(await atSource.ask("CLUSTER", "MIGRATION", "IMPORT", 0, 4)).toContain(
     "-ERR Source node does not support atomic slot migration and cannot export the slots",
   );
-  expect(changes(before, await heldByMasters())).toEqual([]);
+  expect(changes(before, await contentsOfMasters())).toEqual([]);
 });
 
 test("slotmesh nodes migrate slots atomically although a majority needs redis-server masters, which vote only for replicas", async () => {

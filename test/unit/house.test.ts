@@ -146,7 +146,9 @@ test("pure folders use no clock, randomness, timer, runtime API or await", () =>
 
 test("no folder has more than 25 files", () => {
   const counts = Map.groupBy(files, dirname);
-  const crowded = [...counts].filter(([, held]) => held.length > FILES_MOST).map(([folder]) => folder);
+  const crowded = [...counts]
+    .filter(([, folderFiles]) => folderFiles.length > FILES_MOST)
+    .map(([folder]) => folder);
   expect(crowded).toEqual([]);
 });
 

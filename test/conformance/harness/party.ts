@@ -149,7 +149,7 @@ export class Party {
   }
 
   /** Waits until DBSIZE returns `count`. */
-  async holds(count: number): Promise<void> {
+  async untilKeyCount(count: number): Promise<void> {
     const witness = await this.server.connect();
     await eventually(async () => (await witness.ask("DBSIZE")) === count, 5000, `${count} keys are left`);
     witness.close();

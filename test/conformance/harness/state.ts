@@ -11,7 +11,7 @@ import type { Difference, Pair } from "./stream.ts";
  */
 const EXPIRY_TOLERANCE_MS = 30_000;
 
-interface Held {
+interface KeyState {
   readonly type: string;
   readonly encoding: string;
   readonly content: string;
@@ -42,8 +42,8 @@ export async function keysOf(client: Client): Promise<Buffer[]> {
   });
 }
 
-async function stateOf(client: Client): Promise<Map<string, Held>> {
-  const state = new Map<string, Held>();
+async function stateOf(client: Client): Promise<Map<string, KeyState>> {
+  const state = new Map<string, KeyState>();
   for (const key of await keysOf(client)) {
     const [type, encoding, expiry] = await client.pipeline([
       ["TYPE", key],
@@ -113,7 +113,7 @@ function hash(bytes: Buffer): string {
   return bytes.length > 120 ? `#${Bun.hash(bytes)}` : "";
 }
 
-function differ(a: Held, b: Held): string | undefined {
+function differ(a: KeyState, b: KeyState): string | undefined {
   for (const field of ["type", "encoding", "content"] as const) {
     if (a[field] !== b[field]) return `${field}\n    theirs ${a[field]}\n    ours   ${b[field]}`;
   }

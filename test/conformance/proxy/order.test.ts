@@ -99,8 +99,10 @@ test("nothing is written if the shard rejects the configured database", async ()
   const wrong = await startProxy(scope, { redis_db: 20, servers: serverLines(shards) });
   const client = await wrong.connect();
   expect(printable((await client.reply("SET", "wrong", 1)).raw)).toBe("-ERR DB index is out of range\\r\\n");
-  const held = await Promise.all(shards.map(async (shard) => (await shard.connect()).ask("EXISTS", "wrong")));
-  expect(held).toEqual([0, 0]);
+  const existsReplies = await Promise.all(
+    shards.map(async (shard) => (await shard.connect()).ask("EXISTS", "wrong")),
+  );
+  expect(existsReplies).toEqual([0, 0]);
 });
 
 test("all requests sent before a half-close are executed", async () => {

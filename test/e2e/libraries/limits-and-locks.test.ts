@@ -62,10 +62,10 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
     const longer = await lock.extend(600_000);
     expect(await client.pttl("{order}:17")).toBeWithin(500_000, 600_001);
     await longer.unlock();
-    const held = await next;
+    const nextLock = await next;
     await expect(Promise.resolve(longer.unlock())).rejects.toThrow(/Unable to fully release/);
-    expect(await client.get("{order}:17")).toBe(held.value);
-    await held.unlock();
+    expect(await client.get("{order}:17")).toBe(nextLock.value);
+    await nextLock.unlock();
     const both = await redlock.lock(["{order}:17", "{order}:18"], 60_000);
     expect(await client.exists("{order}:17", "{order}:18")).toBe(2);
     await both.unlock();

@@ -179,8 +179,8 @@ test("active expiry that repeats while 5% of the examined keys are expired keeps
       }
       space.memory.takeEvents(() => undefined);
       while (dead < keys && deaths[dead]! < nowMs) dead++;
-      const held = space.keys.size();
-      expect((held - (keys - dead)) / held).toBeLessThan(0.1);
+      const size = space.keys.size();
+      expect((size - (keys - dead)) / size).toBeLessThan(0.1);
     }
   });
 });

@@ -70,21 +70,21 @@ function change(space: Keyspace, random: Random, model: Model): boolean {
   if (random.chance(0.35)) {
     const reply = run(space, "hdel", key, ...fields);
     if (reply === abi.REFUSED_OUT_OF_MEMORY) return false;
-    const held = model.get(key);
+    const hash = model.get(key);
     let removed = 0;
-    for (const field of fields) removed += held?.delete(field) === true ? 1 : 0;
-    if (held?.size === 0) model.delete(key);
+    for (const field of fields) removed += hash?.delete(field) === true ? 1 : 0;
+    if (hash?.size === 0) model.delete(key);
     expect(reply).toBe(`:${removed}\r\n`);
     return true;
   }
   const pairs = fields.map((field) => [field, someValue(random)] as const);
   const reply = run(space, "hset", key, ...pairs.flat());
   if (reply === abi.REFUSED_OUT_OF_MEMORY) return false;
-  const held = model.get(key) ?? new Map<string, string>();
-  model.set(key, held);
-  const before = held.size;
-  for (const [field, value] of pairs) held.set(field, value);
-  expect(reply).toBe(`:${held.size - before}\r\n`);
+  const hash = model.get(key) ?? new Map<string, string>();
+  model.set(key, hash);
+  const before = hash.size;
+  for (const [field, value] of pairs) hash.set(field, value);
+  expect(reply).toBe(`:${hash.size - before}\r\n`);
   return true;
 }
 

@@ -22,11 +22,11 @@ test("a flushed database is empty immediately, and its memory is freed in small 
   expect(space.memory.usedBytes).toBe(full);
   expect(space.keys.lazyFreePendingObjects).toBe(20_000);
   // No step frees much more than its budget allows.
-  let held = full;
+  let previous = full;
   do {
     const now = space.memory.usedBytes;
-    expect(held - now).toBeLessThan(64 * 1024);
-    held = now;
+    expect(previous - now).toBeLessThan(64 * 1024);
+    previous = now;
   } while (space.keys.release(64));
   expect(space.memory.usedBytes).toBe(before);
   expect(space.keys.lazyFreePendingObjects).toBe(0);

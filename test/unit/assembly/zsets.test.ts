@@ -118,8 +118,8 @@ test("a sorted set command that runs out of memory fails atomically", () =>
     limit(2 ** 30);
     expect(space.run("zcard", "z")).toBe(integer(model.size));
     for (const [member, score] of model) {
-      const held = space.run("zscore", "z", member);
-      if (held !== bulk(String(score))) throw new Error(`${member}: got ${held}, expected ${score}`);
+      const actual = space.run("zscore", "z", member);
+      if (actual !== bulk(String(score))) throw new Error(`${member}: got ${actual}, expected ${score}`);
     }
     expect(stored("zdiffstore")).toBe(integer(model.size));
   }));

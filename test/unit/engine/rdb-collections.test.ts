@@ -227,17 +227,17 @@ test("a RESTORE or COPY that runs out of memory changes nothing and leaks nothin
       for (let i = 0; i < 12; i++) {
         const bench = new Bench(2 ** 20 * 3 + 65536 * random.below(40));
         const before = bench.settle();
-        let held = "";
+        let restoredDigest = "";
         try {
           bench.restore(value);
-          held = bench.digest();
-          expect(held).toBe(digest);
+          restoredDigest = bench.digest();
+          expect(restoredDigest).toBe(digest);
           for (let copy = 0; copy < 50; copy++) bench.keys.copy(bench.key, 0, Buffer.from(`copy ${copy}`));
           throw new Error("expected the copies to run out of memory");
         } catch (error) {
           if (error !== OUT_OF_MEMORY) throw error;
         }
-        if (held !== "") expect(bench.digest()).toBe(digest);
+        if (restoredDigest !== "") expect(bench.digest()).toBe(digest);
         expect(bench.settle()).toBeLessThanOrEqual(before + 800_000);
       }
     }

@@ -43,7 +43,7 @@ class Master {
     return [...inSyncReplicas.sessions.keys()].map((id) => id[0]).join("");
   }
 
-  heldTo(followers: readonly ConnectedReplica[]): number {
+  committedOffset(followers: readonly ConnectedReplica[]): number {
     this.writes.updateCommittedOffset(followers);
     return this.writes.committedOffset;
   }
@@ -79,47 +79,47 @@ describe("a write", () => {
     expect(master.choose(2, [a, b, c])).toBe("abc");
     expect(master.choose(2, [a, b, c])).toBeUndefined();
     a.ackOffset = 50;
-    expect(master.heldTo([a, b, c])).toBe(0);
+    expect(master.committedOffset([a, b, c])).toBe(0);
     c.ackOffset = 40;
-    expect(master.heldTo([a, b, c])).toBe(40);
-    expect(master.heldTo([a])).toBe(40);
+    expect(master.committedOffset([a, b, c])).toBe(40);
+    expect(master.committedOffset([a])).toBe(40);
   });
 
   test("is not committed while there are too few in-sync replicas", () => {
     const master = new Master();
     const a = replica("a", 50);
     expect(master.choose(2, [a])).toBe("a");
-    expect(master.heldTo([a])).toBe(0);
+    expect(master.committedOffset([a])).toBe(0);
     const b = replica("b", 30);
     expect(master.choose(2, [a, b])).toBe("ab");
-    expect(master.heldTo([a, b])).toBe(30);
+    expect(master.committedOffset([a, b])).toBe(30);
   });
 
   test("after a set change is committed only once requiredAcks members of the previous set have the announcement", () => {
     const master = new Master();
     const [a, b, c] = [replica("a", 10), replica("b", 10), replica("c")];
     master.choose(1, [a, b]);
-    master.heldTo([a, b]);
+    master.committedOffset([a, b]);
     expect(master.choose(1, [a, b, c])).toBe("abc"); // the announcement ends at offset 20
     c.ackOffset = 100; // a or b could still be elected under the previous set
-    expect(master.heldTo([a, b, c])).toBe(10);
+    expect(master.committedOffset([a, b, c])).toBe(10);
     b.ackOffset = 20;
-    expect(master.heldTo([a, b, c])).toBe(100);
+    expect(master.committedOffset([a, b, c])).toBe(100);
   });
 
   test("waits for a disconnected member of the previous set until the cluster forgets that node", () => {
     const master = new Master();
     const [a, b] = [replica("a", 10), replica("b", 100)];
     master.choose(1, [a]);
-    master.heldTo([a]);
+    master.committedOffset([a]);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
     expect(master.choose(1, [b])).toBe("b");
-    expect(master.heldTo([b])).toBe(10);
+    expect(master.committedOffset([b])).toBe(10);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
     expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // a will receive the announcement that lists b
     master.gone.add(idOf("a"));
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(true);
-    expect(master.heldTo([b])).toBe(100);
+    expect(master.committedOffset([b])).toBe(100);
   });
 
   test("waits for a disconnected former member even if requiredAcks was 0 in between", () => {
@@ -128,18 +128,18 @@ describe("a write", () => {
     master.choose(1, [a]);
     master.choose(0, [b]);
     expect(master.choose(1, [b])).toBe("b");
-    expect(master.heldTo([b])).toBe(0); // a still considers itself in sync
+    expect(master.committedOffset([b])).toBe(0); // a still considers itself in sync
     a.ackOffset = 20;
-    expect(master.heldTo([a, b])).toBe(100);
+    expect(master.committedOffset([a, b])).toBe(100);
   });
 
   test("does not count a restarted replica until the stream lists its new session", () => {
     const master = new Master();
     master.choose(1, [replica("a", 10)]);
     const again = replica("a", 500, "11111111");
-    expect(master.heldTo([again])).toBe(0);
+    expect(master.committedOffset([again])).toBe(0);
     expect(master.choose(1, [again])).toBe("a");
-    expect(master.heldTo([again])).toBe(500);
+    expect(master.committedOffset([again])).toBe(500);
   });
 
   test("on a promoted master waits for the replicas that could still be elected without the write", () => {
@@ -149,9 +149,9 @@ describe("a write", () => {
     master.end = 100;
     const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master and a new node
     expect(master.choose(2, [d, e])).toBe("de");
-    expect(master.heldTo([d, e])).toBe(0); // b and c may not know about the promotion
+    expect(master.committedOffset([d, e])).toBe(0); // b and c may not know about the promotion
     const b = replica("b", 110);
-    expect(master.heldTo([d, e, b])).toBe(200);
+    expect(master.committedOffset([d, e, b])).toBe(200);
   });
 });
 
@@ -159,11 +159,11 @@ test("PINGs in the stream need no acknowledgement", () => {
   const master = new Master();
   const a = replica("a", 50);
   master.choose(1, [a]);
-  master.heldTo([a]);
+  master.committedOffset([a]);
   master.writes.skipNonWrites(60, 70);
   expect(master.writes.committedOffset).toBe(50);
   a.ackOffset = 60;
-  expect(master.heldTo([a])).toBe(70);
+  expect(master.committedOffset([a])).toBe(70);
   master.writes.skipNonWrites(70, 80);
   expect(master.writes.committedOffset).toBe(80);
 });

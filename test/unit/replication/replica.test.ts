@@ -5,7 +5,7 @@ import type { ReplicaEffect } from "../../../src/replication/replica-events.ts";
 const ID = "c".repeat(40);
 const MARK = "m".repeat(40);
 /** Maximum bytes of the replication stream that are buffered while the RDB loads. */
-const HELD_LIMIT = 80_000;
+const BUFFER_LIMIT = 80_000;
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
@@ -29,7 +29,7 @@ class Bench {
     password: undefined as string | undefined,
     timeoutMs: 60_000,
   };
-  readonly machine = new ReplicaMachine(this.around, HELD_LIMIT);
+  readonly machine = new ReplicaMachine(this.around, BUFFER_LIMIT);
   nowMs = 1000;
 
   follow(): string[] {
@@ -333,13 +333,13 @@ test("a complete RDB is loaded, without an ACK, before the replica switches to t
 test("if the stream buffer overflows during loading, the replica applies the buffered part and reconnects for the rest", () => {
   const bench = new Bench();
   bench.ask();
-  const piece = "x".repeat(HELD_LIMIT / 8);
+  const piece = "x".repeat(BUFFER_LIMIT / 8);
   bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
   for (let i = 0; i < 9; i++) expect(bench.hear(piece)).toEqual([]);
   expect(bench.hear("last")).toEqual([]);
   const effects = bench.machine.step({ type: "loaded" }, bench.nowMs);
   const streamed = effects.filter((effect) => effect.type === "stream").map(({ bytes: sent }) => sent.length);
-  expect(streamed).toEqual([5, ...Array.from({ length: 7 }, () => HELD_LIMIT / 8)]);
+  expect(streamed).toEqual([5, ...Array.from({ length: 7 }, () => BUFFER_LIMIT / 8)]);
   expect(effects.at(-1)?.type).toBe("disconnect");
   expect(bench.machine.state).toBe("connect");
 });

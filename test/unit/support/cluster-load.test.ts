@@ -48,7 +48,7 @@ test("percentiles are accurate to 1/64, and the maximum is exact", () => {
 });
 
 describe("on one node", () => {
-  interface Held {
+  interface PausedLoad {
     readonly load: ClusterLoad;
     readonly client: Client;
     name(kind: string): string;
@@ -61,7 +61,7 @@ describe("on one node", () => {
   });
 
   /** Runs a load for a few hundred requests and pauses it. */
-  async function hold(): Promise<Held> {
+  async function runAndPause(): Promise<PausedLoad> {
     const client = await server.connect();
     await client.ok("FLUSHALL");
     const load = new ClusterLoad({ ports: [server.port], clients: 2, keysPerClient: 16 });
@@ -78,7 +78,7 @@ describe("on one node", () => {
   }
 
   test("a correct server produces no findings, and latencies are recorded", async () => {
-    const { load } = await hold();
+    const { load } = await runAndPause();
     const report = await load.stop();
     expect(report).toMatchObject({ ...CLEAN, moved: 0, asked: 0, tryAgain: 0 });
     expect(report.p50Ms).toBeWithin(0.001, report.longestMs);
@@ -88,7 +88,7 @@ describe("on one node", () => {
   test.each(["string", "hash", "list", "zset", "group:b"])(
     "a deleted %s is reported as lost",
     async (kind) => {
-      const { load, client, name } = await hold();
+      const { load, client, name } = await runAndPause();
       expect(await client.ask("DEL", name(kind))).toBe(1);
       const report = await load.stop();
       expect(report).toMatchObject({ ...CLEAN, lost: 1 });
@@ -97,7 +97,7 @@ describe("on one node", () => {
   );
 
   test("an old value counts as stale during the load, and as lost in the final check", async () => {
-    const { load, client, name } = await hold();
+    const { load, client, name } = await runAndPause();
     const key = name("string");
     const setBack = (): Promise<void> => client.ok("SET", key, `1:${key}:`.padEnd(200, "x"));
     load.resume();
@@ -122,13 +122,13 @@ describe("on one node", () => {
     ["string", (key: string) => ["APPEND", key, "x"]],
     ["string", (key: string) => ["SET", key, `999999:${key}:`.padEnd(200, "x")]],
   ])("a %s with data that the load never wrote is reported as wrong", async (kind, sabotage) => {
-    const { load, client, name } = await hold();
+    const { load, client, name } = await runAndPause();
     await client.ask(...sabotage(name(kind)));
     expect(await load.stop()).toMatchObject({ ...CLEAN, wrong: 1 });
   });
 
   test("an error reply is counted with its text", async () => {
-    const { load, client, name } = await hold();
+    const { load, client, name } = await runAndPause();
     await client.ask("DEL", name("hash"));
     await client.ok("SET", name("hash"), "no hash");
     const report = await load.stop();

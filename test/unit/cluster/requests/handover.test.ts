@@ -18,18 +18,18 @@ function start(text = THREE_MASTERS): OneNode {
   return node;
 }
 
-const hold = (node: OneNode, id = B): Answer =>
+const freeze = (node: OneNode, id = B): Answer =>
   node.ask({ type: "freezeSlots", slots: SLOTS, node: id, epoch: 4 });
-const held = (node: OneNode): (readonly [number, string])[] => [...node.state.slots.leaving];
+const frozenSlots = (node: OneNode): (readonly [number, string])[] => [...node.state.slots.leaving];
 
 test("a source that is killed with frozen slots does not serve them after a restart", () => {
   const node = start();
-  expect(hold(node)).toEqual({ status: "OK" });
+  expect(freeze(node)).toEqual({ status: "OK" });
   expect(node.take("persist").at(-1)).toEqual({ type: "persist", sync: true, brief: true });
   const text = formatNodesConf(node.state as never);
   expect(text).toEndWith(`vars currentEpoch 4 lastVoteEpoch 0 leaving ${B}=0-1,5\n`);
   const back = start(text);
-  expect(held(back)).toEqual(SLOTS.map((slot) => [slot, B]));
+  expect(frozenSlots(back)).toEqual(SLOTS.map((slot) => [slot, B]));
   expect(SLOTS.map((slot) => back.machine.serveHere[slot])).toEqual([0, 0, 0]);
   expect(transferStatusOf(back.state, SLOTS, B)).toBe("open");
 });
@@ -37,14 +37,14 @@ test("a source that is killed with frozen slots does not serve them after a rest
 test("frozen slots are released or given away even if nodes.conf cannot be saved", () => {
   for (const end of ["releaseSlots", "giveSlots"] as const) {
     const node = start();
-    hold(node);
+    freeze(node);
     node.machine.step({ type: "saveFailed", reason: "No space left on device", ofStep: false }, node.nowMs);
     node.ask(
       end === "giveSlots"
         ? { type: end, slots: SLOTS, node: B, epoch: 4 }
         : { type: end, slots: SLOTS, isInDoubt: false },
     );
-    expect(held(node)).toEqual([]);
+    expect(frozenSlots(node)).toEqual([]);
     expect(node.state.slots.owner(0)?.id).toBe(end === "giveSlots" ? B : A);
   }
 });
@@ -52,10 +52,10 @@ test("frozen slots are released or given away even if nodes.conf cannot be saved
 test("slots are not frozen for a failed target, or by a node that is cut off from the cluster", () => {
   const node = start();
   node.wait(20_000); // no peer responds
-  expect(hold(node)).toEqual({ error: "ERR The node is cut off from the cluster" });
+  expect(freeze(node)).toEqual({ error: "ERR The node is cut off from the cluster" });
   const other = start(THREE_MASTERS.replace("master - 0 1 3", "master,fail - 0 1 3"));
-  expect(hold(other, C)).toEqual({ error: "ERR Target node has failed" });
-  expect([held(node), held(other)]).toEqual([[], []]);
+  expect(freeze(other, C)).toEqual({ error: "ERR Target node has failed" });
+  expect([frozenSlots(node), frozenSlots(other)]).toEqual([[], []]);
 });
 
 test("slots are not frozen for an epoch that is too far ahead", () => {
@@ -64,13 +64,13 @@ test("slots are not frozen for an epoch that is too far ahead", () => {
   const epoch = currentEpoch + 2 ** 32 + 1;
   const refusal = { error: "ERR The epoch is too far ahead of this node's current epoch" };
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch })).toEqual(refusal);
-  expect([node.state.currentEpoch, held(node)]).toEqual([currentEpoch, []]);
+  expect([node.state.currentEpoch, frozenSlots(node)]).toEqual([currentEpoch, []]);
 });
 
 test("a restarted node freezes slots that the target may have taken, even if the target has failed", () => {
   const node = new OneNode(THREE_MASTERS.replace("master - 0 1 2", "master,fail - 0 1 2"));
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B })).toEqual({ status: "OK" });
-  expect(held(node)).toEqual(SLOTS.map((slot) => [slot, B]));
+  expect(frozenSlots(node)).toEqual(SLOTS.map((slot) => [slot, B]));
 });
 
 test("a target reports whether it took the slots, and gives no outcome for slots of a third node", () => {
@@ -104,7 +104,7 @@ test("a promoted replica of the source keeps frozen slots, and gives them up onl
   const node = start();
   node.ask({ type: "freezeSlots", slots: SLOTS, node: B });
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch });
-  expect(held(node)).toEqual(SLOTS.map((slot) => [slot, B]));
+  expect(frozenSlots(node)).toEqual(SLOTS.map((slot) => [slot, B]));
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch + 1 });
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });
@@ -122,7 +122,7 @@ test("a restarted node remembers the slots that their owner no longer claims", (
 
 test("keys of transferred slots that are loaded from an old file are deleted, unless the slot was opened since", () => {
   const node = start();
-  hold(node);
+  freeze(node);
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 4 });
   node.cluster(`setslot 5 importing ${B}`);
   node.cluster("setslot 5 stable");

@@ -13,11 +13,11 @@ test("a dry run on the source and the target returns the real replies and change
   const target = new OneNode(AS_TARGET);
   for (const node of [source, target]) node.wait(2500);
   const before = [source, target].map(({ state }) => formatNodesConf(state as never));
-  const hold = { type: "freezeSlots", slots: SLOTS, node: B, epoch: 4 } as const;
+  const freeze = { type: "freezeSlots", slots: SLOTS, node: B, epoch: 4 } as const;
   const give = { type: "giveSlots", slots: SLOTS, node: B, epoch: 4 } as const;
   const take = { type: "takeSlots", slots: SLOTS, source: A, epoch: 4 } as const;
-  expect(dryRun(source.state, [hold, give], START_MS)).toEqual([{ status: "OK" }, { status: "OK" }]);
+  expect(dryRun(source.state, [freeze, give], START_MS)).toEqual([{ status: "OK" }, { status: "OK" }]);
   expect(dryRun(target.state, [take], START_MS)).toEqual([{ status: "OK" }]);
   expect([source, target].map(({ state }) => formatNodesConf(state as never))).toEqual(before);
-  expect([source.ask(hold), source.ask(give)]).toEqual([{ status: "OK" }, { status: "OK" }]);
+  expect([source.ask(freeze), source.ask(give)]).toEqual([{ status: "OK" }, { status: "OK" }]);
 });

@@ -52,8 +52,8 @@ function after(masters: readonly Master[], moves: readonly SlotMove[]): Master[]
       owners.set(slot, target);
     }
   }
-  const held = Map.groupBy(owners.keys(), (slot) => owners.get(slot)!);
-  return masters.map((each) => ({ ...each, slots: rangesOf(held.get(each.id) ?? []) }));
+  const byMaster = Map.groupBy(owners.keys(), (slot) => owners.get(slot)!);
+  return masters.map((each) => ({ ...each, slots: rangesOf(byMaster.get(each.id) ?? []) }));
 }
 
 const counts = (masters: readonly Master[]): number[] => masters.map(({ slots }) => countSlots(slots));
@@ -181,7 +181,7 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
   const all = masters.filter(
     ({ weight, slots }) => weight > 0 && !slots.some(({ start, end }) => start <= giant && giant <= end),
   );
-  const held = new Map(all.map((each) => [each, loadOf(each.slots, loads)]));
+  const byMaster = new Map(all.map((each) => [each, loadOf(each.slots, loads)]));
   let gain = 0;
   for (const giver of all) {
     const own = giver.slots.flatMap(({ start, end }) => [...loads.subarray(start, end + 1)]);
@@ -190,7 +190,8 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
       // Moving a load of `wanted` would balance the two. Moving twice as much would only reverse the
       // imbalance.
       const wanted =
-        (held.get(giver)! * taker.weight - held.get(taker)! * giver.weight) / (giver.weight + taker.weight);
+        (byMaster.get(giver)! * taker.weight - byMaster.get(taker)! * giver.weight) /
+        (giver.weight + taker.weight);
       for (const load of own) gain = Math.max(gain, Math.min(load, 2 * wanted - load));
     }
   }

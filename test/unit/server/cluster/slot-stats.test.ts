@@ -145,10 +145,10 @@ describe("requests and replies", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("CLIENT", "PAUSE", 100_000, "WRITE");
-    const held = new Peer(node);
-    held.ask("SET", "key", "value");
+    const paused = new Peer(node);
+    paused.ask("SET", "key", "value");
     peer.ask("CLIENT", "UNPAUSE");
-    await eventually(() => held.takeOutput() === "+OK\r\n", 10_000, "the reply");
+    await eventually(() => paused.takeOutput() === "+OK\r\n", 10_000, "the reply");
     expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
   });
 });

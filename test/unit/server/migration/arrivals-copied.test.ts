@@ -195,10 +195,10 @@ class Moving {
     }
     const next = this.#behind.shift();
     if (next !== undefined) return importStaging.run(() => dispatcher.receive(this.stream, next));
-    const held = this.#source!.keys.countInSlot(this.slot);
-    expect(this.node.keys.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(held);
+    const keyCount = this.#source!.keys.countInSlot(this.slot);
+    expect(this.node.keys.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(keyCount);
     importStaging.commit([this.slot]);
-    expect(this.node.keys.countInSlot(this.slot, 0)).toBe(held);
+    expect(this.node.keys.countInSlot(this.slot, 0)).toBe(keyCount);
     this.adoptions++;
     this.#end("ours");
   }

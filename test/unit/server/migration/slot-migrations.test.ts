@@ -84,7 +84,8 @@ test("a target incrementally deletes leftover keys of the slots before it accept
     Buffer.concat(Array.from({ length: 5000 }, (_, i) => encodeRequest(["SET", `{${tag}}${i}`, i]))),
   );
   const rdb = rdbOf(source);
-  const held = (): number => node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
+  const leftoverKeyCount = (): number =>
+    node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
   node.importStaging.open(streamTo(node)).feed(rdb);
   node.importStaging.commit([0]); // The node does not own slot 0, so the keys count as exported.
   node.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
@@ -92,9 +93,9 @@ test("a target incrementally deletes leftover keys of the slots before it accept
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node sends a keepalive");
   expect(from.peek()).toMatch(/^\n+$/);
-  expect(held()).toBeGreaterThan(0);
+  expect(leftoverKeyCount()).toBeGreaterThan(0);
   await eventually(() => from.peek().endsWith("+OK\r\n"), WAIT_MS, "the node accepts the import");
-  expect(held()).toBe(0);
+  expect(leftoverKeyCount()).toBe(0);
 });
 
 test("a migration fails when a slow target exceeds the replica output buffer limit", async () => {

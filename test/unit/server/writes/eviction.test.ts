@@ -18,7 +18,7 @@ interface Bench {
   readonly peer: Peer;
   /** Sets `count` keys with the given prefix, and returns how many writes were rejected. */
   fill(prefix: string, count: number, ...options: readonly string[]): number;
-  held(prefix: string, count: number): number;
+  countExisting(prefix: string, count: number): number;
   /** Sets maxmemory to the current memory usage. */
   close(): void;
 }
@@ -36,7 +36,7 @@ function start(policy: string, directives: Readonly<Record<string, string>> = {}
       }
       return refused;
     },
-    held: (prefix, count) =>
+    countExisting: (prefix, count) =>
       Array.from({ length: count }, (_, i) => node.keys.has(bytesOf(`${prefix}${i}`))).filter(Boolean).length,
     close: () => expect(peer.ask("CONFIG", "SET", "maxmemory", node.memory.usedBytes)).toBe("+OK\r\n"),
   };
@@ -104,8 +104,8 @@ describe.each([
     }
     bench.close();
     expect(bench.fill("new", KEYS * 0.7, ...expiry)).toBe(0);
-    expect(bench.held("hot", KEYS / 10)).toBeGreaterThan((KEYS / 10) * share);
-    expect(bench.held("cold", KEYS)).toBeLessThan(KEYS * 0.6);
+    expect(bench.countExisting("hot", KEYS / 10)).toBeGreaterThan((KEYS / 10) * share);
+    expect(bench.countExisting("cold", KEYS)).toBeLessThan(KEYS * 0.6);
     expect(node.changes.evictedKeys).toBeGreaterThan(KEYS * 0.5);
     expect(peer.ask("INFO", "stats")).toContain(`evicted_keys:${node.changes.evictedKeys}\r\n`);
   });
@@ -125,9 +125,9 @@ test("volatile-ttl evicts the keys that expire soonest", () => {
   bench.fill("never", KEYS / 10);
   bench.close();
   expect(bench.fill("new", KEYS / 2, "EX", "100000")).toBe(0);
-  expect(bench.held("late", KEYS / 10)).toBe(KEYS / 10);
-  expect(bench.held("never", KEYS / 10)).toBe(KEYS / 10);
-  expect(bench.held("soon", KEYS)).toBeLessThan(KEYS * 0.6);
+  expect(bench.countExisting("late", KEYS / 10)).toBe(KEYS / 10);
+  expect(bench.countExisting("never", KEYS / 10)).toBe(KEYS / 10);
+  expect(bench.countExisting("soon", KEYS)).toBeLessThan(KEYS * 0.6);
 });
 
 test("volatile policies reject writes when no key has a TTL", () => {
@@ -137,8 +137,8 @@ test("volatile policies reject writes when no key has a TTL", () => {
     bench.fill("gone", 20, "EX", "1000");
     bench.close();
     expect(bench.fill("new", 100)).toBeGreaterThan(50);
-    expect(bench.held("gone", 20)).toBe(0);
-    expect(bench.held("kept", 1000)).toBe(1000);
+    expect(bench.countExisting("gone", 20)).toBe(0);
+    expect(bench.countExisting("kept", 1000)).toBe(1000);
     expect(bench.peer.ask("SET", "x", VALUE)).toBe(OOM);
   }
 });
@@ -151,8 +151,8 @@ test("random policies evict evenly from a crowded slot and from other slots", ()
     bench.close();
     expect(bench.fill("new", KEYS / 2, "EX", "1000")).toBe(0);
     for (const prefix of ["{tag}", "k"]) {
-      const held = bench.held(prefix, KEYS / 2) / (KEYS / 2);
-      expect([prefix, held > 0.5 && held < 0.9]).toEqual([prefix, true]);
+      const countExisting = bench.countExisting(prefix, KEYS / 2) / (KEYS / 2);
+      expect([prefix, countExisting > 0.5 && countExisting < 0.9]).toEqual([prefix, true]);
     }
   }
 });

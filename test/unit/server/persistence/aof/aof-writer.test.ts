@@ -34,7 +34,7 @@ class TestFile extends AppendFile {
   /** If true, an fsync with a time limit exceeds it and completes only when the test calls `synced`. */
   isStalling = false;
   /** Called during a blocking fsync. */
-  whileHeld = (): void => {};
+  duringBlockingSync = (): void => {};
   readonly syncs: ((problem?: DiskError) => void)[] = [];
 
   constructor() {
@@ -54,14 +54,14 @@ class TestFile extends AppendFile {
 
   override syncNow(): void {
     this.syncsNow++;
-    this.whileHeld();
+    this.duringBlockingSync();
     super.syncNow();
   }
 
   override syncWithin(mostMs: number, done: (problem: DiskError | undefined) => void): void {
     this.syncsWithin++;
     if (this.isStalling && mostMs !== Infinity) return this.sync(done);
-    this.whileHeld();
+    this.duringBlockingSync();
     super.syncNow();
     done(undefined);
   }
@@ -230,11 +230,11 @@ test("always: fsync blocks the event loop on a fast disk, and moves to the backg
   world.isSaving = true; // A background save adds disk load.
   expect(await ask()).toBe("in the background");
   world.isSaving = false;
-  file.whileHeld = () => (world.ms += 10);
+  file.duringBlockingSync = () => (world.ms += 10);
   expect(await ask()).toBe("held"); // One moderately slow fsync among fast ones.
-  file.whileHeld = () => {};
+  file.duringBlockingSync = () => {};
   expect(await ask()).toBe("held");
-  file.whileHeld = () => (world.ms += 50);
+  file.duringBlockingSync = () => (world.ms += 50);
   expect([await ask(), await ask(), await ask()]).toEqual(["held", "in the background", "in the background"]);
   world.ms += 60_000;
   expect([await ask(), await ask()]).toEqual(["in the background", "held"]);
@@ -354,18 +354,18 @@ test("always: an error in a blocking fsync also stops the node", async () => {
     ({ writer }) => (writer.policy = "everysec"),
     ({ writer }) => expect(() => writer.switchTo(new TestFile())).toThrow("Input/output error"),
   ];
-  for (const hold of blockingOperations) {
+  for (const operation of blockingOperations) {
     const world = new World("always");
     const client = new Client();
     world.set("1");
     world.answer(client, "OK");
     await nextIteration();
     // The kernel reports an fsync error only once, so a retry would succeed.
-    world.file.whileHeld = () => {
-      world.file.whileHeld = () => {};
+    world.file.duringBlockingSync = () => {
+      world.file.duringBlockingSync = () => {};
       throw new DiskError("file", "Input/output error");
     };
-    hold(world);
+    operation(world);
     expect([world.lastWords, client.seen]).toEqual([
       expect.stringContaining("Can't recover from AOF write error"),
       "",
