@@ -44,12 +44,12 @@ test("after the reply to QUIT, the client is not in CLIENT LIST even if it keeps
   same(async (server) => {
     const socket = connect({ port: server.port, host: "127.0.0.1", allowHalfOpen: true });
     scope.defer(() => void socket.destroy());
-    let heard = "";
-    socket.on("data", (chunk) => (heard += Buffer.from(chunk).toString("latin1")));
+    let received = "";
+    socket.on("data", (chunk) => (received += Buffer.from(chunk).toString("latin1")));
     socket.write("CLIENT ID\r\nQUIT\r\n");
-    await eventually(() => heard.endsWith("+OK\r\n"), 5000, "the last reply");
+    await eventually(() => received.endsWith("+OK\r\n"), 5000, "the last reply");
     const other = await server.connect();
-    return other.ask("CLIENT", "LIST", "ID", heard.slice(1, heard.indexOf("\r")));
+    return other.ask("CLIENT", "LIST", "ID", received.slice(1, received.indexOf("\r")));
   }));
 
 test.each([2, 3])("DEBUG PROTOCOL returns every reply type in RESP%i", (protocol) =>

@@ -193,13 +193,13 @@ test("Redis ignores the PING extension that offers compact frames, which is sent
   // parses its extensions.
   const first = servers.get(port)!;
   await first.stop("SIGTERM");
-  const heard = (): number => node.machine.state.received.get("pong") ?? 0;
-  const before = heard();
+  const pongCount = (): number => node.machine.state.received.get("pong") ?? 0;
+  const before = pongCount();
   const second = await startRedis(scope, { "cluster-enabled": "yes" }, { dir: first.dir, port });
-  await eventually(() => heard() > before + 3, LIMIT_MS);
+  await eventually(() => pongCount() > before + 3, LIMIT_MS);
   const warnings = second.child.output.match(/Received unknown extension type 29549/g) ?? [];
   expect(warnings.length).toBeGreaterThan(0);
-  expect(warnings.length).toBeLessThan(heard() - before);
+  expect(warnings.length).toBeLessThan(pongCount() - before);
   await agree([port], [node], 2);
   expect(node.malformedCount).toBe(0);
 });

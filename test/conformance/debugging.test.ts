@@ -76,16 +76,16 @@ test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given ty
   await client.ok("CLUSTER", "MEET", "127.0.0.1", other.port);
   const heartbeats = async (): Promise<number> =>
     Number(/messages_ping_received:(\d+)/.exec(await client.text("CLUSTER", "INFO"))?.[1] ?? 0);
-  const hearsMore = async (): Promise<void> => {
+  const untilMorePings = async (): Promise<void> => {
     const before = await heartbeats();
     await eventually(async () => (await heartbeats()) > before + 1, 20_000, "two more PINGs have arrived");
   };
-  await hearsMore();
+  await untilMorePings();
   await listener.ask("SUBSCRIBE", "news");
   const PUBLISH = 4;
   await client.ok("DEBUG", "DROP-CLUSTER-PACKET-FILTER", PUBLISH);
   await speaker.ask("PUBLISH", "news", "lost");
-  await hearsMore();
+  await untilMorePings();
   await client.ok("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -1);
   await speaker.ask("PUBLISH", "news", "heard");
   expect(plain((await listener.read()).value)).toEqual(["message", "news", "heard"]);

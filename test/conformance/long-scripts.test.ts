@@ -121,13 +121,13 @@ test.each([
         10_000,
         "the server replies BUSY",
       );
-      const heard: unknown[] = [];
+      const results: unknown[] = [];
       for (const words of ["", " SAVE", " NOW", " FORCE", " ABORT", " NOSAVE x"])
-        heard.push(await text(`SHUTDOWN${words}`));
+        results.push(await text(`SHUTDOWN${words}`));
       looks.write(encodeRequest(["SHUTDOWN", "NOSAVE"]));
-      for (const client of [looks, runs]) heard.push((await client.untilClosed()).toString());
-      heard.push((await server.child.exited).code);
-      return heard;
+      for (const client of [looks, runs]) results.push((await client.untilClosed()).toString());
+      results.push((await server.child.exited).code);
+      return results;
     }),
   );
   expect(ours).toEqual(theirs!);

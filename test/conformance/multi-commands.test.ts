@@ -58,7 +58,7 @@ function dialogue(request: Words, protocol: 2 | 3, before: readonly Words[] = []
  * Runs the transaction on a new connection and returns every byte received after the HELLO reply, which
  * contains the client ID.
  */
-async function heard(server: Server, request: Words, protocol: 2 | 3): Promise<string> {
+async function receivedBytes(server: Server, request: Words, protocol: 2 | 3): Promise<string> {
   const client = await Client.open(server.port);
   try {
     client.write(dialogue(request, protocol));
@@ -143,7 +143,7 @@ const rows = judgedRows.filter(
 async function sameBytes({ theirs, ours }: Judged, protocol: 2 | 3): Promise<void> {
   for (const form of FORMS) {
     const [expected, found] = await Promise.all(
-      [theirs, ours].map((server) => heard(server, form.split(" "), protocol)),
+      [theirs, ours].map((server) => receivedBytes(server, form.split(" "), protocol)),
     );
     expect({ form, received: found }).toEqual({ form, received: expected });
   }

@@ -15,13 +15,13 @@ const scope = fileScope();
  * equal.
  */
 async function same(flags: Flags, dialogue: (a: Server, b: Server) => Promise<unknown>): Promise<void> {
-  const heard: unknown[] = [];
+  const results: unknown[] = [];
   for (const start of [startRedis, startSubject]) {
     const [a, b] = await Promise.all([start(scope, flags), start(scope, flags)]);
-    heard.push(await dialogue(a, b));
+    results.push(await dialogue(a, b));
     await Promise.all([a.stop(), b.stop()]);
   }
-  expect(heard[1]).toEqual(heard[0]);
+  expect(results[1]).toEqual(results[0]);
 }
 
 test("a replica sends invalidations for a full sync, replicated writes and expired keys", () =>
@@ -54,7 +54,7 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
       if (write[1] === "e") await party.untilKeyCount(2); // wait until "e" has expired on the replica too
     }
     witness.close();
-    return party.heard();
+    return party.transcript();
   }));
 
 // Not compared with Redis 7.0, which sends no invalidation here and leaves clients with stale values. Later

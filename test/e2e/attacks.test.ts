@@ -29,7 +29,7 @@ describe("misbehaving clients", () => {
 
   interface Flood {
     readonly socket: Socket;
-    heard: string;
+    received: string;
     sentBytes: number;
     isOver: boolean;
   }
@@ -38,8 +38,8 @@ describe("misbehaving clients", () => {
   function flood(port: number, first: string, bytes: Uint8Array): Flood {
     const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
     scope.defer(() => void socket.destroy());
-    const self: Flood = { socket, heard: "", sentBytes: 0, isOver: false };
-    socket.on("data", (chunk) => (self.heard += chunk.toString()));
+    const self: Flood = { socket, received: "", sentBytes: 0, isOver: false };
+    socket.on("data", (chunk) => (self.received += chunk.toString()));
     socket.on("error", () => {});
     socket.on("close", () => (self.isOver = true));
     const send = (): void => {
@@ -49,7 +49,7 @@ describe("misbehaving clients", () => {
     socket.once("connect", () => {
       socket.write(first);
       // Wait for the reply first: the flood resets the connection, which could discard an unread reply.
-      const begin = (): void => (self.heard === "" ? void setTimeout(begin, 1) : send());
+      const begin = (): void => (self.received === "" ? void setTimeout(begin, 1) : send());
       begin();
     });
     return self;
@@ -64,7 +64,7 @@ describe("misbehaving clients", () => {
     server = await startSubject(scope);
     const self = flood(server.port, first, new Uint8Array(65_536));
     await eventually(() => self.isOver, 10_000, "the connection is closed");
-    expect(self.heard).toBe(expectedReply);
+    expect(self.received).toBe(expectedReply);
     expect(self.sentBytes).toBeLessThan(BORNE_BYTES);
   });
 
@@ -72,9 +72,9 @@ describe("misbehaving clients", () => {
     server = await startSubject(scope);
     const operator = await server.connect();
     const self = flood(server.port, "CLIENT ID\r\n", Buffer.from("PING\r\n".repeat(1000)));
-    self.socket.on("data", () => (self.heard = self.heard.slice(0, 20)));
+    self.socket.on("data", () => (self.received = self.received.slice(0, 20)));
     await eventually(() => self.sentBytes > 100_000, 10_000, "the client has sent 100 KB");
-    await operator.ask("CLIENT", "KILL", "ID", self.heard.slice(1).split("\r\n")[0]!);
+    await operator.ask("CLIENT", "KILL", "ID", self.received.slice(1).split("\r\n")[0]!);
     await eventually(() => self.isOver, 10_000, "the connection is closed");
   });
 
@@ -84,13 +84,13 @@ describe("misbehaving clients", () => {
     const said = async (port: number): Promise<string> => {
       const socket = connect({ port, host: "127.0.0.1" });
       scope.defer(() => void socket.destroy());
-      let heard = "";
-      socket.on("data", (chunk) => (heard += chunk.toString()));
+      let received = "";
+      socket.on("data", (chunk) => (received += chunk.toString()));
       socket.on("error", () => {});
       const closed = new Promise((resolve) => void socket.once("close", resolve));
       socket.write(Buffer.concat([Buffer.from("PING\r\n*1\r\nfoo\r\n"), Buffer.alloc(100_000, "x")]));
       await closed;
-      return heard;
+      return received;
     };
     expect(await said(server.port)).toBe("+PONG\r\n-ERR Protocol error: expected '$', got 'f'\r\n");
     expect(await said(judge.port)).toBe(await said(server.port));
@@ -127,7 +127,7 @@ describe("misbehaving clients", () => {
       `*1\r\n$${"1".repeat(70_000)}`,
     ];
     for (const attempt of attempts) {
-      const heard = await Promise.all(
+      const received = await Promise.all(
         [server, judge].map(async ({ port }) => {
           const self = await Client.open(port);
           scope.defer(() => self.close());
@@ -135,8 +135,8 @@ describe("misbehaving clients", () => {
           return (await self.untilClosed()).toString();
         }),
       );
-      expect(heard[0]).not.toBe("");
-      expect(heard[0]).toBe(heard[1]!);
+      expect(received[0]).not.toBe("");
+      expect(received[0]).toBe(received[1]!);
     }
   });
 

@@ -30,7 +30,7 @@ describe.if(isLinux)("open files", () => {
 
   interface Idler {
     readonly socket: Socket;
-    heard: string;
+    received: string;
     isClosed: boolean;
   }
 
@@ -42,7 +42,7 @@ describe.if(isLinux)("open files", () => {
     const open = (): Promise<Idler> =>
       new Promise((resolve, reject) => {
         const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
-        const idler: Idler = { socket, heard: "", isClosed: false };
+        const idler: Idler = { socket, received: "", isClosed: false };
         scope.defer(() => void socket.destroy());
         socket.once("error", reject);
         socket.once("connect", () => {
@@ -50,7 +50,7 @@ describe.if(isLinux)("open files", () => {
           if (greeting !== "") socket.write(greeting);
           resolve(idler);
         });
-        socket.on("data", (chunk) => (idler.heard += chunk.toString()));
+        socket.on("data", (chunk) => (idler.received += chunk.toString()));
         for (const event of ["end", "close"] as const) socket.on(event, () => (idler.isClosed = true));
       });
     const all: Idler[] = [];
@@ -132,7 +132,7 @@ describe.if(isLinux)("open files", () => {
       "the excess connections are refused",
     );
     const refused = idlers.filter(({ isClosed }) => isClosed);
-    expect(new Set(refused.map(({ heard }) => heard))).toEqual(new Set([FULL]));
+    expect(new Set(refused.map(({ received }) => received))).toEqual(new Set([FULL]));
     expect(idlers.length - refused.length).toBe(224 - 2 - 1); // maxclients minus two bus links and the operator's connection
     others[0]!.child.kill("SIGKILL");
     for (const client of [operator, await others[1]!.connect()])
@@ -179,7 +179,9 @@ describe.if(isLinux)("open files", () => {
         10_000,
         "the server has closed all the connections",
       );
-      expect(leavers.filter(({ heard }) => /^(\+OK|-ERR Protocol)/.test(heard)).length).toBeGreaterThan(100);
+      expect(leavers.filter(({ received }) => /^(\+OK|-ERR Protocol)/.test(received)).length).toBeGreaterThan(
+        100,
+      );
       await within(() => server.openFileCount < 120, 4000, "fewer than 120 files are open");
       await isSound(server, operator);
     }
@@ -239,7 +241,7 @@ describe.if(isLinux)("open files", () => {
       "clients above half of the open file limit are refused",
     );
     const refused = idlers.filter(({ isClosed }) => isClosed);
-    expect(new Set(refused.map(({ heard }) => heard))).toEqual(
+    expect(new Set(refused.map(({ received }) => received))).toEqual(
       new Set(["-ERR max number of clients reached\r\n"]),
     );
     // Each blocked client needs its own connection to the shard.

@@ -337,16 +337,16 @@ test("cluster backend: a shard channel subscription follows its slot to the new 
   const [from, to, other] = nodes;
   const slot = Number(from!.slots[0]!.split("-")[0]);
   const channels = ["a", "b"].map((name) => `{${tagsFor([slot])[0]}}${name}`);
-  const isHeard = async (channel: string): Promise<boolean> =>
+  const hasSubscriber = async (channel: string): Promise<boolean> =>
     (await speaker.ask("SPUBLISH", channel, "message")) === 1;
   await early.reply("SSUBSCRIBE", channels[0]!);
-  expect(await isHeard(channels[0]!)).toBe(true);
+  expect(await hasSubscriber(channels[0]!)).toBe(true);
   await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // makes SETSLOT NODE bump the target's configEpoch
   for (const { port } of [to!, from!, other!])
     await redisCli(["-p", port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await late.reply("SSUBSCRIBE", channels[1]!)).raw)).toStartWith("*3");
   for (const channel of channels)
-    await eventually(() => isHeard(channel), 5000, `${channel} has a subscriber`);
+    await eventually(() => hasSubscriber(channel), 5000, `${channel} has a subscriber`);
 });
 
 test("cluster backend: SSUBSCRIBE fails while nodes disagree about the slot's owner, and succeeds once they agree", async () => {
@@ -361,10 +361,10 @@ test("cluster backend: SSUBSCRIBE fails while nodes disagree about the slot's ow
   expect(printable((await client.reply("SSUBSCRIBE", `{${tag}}a`)).raw)).toBe(
     "-ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot\\r\\n",
   );
-  const heard = client.reply("SSUBSCRIBE", `{${tag}}b`);
+  const subscribed = client.reply("SSUBSCRIBE", `{${tag}}b`);
   await (await proxy.connect()).ask("PING"); // after this round trip the proxy has read the SSUBSCRIBE
   await redisCli(["-p", from!.port, "cluster", "setslot", slot, "node", from!.id]);
-  expect(printable((await heard).raw)).toStartWith("*3");
+  expect(printable((await subscribed).raw)).toStartWith("*3");
 });
 
 test("cluster backend: a transaction follows its keys during a key-by-key migration", async () => {

@@ -62,8 +62,8 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
     // Messages from different nodes arrive over different links, in any order.
     const wanted = servers.flatMap((_, n) => [`from ${n}`, big]).toSorted();
     for (const listener of listeners) {
-      const heard = (await messages(listener, 12)) as string[][];
-      expect(heard.map((words) => words.at(-1)!).toSorted()).toEqual(wanted);
+      const received = (await messages(listener, 12)) as string[][];
+      expect(received.map((words) => words.at(-1)!).toSorted()).toEqual(wanted);
       await expectNoMore(listener);
     }
   });
@@ -83,8 +83,8 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
         else expect(reply).toMatch(new RegExp(String.raw`^-MOVED \d+ 127\.0\.0\.1:${master.port}$`));
       }
       for (const listener of listeners) {
-        const heard = (await messages(listener, 2)) as string[][];
-        expect(heard.map((words) => words.join(" ")).toSorted()).toEqual(
+        const received = (await messages(listener, 2)) as string[][];
+        expect(received.map((words) => words.join(" ")).toSorted()).toEqual(
           shard.map(({ port }) => `smessage ${channel} by ${port}`).toSorted(),
         );
         await expectNoMore(listener);
@@ -117,14 +117,14 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
       (n) => new Cluster([{ host: "127.0.0.1", port: servers[n]!.port }]),
     );
     for (const cluster of [subscriber!, publisher!]) scope.defer(() => cluster.disconnect());
-    const heard: string[] = [];
-    subscriber!.on("message", (channel, text) => heard.push(`${channel} ${text}`));
-    subscriber!.on("pmessage", (pattern, channel, text) => heard.push(`${pattern} ${channel} ${text}`));
+    const received: string[] = [];
+    subscriber!.on("message", (channel, text) => received.push(`${channel} ${text}`));
+    subscriber!.on("pmessage", (pattern, channel, text) => received.push(`${pattern} ${channel} ${text}`));
     await subscriber!.subscribe("io:news");
     await subscriber!.psubscribe("io:o*");
     for (let n = 0; n < 20; n++) await publisher!.publish(n % 2 === 0 ? "io:news" : "io:other", String(n));
-    await eventually(() => heard.length === 20, 10_000, "all messages have arrived");
-    expect(heard.toSorted()).toEqual(
+    await eventually(() => received.length === 20, 10_000, "all messages have arrived");
+    expect(received.toSorted()).toEqual(
       Array.from({ length: 20 }, (_, n) => (n % 2 === 0 ? `io:news ${n}` : `io:o* io:other ${n}`)).toSorted(),
     );
   });
@@ -134,14 +134,14 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
     cluster.on("error", () => {});
     scope.defer(() => cluster.destroy());
     await cluster.connect();
-    const heard: string[] = [];
-    await cluster.subscribe("nr:news", (text) => heard.push(text));
+    const received: string[] = [];
+    await cluster.subscribe("nr:news", (text) => received.push(text));
     for (let n = 0; n < 10; n++)
-      await cluster.sSubscribe(`nr:${n}`, (text, channel) => heard.push(`${channel} ${text}`));
+      await cluster.sSubscribe(`nr:${n}`, (text, channel) => received.push(`${channel} ${text}`));
     await cluster.publish("nr:news", "plain");
     for (let n = 0; n < 10; n++) expect(await cluster.sPublish(`nr:${n}`, "sharded")).toBe(1);
-    await eventually(() => heard.length === 11, 10_000, "all messages have arrived");
-    expect(heard.toSorted()).toEqual(
+    await eventually(() => received.length === 11, 10_000, "all messages have arrived");
+    expect(received.toSorted()).toEqual(
       [...Array.from({ length: 10 }, (_, n) => `nr:${n} sharded`), "plain"].toSorted(),
     );
   });
@@ -246,12 +246,12 @@ describe("one node", () => {
     const client = new Redis(server.port);
     const writer = new Redis(server.port);
     for (const redis of [client, writer]) scope.defer(() => redis.disconnect());
-    const heard: string[] = [];
-    client.on("message", (channel, key) => heard.push(`${channel} ${key}`));
+    const received: string[] = [];
+    client.on("message", (channel, key) => received.push(`${channel} ${key}`));
     await client.subscribe("__keyevent@0__:expired", "__keyevent@0__:set");
     await writer.set("gone", "soon", "PX", 20);
-    await eventually(() => heard.length === 2, 10_000, "the set and expired events have arrived");
-    expect(heard).toEqual(["__keyevent@0__:set gone", "__keyevent@0__:expired gone"]);
+    await eventually(() => received.length === 2, 10_000, "the set and expired events have arrived");
+    expect(received).toEqual(["__keyevent@0__:set gone", "__keyevent@0__:expired gone"]);
     expect(await redisCli(["-p", server.port, "config", "get", "notify-keyspace-events"])).toContain("$xE");
   });
 });

@@ -70,7 +70,7 @@ test("a slotmesh replica applies its master's writes even if strings exceed its 
   await master.ask("APPEND", "ranges", "y");
   await master.ask("SETBIT", "bits", 16_000_000, 1);
   await master.ask("BITFIELD", "bits", "SET", "u8", 17_000_000, 9);
-  await hasHeardAll(master, replica);
+  await untilSameOffset(master, replica);
   expect(await replica.ask("STRLEN", "ranges")).toBe(2_000_002);
   expect(await contents(replica)).toEqual(await contents(master));
 }, 60_000);
@@ -98,7 +98,7 @@ async function follow(
   await writeAll();
   await replicaIsUp(replica);
   await writeAll();
-  await hasHeardAll(master, replica);
+  await untilSameOffset(master, replica);
   for (const database of DATABASES) {
     await master.ok("SELECT", database);
     await replica.ok("SELECT", database);
@@ -115,7 +115,7 @@ function replicaIsUp(replica: Client): Promise<unknown> {
   return eventually(isUp, 20_000, "the link to the master is up");
 }
 
-function hasHeardAll(master: Client, replica: Client): Promise<unknown> {
+function untilSameOffset(master: Client, replica: Client): Promise<unknown> {
   const isEqual = async (): Promise<boolean> => (await offsetOf(master)) === (await offsetOf(replica));
   return eventually(isEqual, 20_000, "the replica has caught up");
 }

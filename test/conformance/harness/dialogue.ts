@@ -10,17 +10,17 @@ export async function sameDialogue(
   protocols: Readonly<Record<string, 2 | 3>>,
   dialogue: (party: Party) => Promise<void>,
 ): Promise<void> {
-  const heard: unknown[] = [];
+  const transcripts: unknown[] = [];
   for (const server of [theirs, ours]) {
     const party = await Party.of(server, protocols);
     try {
       await dialogue(party);
-      heard.push(await party.heard());
+      transcripts.push(await party.transcript());
     } finally {
       party.close();
     }
   }
-  expect(heard[1]).toEqual(heard[0]);
+  expect(transcripts[1]).toEqual(transcripts[0]);
 }
 
 /**

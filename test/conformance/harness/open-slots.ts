@@ -45,7 +45,7 @@ export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
     ends = await startBothEnds(scope, options);
   }, 60_000);
 
-  const hear = async (
+  const runScenario = async (
     which: "theirs" | "ours",
     protocol: 2 | 3,
     scene: Scene,
@@ -58,7 +58,7 @@ export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
       else await scene(talk, world);
     } catch (error) {
       throw new Error(
-        `${which}: ${String(error)}\nlast transcript lines:\n${talk.heard.slice(-20).join("\n")}`,
+        `${which}: ${String(error)}\nlast transcript lines:\n${talk.transcript.slice(-20).join("\n")}`,
         {
           cause: error,
         },
@@ -68,16 +68,16 @@ export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
   };
 
   return (name: string, scene: Scene, intended: readonly IntendedHere[] = []): void => {
-    const comparable = (heard: readonly string[]): readonly string[] =>
-      heard
+    const comparable = (transcript: readonly string[]): readonly string[] =>
+      transcript
         .map((line) => intended.reduce((text, { leftOut }) => text.replaceAll(leftOut, ""), line))
         .filter((line) => line !== "");
     for (const protocol of options.protocols ?? ([2, 3] as const)) {
       test(
         `${name}, RESP${protocol}`,
         async () => {
-          const theirs = await hear("theirs", protocol, scene);
-          const ours = await hear("ours", protocol, scene);
+          const theirs = await runScenario("theirs", protocol, scene);
+          const ours = await runScenario("ours", protocol, scene);
           expect(comparable(ours)).toEqual([...comparable(theirs)]);
         },
         SCENE_MS,

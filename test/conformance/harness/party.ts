@@ -179,7 +179,7 @@ export class Party {
    * Closes the connections and returns everything that each has received, with client IDs replaced by
    * connection names.
    */
-  async heard(): Promise<Readonly<Record<string, readonly string[]>>> {
+  async transcript(): Promise<Readonly<Record<string, readonly string[]>>> {
     const received: Record<string, readonly string[]> = { counts: this.#counts };
     for (const [name, client] of this.clients) {
       if (!client.isClosed) await this.say(name);

@@ -28,7 +28,7 @@ interface Speaker {
 }
 
 export class Talk {
-  readonly heard: string[] = [];
+  readonly transcript: string[] = [];
   readonly #speakers = new Map<string, Speaker>();
   readonly #values = new Map<string, Argument>();
 
@@ -50,7 +50,7 @@ export class Talk {
   }
 
   note(text: string): void {
-    this.heard.push(text);
+    this.transcript.push(text);
   }
 
   /** Returns the named connection, and opens it on first use. */
@@ -75,7 +75,7 @@ export class Talk {
       if (!client.isClosed) await this.#flush(name, client);
       client.close();
     }
-    return this.heard;
+    return this.transcript;
   }
 
   async #line(line: string): Promise<void> {
@@ -87,7 +87,7 @@ export class Talk {
       return;
     }
     const requests = rest.split(" | ").map((request) => this.#words(request, speaker));
-    this.heard.push(`${name}${how} ${rest}`);
+    this.transcript.push(`${name}${how} ${rest}`);
     if (how === "!") return this.#wait(speaker, requests);
     if (how === "+") speaker.client.write(Buffer.concat(requests.map(encodeRequest)));
     for (const request of requests) {
@@ -95,7 +95,7 @@ export class Talk {
       const isNoted = how !== "-";
       for (;;) {
         const reply = await this.#read(speaker.client);
-        if (reply === undefined) return void this.heard.push(`${name} is closed`);
+        if (reply === undefined) return void this.transcript.push(`${name} is closed`);
         if (isNoted) this.#note(name, reply, isListing(request));
         if (reply.value.kind !== "push" || isConfirmation(reply)) break;
       }
@@ -120,7 +120,7 @@ export class Talk {
     client.write(encodeRequest(["PING", word]));
     for (;;) {
       const reply = await this.#read(client);
-      if (reply === undefined) return void this.heard.push(`${name} is closed`);
+      if (reply === undefined) return void this.transcript.push(`${name} is closed`);
       this.#note(name, reply);
       if (reply.raw.includes(word) || reply.value.kind === "error") return;
     }
@@ -129,7 +129,7 @@ export class Talk {
   #note(name: string, reply: Reply, inNoOrder = false): void {
     const { named } = this.ends;
     const text = inNoOrder ? comparableEntries(reply, named) : comparableText(reply.raw, named);
-    this.heard.push(`${name}< ${this.ends.relativeEpochs(text)}`);
+    this.transcript.push(`${name}< ${this.ends.relativeEpochs(text)}`);
   }
 
   async #speaker(name: string): Promise<Speaker> {

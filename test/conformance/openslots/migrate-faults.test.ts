@@ -212,7 +212,7 @@ async function play(source: Client, scene: Scene): Promise<readonly string[]> {
   const { answerTo, requests, between, keyCount = 5 } = scene;
   const target = await FakeTarget.start(scope, answerTo, scene.greet);
   const keys = Array.from({ length: keyCount }, (_, i) => `${i + 1}`);
-  const heard: string[] = [];
+  const transcript: string[] = [];
   await source.ok("FLUSHALL");
   await source.text("CONFIG", "RESETSTAT");
   await source.ok("MSET", ...keys.flatMap((key) => [key, `value of ${key}`]));
@@ -226,13 +226,13 @@ async function play(source: Client, scene: Scene): Promise<readonly string[]> {
       );
     source.write(encodeRequest(["MIGRATE", ...words]));
     const { raw } = await source.read(REPLY_MS);
-    heard.push(`${request}: ${printable(raw)}`);
-    heard.push(`remaining values: ${JSON.stringify(await source.ask("MGET", ...keys))}`);
+    transcript.push(`${request}: ${printable(raw)}`);
+    transcript.push(`remaining values: ${JSON.stringify(await source.ask("MGET", ...keys))}`);
   }
-  heard.push(`requests: ${target.requests.join(", ")}`, `connections: ${target.sockets.length}`);
+  transcript.push(`requests: ${target.requests.join(", ")}`, `connections: ${target.sockets.length}`);
   const info = await source.text("INFO", "errorstats");
-  heard.push(...info.split("\r\n").slice(1), `changes: ${(await changesOf(source)) - changes}`);
-  return heard;
+  transcript.push(...info.split("\r\n").slice(1), `changes: ${(await changesOf(source)) - changes}`);
+  return transcript;
 }
 
 async function changesOf(source: Client): Promise<number> {

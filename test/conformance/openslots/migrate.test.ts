@@ -133,7 +133,7 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
  * Runs a scenario and returns its transcript: the requests and replies of all connections, and the source's
  * counters.
  */
-async function hear(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) => Promise<void>)) {
+async function runScenario(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) => Promise<void>)) {
   await ends.empty();
   await ends.link("a").ok("CONFIG", "RESETSTAT");
   const talk = new Talk(ends, protocol);
@@ -142,7 +142,7 @@ async function hear(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) =
     else await scene(talk);
     talk.note(await counters(ends));
   } catch (error) {
-    throw new Error(`${String(error)}\ntranscript so far:\n${talk.heard.slice(-30).join("\n")}`, {
+    throw new Error(`${String(error)}\ntranscript so far:\n${talk.transcript.slice(-30).join("\n")}`, {
       cause: error,
     });
   }
@@ -176,8 +176,8 @@ for (const [pair, starts] of Object.entries(PAIRS)) {
     for (const [name, scene] of Object.entries(SCENES)) {
       for (const protocol of [2, 3] as const) {
         test(`${name}, RESP${protocol}`, async () => {
-          const theirs = await hear(judge!, protocol, scene);
-          const ours = await hear(subject!, protocol, scene);
+          const theirs = await runScenario(judge!, protocol, scene);
+          const ours = await runScenario(subject!, protocol, scene);
           expect(ours).toEqual([...theirs]);
         });
       }

@@ -137,29 +137,29 @@ scene("the source and the target propagate the migration to their replicas", asy
   );
   await dump(talk, ends, "p", "{b}1");
   const streams = await listenToBoth(ends);
-  const hear = (): Promise<void> => noteStreams(talk, streams);
+  const recordStreams = (): Promise<void> => noteStreams(talk, streams);
   await talk.play(OPEN);
-  await hear();
+  await recordStreams();
   await talk.play(
     `b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 ${AT} $p absttl replace`,
   );
-  await hear();
+  await recordStreams();
   await talk.play(`b: restore-asking {b}0 1 $p absttl | asking | set {b}5 x | asking | exists {b}0`);
-  await hear();
+  await recordStreams();
   await talk.play(`a: del {b}1 {b}9`);
-  await hear();
+  await recordStreams();
   await talk.play(`a: migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}9 {b}l`);
-  await hear();
+  await recordStreams();
   await talk.play(`a: migrate 127.0.0.1 $BP '' 0 5000 replace keys {b}6 {b}7 {b}6`);
-  await hear();
+  await recordStreams();
   await talk.play(
     `a: migrate 127.0.0.1 $BP {b}4 0 5000 copy | migrate 127.0.0.1 $BP {b}4 0 5000 | migrate 127.0.0.1 $BP {b}4 0 5000 replace`,
   );
-  await hear();
+  await recordStreams();
   await talk.play(`a- del {b}1
   a- del {b}3
   ${CLOSE}`);
-  await hear();
+  await recordStreams();
 });
 
 scene("keys expire while the slot is open", async (talk, ends) => {
@@ -169,24 +169,24 @@ scene("keys expire while the slot is open", async (talk, ends) => {
   ${OPEN}
   a: pexpire {b}1 1 | pexpire {b}2 1 | debug sleep 0.01`);
   const streams = await listenToBoth(ends);
-  const hear = (): Promise<void> => noteStreams(talk, streams);
+  const recordStreams = (): Promise<void> => noteStreams(talk, streams);
   await talk.play(`
   a: dbsize | cluster countkeysinslot 3300 | watch {b}1 | exists {b}1 | get {b}1 | unwatch | cluster countkeysinslot 3300 | mget {b}2 {b}3`);
-  await hear();
+  await recordStreams();
   await talk.play(`
   a: pexpire {b}3 1 | debug sleep 0.01 | cluster countkeysinslot 3300 | set {b}3 again | mget {b}1 {b}3`);
-  await hear();
+  await recordStreams();
   await talk.play(`
   a: set {b}4 x px 1 | set {b}3 x px 1 | debug sleep 0.01 | migrate 127.0.0.1 $BP '' 0 5000 keys {b}3 {b}4 | migrate 127.0.0.1 $BP {b}3 0 5000
   a: cluster countkeysinslot 3300 | cluster setslot 3300 node $B`);
-  await hear();
+  await recordStreams();
   await talk.play(`
   b: asking | set {b}6 x px 1 | debug sleep 0.01 | asking | get {b}6 | asking | mset {b}7 x {b}8 y | asking | pexpire {b}7 1
   b: debug sleep 0.01 | asking | mget {b}7 {b}8 | asking | get {b}7 | cluster countkeysinslot 3300`);
-  await hear();
+  await recordStreams();
   await talk.play(`
   a: watch {c}1 | set {c}2 x px 1 | debug sleep 0.01 | watch {c}2 | multi | ping | exec | dbsize | unwatch`);
-  await hear();
+  await recordStreams();
   // Active expiry is enabled only now, because the order in which it deletes keys differs between servers.
   await talk.play(`
   a: debug set-active-expire 1

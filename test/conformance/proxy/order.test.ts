@@ -68,9 +68,9 @@ test("a Pub/Sub message does not overtake earlier replies or the SUBSCRIBE confi
     () => late.write(`GET ${keys[0]}\r\nSUBSCRIBE ${channel}\r\n`),
     () => speaker.reply("PUBLISH", channel, "hello"),
   );
-  const heard = (): string => printable(late.received.subarray(before));
-  while (!heard().includes("hello")) await speaker.reply("PUBLISH", channel, "hello");
-  expect(heard()).toMatch(/^\$1\\r\\n1\\r\\n\*3\\r\\n\$9\\r\\nsubscribe/);
+  const received = (): string => printable(late.received.subarray(before));
+  while (!received().includes("hello")) await speaker.reply("PUBLISH", channel, "hello");
+  expect(received()).toMatch(/^\$1\\r\\n1\\r\\n\*3\\r\\n\$9\\r\\nsubscribe/);
 });
 
 test("EXEC aborts if the connection that carries its WATCH is lost while EXEC is queued", async () => {
@@ -133,8 +133,8 @@ test("a subscriber receives each message once after the proxy reconnects to its 
   await listener.reply("SUBSCRIBE", channel);
   await direct.ask("CLIENT", "KILL", "TYPE", "pubsub");
   await other.reply("SUBSCRIBE", channel);
-  const isHeard = async (): Promise<boolean> => (await speaker.ask("PUBLISH", channel, "test")) === 1;
-  await eventually(isHeard, 5000, "the proxy has exactly one subscription again");
+  const isSubscribed = async (): Promise<boolean> => (await speaker.ask("PUBLISH", channel, "test")) === 1;
+  await eventually(isSubscribed, 5000, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear
   expect(await speaker.ask("PUBLISH", channel, "last")).toBe(1);
 });

@@ -190,15 +190,15 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
       const [listener, speaker] = await Promise.all([Client.open(port, { protocol }), Client.open(port)]);
       scope.defer(() => void [listener, speaker].map((client) => client.close()));
       const before = listener.received.length;
-      const heard = (): string => printable(listener.received.subarray(before), 10_000);
+      const received = (): string => printable(listener.received.subarray(before), 10_000);
       const say = async (channel: string): Promise<void> => {
         await speaker.reply("PUBLISH", channel, `to ${channel}`);
-        await eventually(() => heard().includes(`to ${channel}`), 5000, "the message arrives");
+        await eventually(() => received().includes(`to ${channel}`), 5000, "the message arrives");
       };
       const sendAndWaitFor = async (words: string, end: string): Promise<void> => {
-        const from = heard().length;
+        const from = received().length;
         listener.write(`${words}\r\n`);
-        await eventually(() => heard().slice(from).includes(end), 5000, `${words}: ${end}`);
+        await eventually(() => received().slice(from).includes(end), 5000, `${words}: ${end}`);
       };
       await sendAndWaitFor("subscribe one two three four", ":4");
       for (const channel of ["one", "two", "three", "four"]) await say(channel);
@@ -211,7 +211,7 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
       await sendAndWaitFor("punsubscribe", ":0");
       await sendAndWaitFor("unsubscribe", ":0");
       await sendAndWaitFor("get nokey", protocol === 2 ? "$-1" : "_");
-      return heard();
+      return received();
     }),
   );
   expect(ours!).toBe(theirs!);

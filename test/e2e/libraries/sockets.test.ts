@@ -42,14 +42,14 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
             });
           });
         }
-        const heard: string[][] = [[], []];
+        const received: string[][] = [[], []];
         const clients: Socket[] = [];
         for (const [i, server] of servers.entries()) {
           const port = (
             server as unknown as { httpServer: { address(): { port: number } } }
           ).httpServer.address().port;
           const client = io(`http://127.0.0.1:${port}`, { transports: ["websocket"], forceNew: true });
-          client.on("news", (text: string) => heard[i]!.push(text));
+          client.on("news", (text: string) => received[i]!.push(text));
           clients.push(client);
           await eventually(() => client.connected, 10_000, "connected");
         }
@@ -66,12 +66,12 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
         first!.to("sports").emit("news", "a goal");
         second!.emit("news", "the end");
         await eventually(
-          () => heard[0]!.includes("the end") && heard[1]!.length === 3,
+          () => received[0]!.includes("the end") && received[1]!.length === 3,
           10_000,
           "both clients have received their events",
         );
-        expect(heard[0]!.toSorted()).toEqual(["for all", "the end"]);
-        expect(heard[1]!.toSorted()).toEqual(["a goal", "for all", "the end"]);
+        expect(received[0]!.toSorted()).toEqual(["for all", "the end"]);
+        expect(received[1]!.toSorted()).toEqual(["a goal", "for all", "the end"]);
         second!.on("question", (n: number, answer: (text: string) => void) => answer(`answer ${n}`));
         expect(await first!.serverSideEmitWithAck("question", 42)).toEqual(["answer 42"]);
         for (const client of clients) client.disconnect();

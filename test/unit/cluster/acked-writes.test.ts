@@ -1,7 +1,7 @@
 // Tests failover with cluster-write-acks: the status messages that nodes exchange, and which replica is
 // promoted.
 import { describe, expect, test } from "bun:test";
-import { Heard } from "./heard.ts";
+import { ScriptedNode } from "./heard.ts";
 import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 const E = "e".repeat(40);
@@ -11,8 +11,8 @@ const REPL_ID = "1".repeat(40);
  * Delivers a status reply from the node `from`.
  * @param text the epoch, the replication offset, and 1 if the replica is in sync
  */
-function replyStatus(node: Heard, from: string, question: string, text: string): void {
-  node.hearOurs(from, "statusReply", `${question} ${REPL_ID} ${text}`);
+function replyStatus(node: ScriptedNode, from: string, question: string, text: string): void {
+  node.receiveExtension(from, "statusReply", `${question} ${REPL_ID} ${text}`);
 }
 
 const withReplicas = (text: string, master: string): string =>
@@ -22,7 +22,7 @@ const withReplicas = (text: string, master: string): string =>
 
 describe("a restarted master", () => {
   test("is replaced by the replica with the latest epoch, not by one with a higher offset from an earlier master", () => {
-    const node = new Heard(withReplicas(THREE_MASTERS, A), { writeAcks: 1 });
+    const node = new ScriptedNode(withReplicas(THREE_MASTERS, A), { writeAcks: 1 });
     node.wait(100);
     const asked = node.saidOurs("statusRequest");
     expect(asked.map(({ to }) => to)).toEqual([D, E]);
@@ -35,16 +35,16 @@ describe("a restarted master", () => {
 
 test("with cluster-write-acks, a restarted master ignores a manual failover request", () => {
   for (const writeAcks of [0, 1]) {
-    const node = new Heard(withReplicas(THREE_MASTERS, A), { writeAcks });
-    node.hear(D, { type: "mfStart" });
+    const node = new ScriptedNode(withReplicas(THREE_MASTERS, A), { writeAcks });
+    node.receive(D, { type: "mfStart" });
     expect(node.take("pauseWrites").length).toBe(1 - writeAcks);
   }
 });
 
 describe("a replica whose master has failed", () => {
   /** Returns replica D just after its master B has failed. E is the sibling replica. */
-  function candidate(): Heard {
-    const node = new Heard(withReplicas(AS_REPLICA, B), { writeAcks: 1 });
+  function candidate(): ScriptedNode {
+    const node = new ScriptedNode(withReplicas(AS_REPLICA, B), { writeAcks: 1 });
     const acked = {
       replId: REPL_ID,
       epoch: 2,
@@ -56,7 +56,7 @@ describe("a replica whose master has failed", () => {
     const facts = { offset: 100, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
     node.feed({ type: "replication", facts: { ...facts, acked } });
     node.take("send");
-    node.hear(C, { type: "fail", node: B });
+    node.receive(C, { type: "fail", node: B });
     return node;
   }
 
@@ -75,7 +75,7 @@ describe("a replica whose master has failed", () => {
     node.live(1500, [B]);
     const { slots } = node.header(B);
     node.take("send");
-    node.hear(C, { type: "update", node: B, configEpoch: node.state.currentEpoch, slots });
+    node.receive(C, { type: "update", node: B, configEpoch: node.state.currentEpoch, slots });
     node.live(200, [B]);
     expect(node.state.election.phase).toBe("voting");
     expect(node.saidOurs("inSync")).toEqual([]);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { type BodyType } from "../../../src/cluster/bus/message.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { Heard, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./heard.ts";
 import { A, AS_REPLICA, B, C } from "./one-node.ts";
 
 const E = "e".repeat(40);
@@ -11,7 +11,7 @@ const OFFSET = 100;
 const TWO_REPLICAS = AS_REPLICA.replace("vars", `${E} 10.0.0.5:7005@17005 slave ${B} 0 0 2 connected\nvars`);
 
 /** Returns the message types sent on each link since the last call, excluding PING and PONG. */
-function spoken(node: Heard): BodyType[][] {
+function spoken(node: ScriptedNode): BodyType[][] {
   const byLink = new Map<number, BodyType[]>();
   for (const { link, message } of node.take("send")) {
     const { type } = message.body;
@@ -21,8 +21,8 @@ function spoken(node: Heard): BodyType[][] {
 }
 
 /** Returns a replica at OFFSET whose sibling replica has reported the given offset. */
-function replica(siblingsOffset: number): Heard {
-  const node = new Heard(TWO_REPLICAS);
+function replica(siblingsOffset: number): ScriptedNode {
+  const node = new ScriptedNode(TWO_REPLICAS);
   const facts = {
     offset: OFFSET,
     masterLinkUp: true,
@@ -30,14 +30,14 @@ function replica(siblingsOffset: number): Heard {
     writesPaused: false,
   };
   node.feed({ type: "replication", facts });
-  node.hear(E, pong([]), { offset: siblingsOffset });
+  node.receive(E, pong([]), { offset: siblingsOffset });
   node.effects = [];
   return node;
 }
 
 test("the best-ranked replica requests votes as soon as it receives FAIL, and first forwards the FAIL to each voter", () => {
   const node = replica(OFFSET - 1);
-  node.hear(C, { type: "fail", node: B });
+  node.receive(C, { type: "fail", node: B });
   const sent = spoken(node);
   expect(sent.length).toBeGreaterThanOrEqual(3);
   for (const types of sent) expect(types).toEqual(["fail", "authRequest"]);
@@ -45,10 +45,10 @@ test("the best-ranked replica requests votes as soon as it receives FAIL, and fi
 
 test("a replica waits as long as redis-server would for a responsive sibling with a higher offset", () => {
   const node = replica(OFFSET + 1);
-  node.hear(C, { type: "fail", node: B });
+  node.receive(C, { type: "fail", node: B });
   for (let ms = 0; ms < 1400; ms += 100) {
     node.live(100, [B, E]);
-    node.hear(E, pong([]), { offset: OFFSET + 1 });
+    node.receive(E, pong([]), { offset: OFFSET + 1 });
   }
   expect(spoken(node)).toEqual([]);
   node.live(200, [B, E]);
@@ -59,7 +59,7 @@ test("a replica does not wait for an unresponsive sibling with a higher offset",
   const node = replica(OFFSET + 1);
   node.live(1900, [B, E]);
   expect(node.saw(E)).toBe("pfail");
-  node.hear(C, { type: "fail", node: B });
+  node.receive(C, { type: "fail", node: B });
   node.wait(100);
   expect(spoken(node).flat()).toContain("authRequest");
 });
@@ -72,8 +72,8 @@ test.each([
   (_, siblingsOffset, leastMs, mostMs) => {
     const node = replica(siblingsOffset);
     node.live(1900, [B, E]);
-    if (siblingsOffset < OFFSET) node.hear(E, pong([]), { offset: siblingsOffset }); // otherwise the sibling might have a higher offset by now
-    node.hear(C, { type: "fail", node: B });
+    if (siblingsOffset < OFFSET) node.receive(E, pong([]), { offset: siblingsOffset }); // otherwise the sibling might have a higher offset by now
+    node.receive(C, { type: "fail", node: B });
     node.live(100, [B, E]);
     const voting = node.state.election;
     if (voting.phase !== "voting") throw new Error(`unexpected election phase: ${voting.phase}`);
@@ -105,10 +105,10 @@ test.each([100, 60_000])(
   "votes count only before the election times out: replica paused for %d ms",
   (sleptMs) => {
     const node = replica(OFFSET);
-    node.hear(C, { type: "fail", node: B });
+    node.receive(C, { type: "fail", node: B });
     expect(spoken(node).flat()).toContain("authRequest");
     node.nowMs += sleptMs; // the master may have recovered during the pause
-    for (const voter of [A, C]) node.hear(voter, { type: "authAck" });
+    for (const voter of [A, C]) node.receive(voter, { type: "authAck" });
     expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
   },
 );
@@ -118,10 +118,10 @@ test.each([100, 20_000])(
   (sleptMs) => {
     const node = replica(OFFSET);
     node.ask({ type: "failover", how: "normal" });
-    node.hear(B, pong([]), { offset: OFFSET, paused: true });
+    node.receive(B, pong([]), { offset: OFFSET, paused: true });
     expect(spoken(node).flat()).toContain("authRequest");
     node.nowMs += sleptMs; // after the timeout, the master resumes accepting writes
-    for (const voter of [A, C]) node.hear(voter, { type: "authAck" });
+    for (const voter of [A, C]) node.receive(voter, { type: "authAck" });
     expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
   },
 );

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
-import { Heard, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./heard.ts";
 import { A, B, C } from "./one-node.ts";
 
 /** The node under test is A. In the last known state, B owns slot 1 and C owns all other slots. */
@@ -21,10 +21,10 @@ function bitmap(...slots: readonly number[]): Uint8Array {
 }
 
 test("a slot that its owner no longer claims is not defended with UPDATE, whatever else the owner claims", () => {
-  const node = new Heard(CONF);
-  node.hear(B, pong([]), { slots: bitmap(2, 3) }); // C owns both slots, with a higher epoch
+  const node = new ScriptedNode(CONF);
+  node.receive(B, pong([]), { slots: bitmap(2, 3) }); // C owns both slots, with a higher epoch
   node.take("send");
-  node.hear(C, pong([]), { slots: bitmap(0, 1, 4), configEpoch: 1 });
+  node.receive(C, pong([]), { slots: bitmap(0, 1, 4), configEpoch: 1 });
   expect(node.take("send").filter(({ message }) => message.body.type === "update")).toEqual([]);
   expect(node.state.slots.owner(1)?.id).toBe(C);
 });
@@ -33,18 +33,18 @@ test.each([
   ["in a packet without slot information", { master: null }],
   ["from a replica, whose header describes its master,", { master: C, flags: FLAG_REPLICA }],
 ])("an epoch received %s does not protect previously known slots", (_, header) => {
-  const node = new Heard(CONF);
+  const node = new ScriptedNode(CONF);
   const body = { type: "publish", channel: bitmap(), payload: bitmap() } as const;
-  node.hear(B, body, { ...header, configEpoch: 9, currentEpoch: 9 });
-  node.hear(C, pong([]), { slots: bitmap(1), configEpoch: 5 });
+  node.receive(B, body, { ...header, configEpoch: 9, currentEpoch: 9 });
+  node.receive(C, pong([]), { slots: bitmap(1), configEpoch: 5 });
   expect(node.state.slots.owner(1)?.id).toBe(C);
 });
 
 test("an epoch received during loading does not protect previously known slots", () => {
-  const node = new Heard(CONF);
+  const node = new ScriptedNode(CONF);
   node.feed({ type: "loading" });
-  node.hear(B, pong([]), { slots: bitmap(), configEpoch: 9, currentEpoch: 9 });
+  node.receive(B, pong([]), { slots: bitmap(), configEpoch: 9, currentEpoch: 9 });
   node.feed({ type: "loaded" });
-  node.hear(C, pong([]), { slots: bitmap(1), configEpoch: 5 });
+  node.receive(C, pong([]), { slots: bitmap(1), configEpoch: 5 });
   expect(node.state.slots.owner(1)?.id).toBe(C);
 });

@@ -50,7 +50,7 @@ const ping = (gossip: readonly GossipEntry[] = [], hostname?: string): Body => (
 });
 
 /** Delivers a message through the codec, on an inbound link from B. */
-function hear(node: OneNode, header: Partial<Header>, body: Body): void {
+function receive(node: OneNode, header: Partial<Header>, body: Body): void {
   node.machine.step({ type: "accepted", link: -1, localIp: "10.0.0.1", remoteIp: "10.0.0.2" }, node.nowMs);
   const { messages } = feed(new FrameDecoder(), encodeMessage({ header: { ...HEADER, ...header }, body }));
   const [message] = messages as [BusMessage];
@@ -79,7 +79,7 @@ describe("a packet is rejected if its", () => {
   ])("%s", (_, header, body) => {
     const node = new OneNode(THREE_MASTERS);
     const before = formatNodesConf(node.state);
-    hear(node, header, body);
+    receive(node, header, body);
     expect(formatNodesConf(node.state)).toBe(before);
     expect(node.state.malformed).toBe(1);
     expect(node.take("disconnect")).toEqual([{ type: "disconnect", link: -1 }]);
@@ -91,14 +91,14 @@ describe("a packet is rejected if its", () => {
 test("a packet of an unknown type is counted, and its link stays open", () => {
   const node = new OneNode(THREE_MASTERS);
   expect(describeInfo(node.state, 0)).not.toContain("unknown");
-  hear(node, {}, { type: "unknown", code: 99 });
+  receive(node, {}, { type: "unknown", code: 99 });
   expect(describeInfo(node.state, 0)).toContain("total_cluster_messages_unknown:1\r\n");
   expect(node.take("disconnect")).toEqual([]);
 });
 
 test("an epoch less than 2^32 ahead is adopted", () => {
   const node = new OneNode(THREE_MASTERS);
-  hear(node, { currentEpoch: 2 ** 32 }, ping());
+  receive(node, { currentEpoch: 2 ** 32 }, ping());
   expect(node.state.currentEpoch).toBe(2 ** 32);
 });
 
@@ -112,7 +112,7 @@ test("gossip entries with an invalid address are skipped, and the other entries 
     { ...ENTRY, id: ids[4]!, port: 0 },
     { ...ENTRY, id: ids[3]!, ip: "" },
   ];
-  hear(node, {}, ping([...bad, ENTRY]));
+  receive(node, {}, ping([...bad, ENTRY]));
   expect(node.state.malformed).toBe(0);
   expect(ids.filter((id) => node.state.nodes.has(id))).toEqual([]);
   expect(node.state.nodes.get(UNKNOWN_ID)?.ip).toBe("10.0.0.9");
@@ -122,7 +122,7 @@ test("the maximum epoch is never incremented", () => {
   const last = Number.MAX_SAFE_INTEGER;
   const node = new OneNode(THREE_MASTERS.replace("currentEpoch 3", `currentEpoch ${last}`));
   expect(node.cluster("bumpepoch")).toBe("STILL 1");
-  hear(node, { currentEpoch: last, configEpoch: 1 }, ping()); // a configEpoch collision with this node
+  receive(node, { currentEpoch: last, configEpoch: 1 }, ping()); // a configEpoch collision with this node
   expect(node.state.currentEpoch).toBe(last);
   expect(parseNodesConf(formatNodesConf(node.state)).currentEpoch).toBe(last);
 });
@@ -142,7 +142,7 @@ test("gossip and MEET cannot grow the node table beyond its limit", () => {
       ...ENTRY,
       id: (from + i).toString(16).padStart(40, "0"),
     }));
-    hear(node, {}, ping(gossip));
+    receive(node, {}, ping(gossip));
   }
   expect(node.state.nodes.size).toBe(4096);
   expect(node.cluster("meet 10.0.0.8 7008")).toBe("-ERR Too many known nodes");
@@ -150,7 +150,7 @@ test("gossip and MEET cannot grow the node table beyond its limit", () => {
 
 test("a connection without messages from a known node times out, and a known peer's stays open", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 15_000 });
-  hear(node, {}, ping()); // from B, on link -1
+  receive(node, {}, ping()); // from B, on link -1
   for (const link of [-2, -3])
     node.machine.step({ type: "accepted", link, localIp: "10.0.0.1", remoteIp: "10.0.0.5" }, node.nowMs);
   const [message] = feed(

@@ -3,19 +3,19 @@
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL, FLAG_REPLICA, type Body } from "../../../src/cluster/bus/message.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { Heard, pong, report } from "./heard.ts";
+import { ScriptedNode, pong, report } from "./heard.ts";
 import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 const SUSPECTED = FLAG_MASTER | FLAG_PFAIL;
 
 test("a node is marked PFAIL after the node timeout, then FAIL with a majority, and the FAIL is broadcast", () => {
-  const node = new Heard(THREE_MASTERS);
+  const node = new ScriptedNode(THREE_MASTERS);
   node.live(800, [C]);
   expect(node.saw(C)).toBe("well");
   node.live(1000, [C]);
   expect(node.saw(C)).toBe("pfail");
   node.effects = [];
-  node.hear(B, report(C, SUSPECTED));
+  node.receive(B, report(C, SUSPECTED));
   expect(node.saw(C)).toBe("fail");
   const sent = node.take("send").filter(({ message }) => message.body.type === "fail");
   expect(sent.length).toBeGreaterThanOrEqual(2);
@@ -23,34 +23,34 @@ test("a node is marked PFAIL after the node timeout, then FAIL with a majority, 
 });
 
 test("FAIL needs a local PFAIL, and reports that are expired or from replicas do not count", () => {
-  const node = new Heard(THREE_MASTERS);
-  node.hear(B, report(C, SUSPECTED));
-  node.hear(D, report(C, SUSPECTED));
+  const node = new ScriptedNode(THREE_MASTERS);
+  node.receive(B, report(C, SUSPECTED));
+  node.receive(D, report(C, SUSPECTED));
   expect(node.saw(C)).toBe("well");
   node.live(1800, [C]);
   expect(node.saw(C)).toBe("fail"); // B's report is less than two node timeouts old
 
-  const late = new Heard(THREE_MASTERS);
+  const late = new ScriptedNode(THREE_MASTERS);
   late.live(1800, [C]);
-  late.hear(D, report(C, SUSPECTED));
+  late.receive(D, report(C, SUSPECTED));
   expect(late.saw(C)).toBe("pfail");
-  const old = new Heard(THREE_MASTERS);
-  old.hear(B, report(C, SUSPECTED));
+  const old = new ScriptedNode(THREE_MASTERS);
+  old.receive(B, report(C, SUSPECTED));
   old.live(2100, []);
   old.live(1800, [C]);
   expect(old.saw(C)).toBe("pfail");
 });
 
 test("a reporter can withdraw its failure report", () => {
-  const node = new Heard(THREE_MASTERS);
-  node.hear(B, report(C, SUSPECTED));
-  node.hear(B, report(C, FLAG_MASTER));
+  const node = new ScriptedNode(THREE_MASTERS);
+  node.receive(B, report(C, SUSPECTED));
+  node.receive(B, report(C, FLAG_MASTER));
   node.live(1800, [C]);
   expect(node.saw(C)).toBe("pfail");
 });
 
 test("receiving part of a message counts as activity", () => {
-  const node = new Heard(THREE_MASTERS);
+  const node = new ScriptedNode(THREE_MASTERS);
   const { link } = node.state.nodes.get(C)!;
   for (let i = 0; i < 10; i++) {
     node.live(200, [C]);
@@ -60,17 +60,17 @@ test("receiving part of a message counts as activity", () => {
 });
 
 test("a failure report triggers an immediate check of the reported node's timeout", () => {
-  const node = new Heard(THREE_MASTERS);
+  const node = new ScriptedNode(THREE_MASTERS);
   node.feed({ type: "unlinked", link: node.state.nodes.get(C)!.link! });
   node.live(1000, [C]);
   expect(node.saw(C)).toBe("well");
   node.nowMs += 1;
-  node.hear(D, report(C, SUSPECTED));
+  node.receive(D, report(C, SUSPECTED));
   expect(node.saw(C)).toBe("pfail");
 });
 
 test("a stable link is reconnected at once, and after a second break only at the next tick", () => {
-  const node = new Heard(THREE_MASTERS);
+  const node = new ScriptedNode(THREE_MASTERS);
   const unlink = (): number => {
     node.feed({ type: "unlinked", link: node.state.nodes.get(C)!.link! });
     return node.take("connect").length;
@@ -83,7 +83,7 @@ test("a stable link is reconnected at once, and after a second break only at the
 });
 
 test("a node that was paused marks no peer PFAIL for replies missed during the pause", () => {
-  const node = new Heard(THREE_MASTERS);
+  const node = new ScriptedNode(THREE_MASTERS);
   node.live(1000, []);
   node.wait(700); // PINGs are awaiting replies
   node.nowMs += 950;
@@ -92,10 +92,10 @@ test("a node that was paused marks no peer PFAIL for replies missed during the p
 });
 
 describe("a refused connection", () => {
-  const refused = (id: string, fastFail: boolean): Heard => {
-    const node = new Heard(THREE_MASTERS);
+  const refused = (id: string, fastFail: boolean): ScriptedNode => {
+    const node = new ScriptedNode(THREE_MASTERS);
     node.feed({ type: "configured", options: { ...node.state.options, fastFail } });
-    node.hear(D, pong([]), { offset: 1 }); // B's replica has data
+    node.receive(D, pong([]), { offset: 1 }); // B's replica has data
     node.feed({ type: "unlinked", link: node.state.nodes.get(id)!.link! });
     node.wait(100);
     node.feed({ type: "unlinked", link: node.state.nodes.get(id)!.link!, isRefused: true });
@@ -106,7 +106,7 @@ describe("a refused connection", () => {
     expect(refused(B, false).saw(B)).toBe("well");
     const node = refused(B, true);
     expect(node.saw(B)).toBe("pfail");
-    node.hear(C, report(B, SUSPECTED));
+    node.receive(C, report(B, SUSPECTED));
     expect(node.saw(B)).toBe("fail");
   });
 
@@ -116,10 +116,10 @@ describe("a refused connection", () => {
 });
 
 describe("FAIL is cleared", () => {
-  const fails = (id: string): Heard => {
-    const node = new Heard(THREE_MASTERS);
+  const fails = (id: string): ScriptedNode => {
+    const node = new ScriptedNode(THREE_MASTERS);
     node.live(200, [id]);
-    node.hear(B === id ? C : B, { type: "fail", node: id });
+    node.receive(B === id ? C : B, { type: "fail", node: id });
     expect(node.saw(id)).toBe("fail");
     return node;
   };
@@ -138,15 +138,15 @@ describe("FAIL is cleared", () => {
 });
 
 test("a replica's FAIL for its master is ignored while the master responds to this node or to others", () => {
-  const claims = (live: (node: Heard) => void): string => {
-    const node = new Heard(THREE_MASTERS);
+  const claims = (live: (node: ScriptedNode) => void): string => {
+    const node = new ScriptedNode(THREE_MASTERS);
     live(node);
-    node.hear(D, { type: "fail", node: B });
+    node.receive(D, { type: "fail", node: B });
     return node.saw(B);
   };
-  const answerOthers = (node: Heard): void => {
+  const answerOthers = (node: ScriptedNode): void => {
     node.live(400, [B]);
-    node.hear(C, report(B, FLAG_MASTER, node.nowMs / 1000));
+    node.receive(C, report(B, FLAG_MASTER, node.nowMs / 1000));
     node.live(400, [B]);
   };
   expect(claims((node) => node.live(700, [B]))).toBe("well");
@@ -155,27 +155,27 @@ test("a replica's FAIL for its master is ignored while the master responds to th
 });
 
 test("a FAIL from an unknown peer or about this node is ignored", () => {
-  const node = new Heard(THREE_MASTERS);
-  node.hear(B, { type: "fail", node: C }, { sender: "e".repeat(40) });
-  node.hear(B, { type: "fail", node: A });
+  const node = new ScriptedNode(THREE_MASTERS);
+  node.receive(B, { type: "fail", node: C }, { sender: "e".repeat(40) });
+  node.receive(B, { type: "fail", node: A });
   expect([node.saw(C), node.saw(A)]).toEqual(["well", "well"]);
 });
 
 describe("a vote", () => {
   const FAILED_B = THREE_MASTERS.replace(/(b{40} 10.*) master /, "$1 master,fail ");
   const REQUEST: Body = { type: "authRequest" };
-  const voter = (): Heard => {
-    const node = new Heard(FAILED_B);
-    node.hear(C, { type: "fail", node: B });
+  const voter = (): ScriptedNode => {
+    const node = new ScriptedNode(FAILED_B);
+    node.receive(C, { type: "fail", node: B });
     node.effects = [];
     return node;
   };
-  const votes = (node: Heard): number =>
+  const votes = (node: ScriptedNode): number =>
     node.take("send").filter(({ message }) => message.body.type === "authAck").length;
 
   test("is saved before it is sent, and granted once per epoch", () => {
     const node = voter();
-    node.hear(D, REQUEST, { currentEpoch: 4 });
+    node.receive(D, REQUEST, { currentEpoch: 4 });
     const at = node.effects.findIndex(
       (effect) => effect.type === "send" && effect.message.body.type === "authAck",
     );
@@ -183,33 +183,33 @@ describe("a vote", () => {
     expect(at).toBeGreaterThan(0);
     expect(node.state.lastVoteEpoch).toBe(4);
     expect(votes(node)).toBe(1);
-    node.hear(D, REQUEST, { currentEpoch: 4 });
+    node.receive(D, REQUEST, { currentEpoch: 4 });
     expect(votes(node)).toBe(0);
   });
 
   test("is not granted to another replica of the same master within two node timeouts", () => {
     const E = "e".repeat(40);
-    const node = new Heard(
+    const node = new ScriptedNode(
       FAILED_B.replace("vars", `${E} 10.0.0.5:7005@17005 slave ${B} 0 0 2 connected\nvars`),
     );
-    node.hear(C, { type: "fail", node: B });
-    node.hear(D, REQUEST, { currentEpoch: 4 });
+    node.receive(C, { type: "fail", node: B });
+    node.receive(D, REQUEST, { currentEpoch: 4 });
     expect(votes(node)).toBe(1);
     node.live(500, [B]);
-    node.hear(E, REQUEST, { currentEpoch: 5 });
+    node.receive(E, REQUEST, { currentEpoch: 5 });
     expect(votes(node)).toBe(0);
-    node.hear(D, REQUEST, { currentEpoch: 6 });
+    node.receive(D, REQUEST, { currentEpoch: 6 });
     expect(votes(node)).toBe(1);
     node.live(1400, [B]);
-    node.hear(E, REQUEST, { currentEpoch: 7 });
+    node.receive(E, REQUEST, { currentEpoch: 7 });
     expect(votes(node)).toBe(0);
     node.live(200, [B]);
-    node.hear(E, REQUEST, { currentEpoch: 8 });
+    node.receive(E, REQUEST, { currentEpoch: 8 });
     expect(votes(node)).toBe(1);
   });
 
   test("that is denied is not awaited: a replica that can no longer win an epoch retries in the next", () => {
-    const node = new Heard(AS_REPLICA);
+    const node = new ScriptedNode(AS_REPLICA);
     node.cluster("failover force");
     const asked = (): number[] =>
       node
@@ -218,97 +218,97 @@ describe("a vote", () => {
           body.type === "authRequest" ? [header.currentEpoch] : [],
         );
     expect(asked()).toEqual([4, 4, 4]);
-    node.hearOurs(A, "deny", "4");
+    node.receiveExtension(A, "deny", "4");
     node.live(300, []);
     expect(asked()).toEqual([]); // the two remaining masters can still form a majority
-    node.hearOurs(C, "deny", "4");
+    node.receiveExtension(C, "deny", "4");
     node.live(300, []);
     expect(asked()).toEqual([5, 5, 5]);
   });
 
   test("still counts if the voter later denies a duplicate request", () => {
-    const node = new Heard(AS_REPLICA);
+    const node = new ScriptedNode(AS_REPLICA);
     node.cluster("failover force");
-    node.hear(A, { type: "authAck" }, { currentEpoch: 4 });
-    node.hearOurs(A, "deny", "4");
-    node.hearOurs(C, "deny", "4");
+    node.receive(A, { type: "authAck" }, { currentEpoch: 4 });
+    node.receiveExtension(A, "deny", "4");
+    node.receiveExtension(C, "deny", "4");
     node.live(300, []);
-    node.hear(B, { type: "authAck" }, { currentEpoch: 4 });
+    node.receive(B, { type: "authAck" }, { currentEpoch: 4 });
     expect(isMaster(node.state.myself)).toBe(true);
   });
 
   test("is refused for a stale epoch, to a master, for a healthy master, and for slots with a newer owner", () => {
     const old = voter();
-    old.hear(D, REQUEST, { currentEpoch: 2 });
+    old.receive(D, REQUEST, { currentEpoch: 2 });
     expect(votes(old)).toBe(0);
     const master = voter();
-    master.hear(C, REQUEST, { currentEpoch: 4 });
+    master.receive(C, REQUEST, { currentEpoch: 4 });
     expect(votes(master)).toBe(0);
-    const up = new Heard(THREE_MASTERS);
-    up.hear(D, REQUEST, { currentEpoch: 4 });
+    const up = new ScriptedNode(THREE_MASTERS);
+    up.receive(D, REQUEST, { currentEpoch: 4 });
     expect(votes(up)).toBe(0);
-    up.hear(D, REQUEST, { currentEpoch: 5, forceAck: true });
+    up.receive(D, REQUEST, { currentEpoch: 5, forceAck: true });
     expect(votes(up)).toBe(1);
     const outdated = voter();
     const slots = new Uint8Array(2048).fill(255);
-    outdated.hear(D, REQUEST, { currentEpoch: 4, slots });
+    outdated.receive(D, REQUEST, { currentEpoch: 4, slots });
     expect(votes(outdated)).toBe(0);
   });
 
   test("is not granted by a new master in the epoch that it won, because its old master may have voted in it", () => {
     const E = "e".repeat(40);
     const replicaOfC = `${E} 10.0.0.5:7005@17005 slave ${C} 0 0 3 connected\n`;
-    const node = new Heard(replicaOfC + AS_REPLICA);
+    const node = new ScriptedNode(replicaOfC + AS_REPLICA);
     node.cluster("failover force");
-    for (const id of [A, B]) node.hear(id, { type: "authAck" }, { currentEpoch: 4 });
+    for (const id of [A, B]) node.receive(id, { type: "authAck" }, { currentEpoch: 4 });
     expect(node.state.myself).toMatchObject({ masterId: null, configEpoch: 4 });
-    node.hear(E, REQUEST, { currentEpoch: 4, forceAck: true });
+    node.receive(E, REQUEST, { currentEpoch: 4, forceAck: true });
     expect(votes(node)).toBe(0);
-    node.hear(E, REQUEST, { currentEpoch: 5, forceAck: true });
+    node.receive(E, REQUEST, { currentEpoch: 5, forceAck: true });
     expect(votes(node)).toBe(1);
   });
 
   test("for a master's own replica blocks that master's other votes, until the failover times out", () => {
     const E = "e".repeat(40);
     const ownReplica = `${E} 10.0.0.5:7005@17005 slave ${A} 0 0 1 connected\n`;
-    const node = new Heard(ownReplica + THREE_MASTERS);
-    node.hear(E, REQUEST, { currentEpoch: 4, forceAck: true });
+    const node = new ScriptedNode(ownReplica + THREE_MASTERS);
+    node.receive(E, REQUEST, { currentEpoch: 4, forceAck: true });
     expect(votes(node)).toBe(1);
-    node.hear(D, REQUEST, { currentEpoch: 5, forceAck: true });
+    node.receive(D, REQUEST, { currentEpoch: 5, forceAck: true });
     expect(votes(node)).toBe(0);
     node.live(5000, []);
-    node.hear(D, REQUEST, { currentEpoch: 6, forceAck: true });
+    node.receive(D, REQUEST, { currentEpoch: 6, forceAck: true });
     expect(votes(node)).toBe(1);
   });
 
   test("is not granted by a replica or by a master without slots", () => {
-    const replica = new Heard(AS_REPLICA);
-    replica.hear(C, { type: "fail", node: B });
-    replica.hear(C, REQUEST, { currentEpoch: 4, flags: FLAG_REPLICA, forceAck: true });
+    const replica = new ScriptedNode(AS_REPLICA);
+    replica.receive(C, { type: "fail", node: B });
+    replica.receive(C, REQUEST, { currentEpoch: 4, flags: FLAG_REPLICA, forceAck: true });
     expect(votes(replica)).toBe(0);
     const slotless = voter();
     slotless.cluster("delslotsrange 0 5460");
     slotless.effects = [];
-    slotless.hear(D, REQUEST, { currentEpoch: 4 });
+    slotless.receive(D, REQUEST, { currentEpoch: 4 });
     expect(votes(slotless)).toBe(0);
   });
 });
 
 test("a candidate counts each voter once, and only votes from masters with slots in the election's epoch", () => {
-  const node = new Heard(AS_REPLICA);
+  const node = new ScriptedNode(AS_REPLICA);
   const facts = { offset: 1, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
   node.feed({ type: "replication", facts });
   node.live(100, [B]);
-  node.hear(C, { type: "fail", node: B });
+  node.receive(C, { type: "fail", node: B });
   node.live(1200, [B]);
   expect(node.state.election).toMatchObject({ phase: "voting", epoch: 4 });
-  node.hear(A, { type: "authAck" }, { currentEpoch: 3 });
+  node.receive(A, { type: "authAck" }, { currentEpoch: 3 });
   expect(node.state.election).toMatchObject({ votes: new Set() });
-  node.hear(A, { type: "authAck" }, { currentEpoch: 4 });
-  node.hear(A, { type: "authAck" }, { currentEpoch: 4 });
+  node.receive(A, { type: "authAck" }, { currentEpoch: 4 });
+  node.receive(A, { type: "authAck" }, { currentEpoch: 4 });
   expect(node.state.election).toMatchObject({ phase: "voting", votes: new Set([A]) });
   node.effects = [];
-  node.hear(C, { type: "authAck" }, { currentEpoch: 4 });
+  node.receive(C, { type: "authAck" }, { currentEpoch: 4 });
   expect(node.take("promote").length).toBe(1);
   expect(node.state.myself).toMatchObject({ configEpoch: 4, slotCount: 5462 });
   expect(node.state.slots.owner(6000)?.id).toBe(D);

@@ -19,7 +19,7 @@ interface Said {
  * A node with an inbound and an outbound link to every known peer. Tests deliver messages on behalf of the
  * peers.
  */
-export class Heard extends OneNode {
+export class ScriptedNode extends OneNode {
   readonly #inbound = new Map<string, number>();
 
   constructor(text: string, options: Partial<ClusterOptions> = {}) {
@@ -61,15 +61,15 @@ export class Heard extends OneNode {
     };
   }
 
-  hear(id: string, body: Body, change: Partial<Header> = {}): readonly ClusterEffect[] {
+  receive(id: string, body: Body, change: Partial<Header> = {}): readonly ClusterEffect[] {
     const message = { header: this.header(id, change), body };
     return this.feed({ type: "received", link: this.#inbound.get(id)!, message });
   }
 
   /** Delivers a slotmesh-specific message (a MODULE packet) from a peer. */
-  hearOurs(from: string, kind: keyof typeof KINDS, text: string, change: Partial<Header> = {}): void {
+  receiveExtension(from: string, kind: keyof typeof KINDS, text: string, change: Partial<Header> = {}): void {
     const payload = bytesOf(text);
-    this.hear(from, { type: "module", moduleId: bytesOf("slotmesh"), kind: KINDS[kind], payload }, change);
+    this.receive(from, { type: "module", moduleId: bytesOf("slotmesh"), kind: KINDS[kind], payload }, change);
   }
 
   /**

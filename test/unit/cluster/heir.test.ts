@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { Heard, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./heard.ts";
 import { A, B, D, THREE_MASTERS } from "./one-node.ts";
 
 const SLOT = 5;
@@ -12,15 +12,21 @@ const SLOT = 5;
  * Returns master A, which has keys in SLOT, after another node has claimed slots 0 to `last`. The claimant is
  * A's replica D if `isReplica` is true, and master B otherwise.
  */
-function replaced(isReplica: boolean, last: number): Heard {
-  const node = new Heard(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
+function replaced(isReplica: boolean, last: number): ScriptedNode {
+  const node = new ScriptedNode(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
   node.live(3000, []);
   expect(node.state.isCurrent).toBe(true);
   node.keys.set(SLOT, 3);
   const claimant = isReplica ? D : B;
   const slots = isReplica ? emptyBitmap() : node.header(B).slots;
   for (let slot = 0; slot <= last; slot++) addSlot(slots, slot);
-  node.hear(claimant, pong([]), { slots, configEpoch: 9, currentEpoch: 9, master: null, flags: FLAG_MASTER });
+  node.receive(claimant, pong([]), {
+    slots,
+    configEpoch: 9,
+    currentEpoch: 9,
+    master: null,
+    flags: FLAG_MASTER,
+  });
   return node;
 }
 
@@ -53,7 +59,7 @@ test("a master also deletes stale keys in slots that its promoted replica has si
   node.keys.set(5460, 3);
   const { slots } = node.header(B);
   addSlot(slots, 5460);
-  node.hear(B, pong([]), { slots, configEpoch: 10, currentEpoch: 10 });
+  node.receive(B, pong([]), { slots, configEpoch: 10, currentEpoch: 10 });
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.importing.size).toBe(0);
   node.live(3000, []);

@@ -1,17 +1,17 @@
 // Tests the merging of the two links between a pair of slotmesh nodes into one.
 import { expect, test } from "bun:test";
 import type { LinkId } from "../../../src/cluster/bus/message.ts";
-import { Heard, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./heard.ts";
 import { D, THREE_MASTERS } from "./one-node.ts";
 
 test("a peer that closed its own link is pinged again, because its last messages there may be read after newer ones", () => {
-  const node = new Heard(THREE_MASTERS);
+  const node = new ScriptedNode(THREE_MASTERS);
   const replica = node.state.nodes.get(D)!;
   const say = (link: LinkId, type: "ping" | "pong", offset: number): void => {
     const body = { type, gossip: [], extensions: { readsCompact: true } } as const;
     node.feed({ type: "received", link, message: { header: node.header(D, { offset }), body } });
   };
-  node.hear(D, pong([]));
+  node.receive(D, pong([]));
   const [ours, its] = [replica.link!, replica.inbound!];
   say(ours, "pong", 14);
   say(its, "ping", 0);

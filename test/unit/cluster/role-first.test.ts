@@ -3,11 +3,13 @@
 // cluster as down.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { Heard } from "./heard.ts";
+import { ScriptedNode } from "./heard.ts";
 import { B, THREE_MASTERS } from "./one-node.ts";
 
 test("a master that lost its last slot delays announcing its replica role, so that the new owner's claim arrives first", () => {
-  const node = new Heard(THREE_MASTERS.replace("connected 0-5460", "connected 0").replace("5461-", "1-"));
+  const node = new ScriptedNode(
+    THREE_MASTERS.replace("connected 0-5460", "connected 0").replace("5461-", "1-"),
+  );
   node.live(3000, []);
   node.take("send");
   expect(node.cluster(`SETSLOT 0 NODE ${B}`)).toBe("OK");

@@ -11,11 +11,11 @@ const stateOf = (): ClusterState => new OneNode(THREE_MASTERS).machine.state as 
 test("a shared bitmap is unchanged when the node's slots change", () => {
   const { slots, nodes } = stateOf();
   const [b, c] = [nodes.get(B)!, nodes.get(C)!];
-  const [sent, heard] = [shareSlots(b), c.slots.slice()];
-  adoptSlots(c, heard);
-  expect(c.slots).toBe(heard);
+  const [sent, received] = [shareSlots(b), c.slots.slice()];
+  adoptSlots(c, received);
+  expect(c.slots).toBe(received);
   slots.assign(6000, c);
-  expect([sent, b.slots, heard, c.slots].map((set) => hasSlot(set, 6000))).toEqual([
+  expect([sent, b.slots, received, c.slots].map((set) => hasSlot(set, 6000))).toEqual([
     true,
     false,
     false,

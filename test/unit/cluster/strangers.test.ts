@@ -28,20 +28,20 @@ function meet(number: number): BusMessage {
 
 test("a flood of MEETs starts a bounded number of handshakes, and more are accepted after those end", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 1000 });
-  const hear = (number: number): number => {
+  const receiveMeet = (number: number): number => {
     const event = { type: "received", link: LINK, message: meet(number) } as const;
     return node.machine.step(event, node.nowMs).filter(({ type }) => type === "send").length;
   };
   node.machine.step({ type: "accepted", link: LINK, localIp: "10.0.0.1", remoteIp: "10.9.9.9" }, node.nowMs);
   const known = node.state.nodes.size;
   let answered = 0;
-  for (let number = 1; number <= 2000; number++) answered += hear(number);
+  for (let number = 1; number <= 2000; number++) answered += receiveMeet(number);
   expect(answered).toBeGreaterThan(100);
   expect(node.state.nodes.size - known).toBe(answered);
   expect(answered).toBeLessThan(200);
   expect(node.state.peerCount).toBe(known - 1);
   node.wait(2000); // the handshakes time out
   expect(node.state.nodes.size).toBe(known);
-  expect(hear(2001)).toBe(1);
+  expect(receiveMeet(2001)).toBe(1);
   expect(node.state.myself.id).toBe(A);
 });

@@ -135,7 +135,7 @@ const header = (node: OneNode, sender: string, master: string | null): BusMessag
   };
 };
 
-function hear(
+function receive(
   node: OneNode,
   sender: string,
   master: string | null,
@@ -149,7 +149,7 @@ function hear(
 
 test("a vote is not granted while nodes.conf cannot be saved, and is granted once it can", () => {
   const node = settled(THREE_MASTERS);
-  const ask = (): void => hear(node, D, B, { type: "authRequest" }, { currentEpoch: 4 });
+  const ask = (): void => receive(node, D, B, { type: "authRequest" }, { currentEpoch: 4 });
   ask();
   expect(node.state.lastVoteEpoch).toBe(4);
   expect(sent(fail(node))).toEqual([]);
@@ -167,7 +167,7 @@ test("an election does not start until its epoch can be saved", () => {
   const node = settled(AS_REPLICA);
   const facts = { offset: 1, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
   node.machine.step({ type: "replication", facts }, node.nowMs);
-  hear(node, C, null, { type: "fail", node: B });
+  receive(node, C, null, { type: "fail", node: B });
   expect(node.take("persist").some(({ sync }) => sync)).toBe(true);
   const failed = node.machine.step({ type: "saveFailed", reason: FULL, ofStep: true }, node.nowMs);
   expect(sent(failed)).not.toContain("authRequest");
@@ -181,7 +181,7 @@ test("an election does not start until its epoch can be saved", () => {
 test("in an epoch collision, a master that cannot save keeps its epoch", () => {
   const node = settled(THREE_MASTERS);
   const collide = (): void =>
-    hear(node, B, null, { type: "ping", gossip: [], extensions: {} }, { configEpoch: 1 });
+    receive(node, B, null, { type: "ping", gossip: [], extensions: {} }, { configEpoch: 1 });
   collide();
   expect(sent(fail(node))).toEqual(["pong"]); // the PONG was created before the epoch changed
   expect(node.state.myself.configEpoch).toBe(1);
@@ -194,7 +194,7 @@ test("the loss of a slot takes effect even if it cannot be saved", () => {
   const node = settled(THREE_MASTERS);
   const slots = node.state.nodes.get(C)!.slots.slice();
   addSlot(slots, 5);
-  hear(
+  receive(
     node,
     C,
     null,

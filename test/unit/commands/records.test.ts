@@ -45,11 +45,11 @@ class Listener {
   #received(chunk: Buffer): void {
     this.#bytes = Buffer.concat([this.#bytes, chunk]);
     if (this.#snapshotLeft !== 0 && !this.#skipSnapshot()) return;
-    this.#hear();
+    this.#parseRecords();
     this.#wake?.();
   }
 
-  #hear(): void {
+  #parseRecords(): void {
     this.#reader.feed(this.#bytes);
     this.#bytes = Buffer.alloc(0);
     for (let read = this.#reader.next(); read !== undefined; read = this.#reader.next()) {

@@ -36,7 +36,7 @@ function spendMs(ms: number): void {
 
 const bytes = Uint8Array.from({ length: 200_000 }, (_, i) => (i * 31) & 255);
 
-interface Heard {
+interface Receiver {
   readonly connection: Connection;
   readonly asked: readonly string[];
   readonly all: () => Buffer;
@@ -47,7 +47,7 @@ interface Heard {
  * Returns a connection whose handler records the received data.
  * @param ms time that the handler spends on each chunk
  */
-function hear(ms: number, received?: (connection: Connection) => void): Heard {
+function createReceiver(ms: number, received?: (connection: Connection) => void): Receiver {
   const { raw, asked } = fakeSocket();
   const connection = new Connection(raw);
   const pieces: Uint8Array[] = [];
@@ -64,7 +64,7 @@ function hear(ms: number, received?: (connection: Connection) => void): Heard {
 }
 
 test("a small chunk is delivered at once, and further data in order", async () => {
-  const { connection, all } = hear(0);
+  const { connection, all } = createReceiver(0);
   connection.onData(bytes.subarray(0, 100));
   expect(all().length).toBe(100);
   connection.onData(bytes.subarray(100));
@@ -73,7 +73,7 @@ test("a small chunk is delivered at once, and further data in order", async () =
 });
 
 test("with a slow handler, the socket is paused and the remaining data is delivered in later iterations", async () => {
-  const { connection, asked, all } = hear(2);
+  const { connection, asked, all } = createReceiver(2);
   connection.onData(bytes.subarray(0, 150_000));
   expect(all().length).toBeLessThan(150_000);
   connection.onData(bytes.subarray(150_000, 150_010));
@@ -85,7 +85,7 @@ test("with a slow handler, the socket is paused and the remaining data is delive
 });
 
 test("the peer's EOF is reported after its data", async () => {
-  const { connection, all, isClosed } = hear(2);
+  const { connection, all, isClosed } = createReceiver(2);
   connection.onData(bytes);
   connection.onEnd();
   expect(isClosed()).toBe(false);
@@ -94,9 +94,9 @@ test("the peer's EOF is reported after its data", async () => {
 });
 
 test("no data is delivered after either side has closed the connection", async () => {
-  const own = hear(2, (connection) => connection.close());
+  const own = createReceiver(2, (connection) => connection.close());
   own.connection.onData(bytes);
-  const gone = hear(2);
+  const gone = createReceiver(2);
   gone.connection.onData(bytes);
   gone.connection.onClose();
   const lengths = [own.all().length, gone.all().length];
@@ -265,19 +265,19 @@ test("a handler that is attached late receives the earlier data and the close", 
   connection.onData(bytes.subarray(0, 10));
   connection.onEnd();
   expect(asked).toEqual(["pause"]);
-  const heard: string[] = [];
+  const events: string[] = [];
   const user = {
-    received: (piece: Uint8Array) => void heard.push(`${piece.length} bytes`),
-    closed: () => void heard.push("closed"),
+    received: (piece: Uint8Array) => void events.push(`${piece.length} bytes`),
+    closed: () => void events.push("closed"),
   };
   connection.handler = user;
-  expect(heard).toEqual([]); // the setter must not call the handler synchronously
-  await eventually(() => heard.length === 2, 5000, "the handler receives the data and the close");
-  expect(heard).toEqual(["10 bytes", "closed"]);
+  expect(events).toEqual([]); // the setter must not call the handler synchronously
+  await eventually(() => events.length === 2, 5000, "the handler receives the data and the close");
+  expect(events).toEqual(["10 bytes", "closed"]);
 
   const gone = new Connection(fakeSocket().raw);
   gone.onClose();
   gone.handler = user;
-  await eventually(() => heard.length === 3, 5000, "the handler receives the earlier close");
-  expect(heard.at(-1)).toBe("closed");
+  await eventually(() => events.length === 3, 5000, "the handler receives the earlier close");
+  expect(events.at(-1)).toBe("closed");
 });

@@ -14,7 +14,7 @@ const HOST = "127.0.0.1";
 /** One side of a connection. It records the socket and its events. */
 class Side implements SocketEvents<string> {
   socket: RawSocket<string> | undefined;
-  readonly heard: string[] = [];
+  readonly events: string[] = [];
   readonly chunks: Uint8Array[] = [];
 
   get received(): Buffer {
@@ -23,13 +23,13 @@ class Side implements SocketEvents<string> {
 
   readonly open = (socket: RawSocket<string>): void => {
     this.socket = socket;
-    this.heard.push(`open ${socket.data}`);
+    this.events.push(`open ${socket.data}`);
   };
   readonly data = (_: unknown, chunk: Uint8Array): void => void this.chunks.push(chunk);
-  readonly drain = (): void => void this.heard.push("drain");
-  readonly end = (): void => void this.heard.push("end");
-  readonly close = (): void => void this.heard.push("close");
-  readonly error = (): void => void this.heard.push("error");
+  readonly drain = (): void => void this.events.push("drain");
+  readonly end = (): void => void this.events.push("end");
+  readonly close = (): void => void this.events.push("close");
+  readonly error = (): void => void this.events.push("error");
 }
 
 async function pair(transport: Transport): Promise<{ server: Side; client: Side; stop: () => void }> {
@@ -54,14 +54,14 @@ describe.each([
 ])("%s", (_name, transport) => {
   test("both sockets have their user data and the peer's address", async () => {
     const { server, client, stop } = await pair(transport);
-    expect([server.heard, client.heard]).toEqual([["open served"], ["open asked"]]);
+    expect([server.events, client.events]).toEqual([["open served"], ["open asked"]]);
     expect(client.socket!.remotePort).toBe(server.socket!.localPort);
     expect(client.socket!.localPort).toBe(server.socket!.remotePort);
     expect(server.socket!.remoteAddress).toBe(HOST);
     client.socket!.end();
-    await eventually(() => server.heard.includes("end"), 5000, "the server sees EOF");
+    await eventually(() => server.events.includes("end"), 5000, "the server sees EOF");
     server.socket!.end();
-    await eventually(() => server.heard.includes("close"), 5000, "the server sees the close");
+    await eventually(() => server.events.includes("close"), 5000, "the server sees the close");
     expect(client.socket!.write(new Uint8Array(1), 0, 1)).toBe(-1);
     stop();
   });
@@ -83,12 +83,12 @@ describe.each([
     expect(sent).toBeLessThan(bytes.length);
     client.socket!.resume();
     while (sent < bytes.length) {
-      const drained = server.heard.length;
-      await eventually(() => server.heard.length > drained, 5000, "the socket drains");
+      const drained = server.events.length;
+      await eventually(() => server.events.length > drained, 5000, "the socket drains");
       send();
     }
     server.socket!.end();
-    await eventually(() => client.heard.includes("end"), 5000, "all data has arrived");
+    await eventually(() => client.events.includes("end"), 5000, "all data has arrived");
     expect(client.received.equals(bytes)).toBe(true);
     client.socket!.end();
     stop();
@@ -107,10 +107,10 @@ describe.each([
   test("a half-closed socket can still read", async () => {
     const { server, client, stop } = await pair(transport);
     client.socket!.shutdown();
-    await eventually(() => server.heard.includes("end"), 5000, "the server sees EOF");
+    await eventually(() => server.events.includes("end"), 5000, "the server sees EOF");
     server.socket!.write(Buffer.from("late"), 0, 4);
     server.socket!.end();
-    await eventually(() => client.heard.includes("close"), 5000, "both sides have closed");
+    await eventually(() => client.events.includes("close"), 5000, "both sides have closed");
     expect(client.received.toString()).toBe("late");
     stop();
   });

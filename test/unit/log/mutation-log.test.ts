@@ -96,13 +96,13 @@ test("replaying the records of one slot reproduces that slot", () =>
 
 test("a reader that starts in the middle of a unit receives beginUnit and endUnit", () => {
   const log = new MutationLog();
-  const heard: string[] = [];
+  const calls: string[] = [];
   const reader = (name: string) => ({
     wantsRecords: name === "first",
     bySlot: false,
-    beginUnit: () => void heard.push(`${name} (`),
-    append: () => void heard.push(`${name} .`),
-    endUnit: () => void heard.push(`${name} )`),
+    beginUnit: () => void calls.push(`${name} (`),
+    append: () => void calls.push(`${name} .`),
+    endUnit: () => void calls.push(`${name} )`),
   });
   const [first, second, third] = [reader("first"), reader("second"), reader("third")];
   for (const each of [first, second, third]) log.add(each);
@@ -114,5 +114,5 @@ test("a reader that starts in the middle of a unit receives beginUnit and endUni
   log.endUnit();
   log.append(0, 0, new Uint8Array(0));
   const wanted = "first ( first . first . second ( second . first ) second ) first . second . third .";
-  expect(heard.join(" ")).toBe(wanted);
+  expect(calls.join(" ")).toBe(wanted);
 });

@@ -20,7 +20,7 @@ class Source {
     return this.machine.step(event, this.nowMs);
   }
 
-  hear(line: string): readonly ExportEffect[] {
+  receive(line: string): readonly ExportEffect[] {
     return this.step({ type: "answered", line, lagBytes: 0 });
   }
 
@@ -36,9 +36,9 @@ class Source {
   /** Advances the migration until the source has asked the target to take ownership. */
   requestTransfer(): this {
     this.step({ type: "connected" });
-    this.hear("+OK");
+    this.receive("+OK");
     this.step({ type: "copied" });
-    this.hear(":1 7");
+    this.receive(":1 7");
     this.step({ type: "held" });
     return this;
   }
@@ -47,7 +47,7 @@ class Source {
 test("a target that stops accepting keys times out, but a slow target does not", () => {
   const source = new Source();
   source.step({ type: "connected" });
-  source.hear("+OK");
+  source.receive("+OK");
   const takeSlowly = (): void => {
     for (let n = 0; n < 5; n++) {
       source.wait(9000);
@@ -71,21 +71,21 @@ test("the source waits for a preparing target as long as it sends keepalives", (
   source.step({ type: "connected" });
   for (let n = 0; n < 5; n++) {
     source.wait(9000);
-    expect(source.hear("")).toEqual([]);
+    expect(source.receive("")).toEqual([]);
   }
-  expect(source.hear("+OK")).toEqual([{ type: "copy" }]);
+  expect(source.receive("+OK")).toEqual([{ type: "copy" }]);
 });
 
 test("if the target needs a new epoch, the source serves the slots until the target has one", () => {
   const source = new Source().requestTransfer();
   source.nowMs = 5;
-  expect(source.hear("-EPOCH")).toEqual([
+  expect(source.receive("-EPOCH")).toEqual([
     { type: "release", isInDoubt: false },
     { type: "send", words: ["MARK", 2] },
   ]);
   expect(source.machine.phase).toBe("following");
   source.nowMs = 50;
-  expect(source.hear(":2 9")).toEqual([{ type: "hold", epoch: 9 }]);
+  expect(source.receive(":2 9")).toEqual([{ type: "hold", epoch: 9 }]);
   expect(source.step({ type: "held" })).toEqual([{ type: "send", words: ["TAKE", 9] }]);
   source.nowMs = 53;
   source.step({ type: "tick", fate: "given" });
@@ -98,12 +98,12 @@ test("after an unknown transfer outcome, the source keeps asking the target and 
     expect(source.machine.phase).toBe("doubting");
     source.step({ type: "connected" });
     for (const line of ["-LOADING", "-NOAUTH", "-ERR the slots are a third node's", "+OK"])
-      expect(source.hear(line)).toEqual([]);
+      expect(source.receive(line)).toEqual([]);
     expect(source.wait(1500)).toContainEqual({ type: "connect" });
     expect(source.step({ type: "connected" })).toEqual([
       { type: "send", words: ["OUTCOME", ID, SOURCE, 0, 99] },
     ]);
-    expect(source.hear("+NEVER")).toContainEqual({ type: "release", isInDoubt: false });
+    expect(source.receive("+NEVER")).toContainEqual({ type: "release", isInDoubt: false });
     expect(source.machine.phase).toBe("failed");
   }
 });
@@ -135,12 +135,12 @@ test("a target that is marked as failed but is reachable is still asked for the 
   expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
   source.step({ type: "connected" });
   expect(source.wait(500, "abandoned")).toEqual([]);
-  expect(source.hear("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
+  expect(source.receive("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
 });
 
 test("after TAKEN, the source keeps asking until the cluster state confirms the transfer", () => {
   const source = new Source().requestTransfer();
-  expect(source.hear("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
+  expect(source.receive("+TAKEN 7")).toEqual([{ type: "give", epoch: 7 }]);
   source.step({ type: "tick", fate: "open" });
   expect(source.machine.isOver).toBe(false);
   source.step({ type: "closed", reason: "by the target" });

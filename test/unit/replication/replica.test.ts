@@ -38,7 +38,7 @@ class Bench {
   connected(): string[] {
     return words(this.machine.step({ type: "connected" }, this.nowMs));
   }
-  hear(value: string): string[] {
+  receive(value: string): string[] {
     return words(this.machine.step({ type: "received", bytes: bytes(value) }, this.nowMs));
   }
   closed(): string[] {
@@ -55,12 +55,12 @@ class Bench {
   ask(): string[] {
     this.follow();
     this.connected();
-    this.hear("+PONG\r\n");
-    return this.hear("+OK\r\n+OK\r\n");
+    this.receive("+PONG\r\n");
+    return this.receive("+OK\r\n+OK\r\n");
   }
   online(): void {
     this.ask();
-    this.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
+    this.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
     this.around.replId = ID;
     this.around.offset = 10;
     this.loaded();
@@ -98,28 +98,28 @@ describe("a replica", () => {
     const bench = new Bench();
     expect(bench.follow()).toEqual(["connect 10.0.0.1:7000"]);
     expect(bench.connected()).toEqual(["send PING"]);
-    expect(bench.hear("+PO")).toEqual([]);
-    expect(bench.hear("NG\r\n")).toEqual([
+    expect(bench.receive("+PO")).toEqual([]);
+    expect(bench.receive("NG\r\n")).toEqual([
       "send REPLCONF listening-port 7001",
       "send REPLCONF capa eof capa psync2",
     ]);
-    expect(bench.hear("+OK\r\n")).toEqual([]);
-    expect(bench.hear("+OK\r\n")).toEqual(["send PSYNC ? -1"]);
-    expect(bench.hear(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
+    expect(bench.receive("+OK\r\n")).toEqual([]);
+    expect(bench.receive("+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(bench.receive(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
     expect(bench.machine.state).toBe("sync");
-    expect(bench.hear("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
+    expect(bench.receive("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
     expect(bench.machine.transferProgress).toEqual({ received: 4, total: 8 });
-    expect(bench.hear("S010*1\r\n")).toEqual(["rdbData S010", "rdbEnd"]);
-    expect(bench.hear("more")).toEqual([]);
+    expect(bench.receive("S010*1\r\n")).toEqual(["rdbData S010", "rdbEnd"]);
+    expect(bench.receive("more")).toEqual([]);
     bench.around.offset = 77;
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 77", "stream *1\r\n", "stream more"]);
-    expect(bench.hear("*1\r\n")).toEqual(["stream *1\r\n"]);
+    expect(bench.receive("*1\r\n")).toEqual(["stream *1\r\n"]);
   });
 
   test("loads an RDB with an EOF marker and acknowledges at once", () => {
     const bench = new Bench();
     bench.ask();
-    const effects = bench.hear(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
+    const effects = bench.receive(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
     expect(effects).toEqual([`rdbStart ${ID} 0 undefined`, "rdbData body", "rdbEnd"]);
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 0"]);
   });
@@ -130,20 +130,20 @@ describe("a replica", () => {
     bench.around.announceIp = "192.168.1.9";
     bench.follow();
     bench.connected();
-    expect(bench.hear("-NOAUTH Authentication required.\r\n")).toEqual([
+    expect(bench.receive("-NOAUTH Authentication required.\r\n")).toEqual([
       "send AUTH secret",
       "send REPLCONF listening-port 7001",
       "send REPLCONF ip-address 192.168.1.9",
       "send REPLCONF capa eof capa psync2",
     ]);
-    expect(bench.hear("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);
+    expect(bench.receive("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);
     expect(bench.machine.state).toBe("connect");
     bench.around.user = "copier";
     expect(bench.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
     bench.connected();
-    expect(bench.hear("+PONG\r\n")[0]).toBe("send AUTH copier secret");
+    expect(bench.receive("+PONG\r\n")[0]).toBe("send AUTH copier secret");
     // The handshake continues if an old master rejects a REPLCONF option.
-    expect(bench.hear("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(bench.receive("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
   });
 
   test("requests a partial resync and adopts the master's new replication ID", () => {
@@ -152,7 +152,7 @@ describe("a replica", () => {
     bench.around.offset = 500;
     expect(bench.ask()).toEqual([`send PSYNC ${ID} 501`]);
     const next = "d".repeat(40);
-    expect(bench.hear(`+CONTINUE ${next}\r\n*1\r\n`)).toEqual([
+    expect(bench.receive(`+CONTINUE ${next}\r\n*1\r\n`)).toEqual([
       `partialResync ${next}`,
       "send REPLCONF ACK 500",
       "stream *1\r\n",
@@ -160,9 +160,9 @@ describe("a replica", () => {
     bench.closed();
     bench.tickAfter(100);
     bench.connected();
-    bench.hear("+PONG\r\n");
-    bench.hear("+OK\r\n+OK\r\n");
-    expect(bench.hear("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
+    bench.receive("+PONG\r\n");
+    bench.receive("+OK\r\n+OK\r\n");
+    expect(bench.receive("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
   });
 
   test.each([
@@ -172,7 +172,7 @@ describe("a replica", () => {
   ])("retries later after %s", (line) => {
     const bench = new Bench();
     bench.ask();
-    expect(bench.hear(`${line}\r\n`)).toEqual(["disconnect"]);
+    expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     expect(bench.tickAfter(99)).toEqual([]);
     expect(bench.tickAfter(1)).toEqual(["connect 10.0.0.1:7000"]);
   });
@@ -193,7 +193,7 @@ describe("a replica", () => {
   ])("disconnects from a master that replies %s", (line) => {
     const bench = new Bench();
     bench.ask();
-    expect(bench.hear(`${line}\r\n`)).toEqual(["disconnect"]);
+    expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     expect(bench.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
   });
 
@@ -203,15 +203,15 @@ describe("a replica", () => {
       const bench = new Bench();
       bench.around.replId = ID;
       bench.ask();
-      expect(bench.hear(`${line}\r\n`)).toEqual(["disconnect"]);
+      expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     },
   );
 
   test("falls back to SYNC when PSYNC is unknown", () => {
     const bench = new Bench();
     bench.ask();
-    expect(bench.hear("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
-    expect(bench.hear("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
+    expect(bench.receive("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
+    expect(bench.receive("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
   });
 
   test("sends an ACK every second and on request", () => {
@@ -230,9 +230,9 @@ describe("a replica", () => {
     const phases: ((bench: Bench) => void)[] = [
       (bench) => bench.follow(),
       (bench) => [bench.follow(), bench.connected()],
-      (bench) => [bench.follow(), bench.connected(), bench.hear("+PONG\r\n")],
+      (bench) => [bench.follow(), bench.connected(), bench.receive("+PONG\r\n")],
       (bench) => bench.ask(),
-      (bench) => [bench.ask(), bench.hear(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
+      (bench) => [bench.ask(), bench.receive(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
       (bench) => bench.online(),
     ];
     for (const reach of phases) {
@@ -247,7 +247,7 @@ describe("a replica", () => {
   test("sends keepalives while loading, however long that takes", () => {
     const bench = new Bench();
     bench.ask();
-    bench.hear(`+FULLRESYNC ${ID} 0\r\n$1\r\nx`);
+    bench.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nx`);
     expect(bench.tickAfter(100_000)).toEqual(["send "]);
     expect(bench.machine.state).toBe("sync");
   });
@@ -274,9 +274,9 @@ describe("a replica", () => {
     expect(bench.machine.wentDownAtMs).toBe(5000);
     bench.tickAfter(100);
     bench.connected();
-    bench.hear("+PONG\r\n");
-    bench.hear("+OK\r\n+OK\r\n");
-    bench.hear(`+FULLRESYNC ${ID} 0\r\n$1\r\nxstream`);
+    bench.receive("+PONG\r\n");
+    bench.receive("+OK\r\n+OK\r\n");
+    bench.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nxstream`);
     expect(words(bench.machine.step({ type: "loadFailed", reason: "wrong checksum" }, bench.nowMs))).toEqual([
       "disconnect",
     ]);
@@ -301,7 +301,7 @@ describe("if the master dies while the replica loads the RDB", () => {
   test("the replica keeps the RDB and applies the buffered stream", () => {
     const bench = new Bench();
     bench.ask();
-    bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!SET`);
+    bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!SET`);
     expect(bench.closed()).toEqual([]);
     expect(bench.machine.state).toBe("sync");
     bench.nowMs += 5000;
@@ -314,7 +314,7 @@ describe("if the master dies while the replica loads the RDB", () => {
   test("a new REPLICAOF takes effect without waiting for the load", () => {
     const bench = new Bench();
     bench.ask();
-    bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
+    bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
     bench.closed();
     expect(bench.follow()).toEqual(["disconnect", "connect 10.0.0.1:7000"]);
     expect(bench.loaded()).toEqual([]);
@@ -324,7 +324,7 @@ describe("if the master dies while the replica loads the RDB", () => {
 test("a complete RDB is loaded, without an ACK, before the replica switches to the promoted master", () => {
   const bench = new Bench();
   bench.ask();
-  bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
+  bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
   const follow = { type: "replicate", host: "b", port: 2, sharesHistory: true } as const;
   expect(bench.machine.step(follow, bench.nowMs)).toEqual([]);
   expect(bench.loaded()).toEqual(["disconnect", "connect b:2"]);
@@ -334,9 +334,9 @@ test("if the stream buffer overflows during loading, the replica applies the buf
   const bench = new Bench();
   bench.ask();
   const piece = "x".repeat(BUFFER_LIMIT / 8);
-  bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
-  for (let i = 0; i < 9; i++) expect(bench.hear(piece)).toEqual([]);
-  expect(bench.hear("last")).toEqual([]);
+  bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
+  for (let i = 0; i < 9; i++) expect(bench.receive(piece)).toEqual([]);
+  expect(bench.receive("last")).toEqual([]);
   const effects = bench.machine.step({ type: "loaded" }, bench.nowMs);
   const streamed = effects.filter((effect) => effect.type === "stream").map(({ bytes: sent }) => sent.length);
   expect(streamed).toEqual([5, ...Array.from({ length: 7 }, () => BUFFER_LIMIT / 8)]);

@@ -31,18 +31,18 @@ test("a hello adds its sender as a known sentinel and announces a newer master",
 
 test("at equal epochs the higher sentinel ID wins, but never with the previous master's address", () => {
   const machine = sentinel();
-  const hear = (address: string, epoch: number): string => {
+  const receiveHello = (address: string, epoch: number): string => {
     machine.runRequest(
       (step) => handleHello(step, `10.0.0.2,26379,${OTHER},3,m,${address},6379,${epoch}`),
       0,
     );
     return machine.state.masters.get("m")!.address.host;
   };
-  expect(hear("10.0.0.5", 3)).toBe("10.0.0.5");
-  expect(hear("10.0.0.1", 3)).toBe("10.0.0.5");
-  expect(hear("10.0.0.6", 3)).toBe("10.0.0.6");
-  expect(hear("10.0.0.5", 3)).toBe("10.0.0.5");
-  expect(hear("10.0.0.1", 4)).toBe("10.0.0.1");
+  expect(receiveHello("10.0.0.5", 3)).toBe("10.0.0.5");
+  expect(receiveHello("10.0.0.1", 3)).toBe("10.0.0.5");
+  expect(receiveHello("10.0.0.6", 3)).toBe("10.0.0.6");
+  expect(receiveHello("10.0.0.5", 3)).toBe("10.0.0.5");
+  expect(receiveHello("10.0.0.1", 4)).toBe("10.0.0.1");
 });
 
 test("a hostname in a hello is resolved before the master is compared", () => {
@@ -50,14 +50,14 @@ test("a hostname in a hello is resolved before the master is compared", () => {
   const { state } = machine;
   const master = state.masters.get("m")!;
   const hello = `10.0.0.2,26379,${OTHER},1,m,db.example,6379,1`;
-  const hear = () => machine.runRequest((step) => handleHello(step, hello), 0).effects;
-  hear();
+  const receiveHello = () => machine.runRequest((step) => handleHello(step, hello), 0).effects;
+  receiveHello();
   expect(master.configEpoch).toBe(0); // resolve-hostnames is off
   state.settings.resolvesHostnames = true;
-  expect(hear()).toContainEqual({ type: "resolve", host: "db.example" });
+  expect(receiveHello()).toContainEqual({ type: "resolve", host: "db.example" });
   expect(master.configEpoch).toBe(0);
   machine.step({ type: "resolved", host: "db.example", ip: "10.0.0.1" }, 0);
-  const events = hear().flatMap((effect) => (effect.type === "event" ? [effect.name] : []));
+  const events = receiveHello().flatMap((effect) => (effect.type === "event" ? [effect.name] : []));
   expect(master.configEpoch).toBe(1);
   expect(events).not.toContain("+switch-master"); // the name resolves to the current master
   expect(master.replicas.size).toBe(0);

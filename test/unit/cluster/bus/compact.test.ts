@@ -72,10 +72,10 @@ class Ends {
     const frame = from.encode(said, isKnown);
     const to = from === this.caller ? this.called : this.caller;
     to.frames.add(frame);
-    const heard = to.next();
-    if (heard === undefined || "malformed" in heard)
-      throw new Error(heard?.malformed ?? "no message was decoded");
-    expect(withoutOffer(heard)).toEqual(said);
+    const received = to.next();
+    if (received === undefined || "malformed" in received)
+      throw new Error(received?.malformed ?? "no message was decoded");
+    expect(withoutOffer(received)).toEqual(said);
     expect(to.next()).toBeUndefined();
     return frame;
   }

@@ -20,7 +20,7 @@ class End implements BusConnection, BusConnectionUser {
   isClosed = false;
   handler: BusConnectionUser | undefined;
   readonly sent: Uint8Array[] = [];
-  heard = "";
+  receivedText = "";
   reason: string | undefined;
   readonly signed: SignedConnection;
 
@@ -35,7 +35,7 @@ class End implements BusConnection, BusConnectionUser {
   }
 
   received(chunk: Uint8Array): void {
-    this.heard += Buffer.from(chunk).toString("latin1");
+    this.receivedText += Buffer.from(chunk).toString("latin1");
   }
 
   refused(reason: string): void {
@@ -98,10 +98,10 @@ test("data arrives in both directions however it is split, and data sent before 
   a.say("early");
   b.say("too");
   carry(ends, (bytes) => Array.from(bytes, (byte) => Uint8Array.of(byte)));
-  expect([a.heard, b.heard]).toEqual(["too", "early"]);
+  expect([a.receivedText, b.receivedText]).toEqual(["too", "early"]);
   a.say(long);
   carry(ends);
-  expect(b.heard).toBe(`early${long}`);
+  expect(b.receivedText).toBe(`early${long}`);
   expect([a.reason, b.reason]).toEqual([undefined, undefined]);
 });
 
@@ -113,7 +113,7 @@ test("a partial record is copied out of the chunk that delivered it", () => {
   b.signed.received(chunk);
   chunk.fill(0);
   b.signed.received(bytes.subarray(20));
-  expect(b.heard).toBe("in two parts");
+  expect(b.receivedText).toBe("in two parts");
 });
 
 test("a connection finished before authentication closes only after its queued data is sent", () => {
@@ -124,7 +124,7 @@ test("a connection finished before authentication closes only after its queued d
     from.signed.finish();
     expect(from.isClosed).toBeFalse();
     carry(ends);
-    expect([to.heard, from.isClosed]).toEqual(["last words", true]);
+    expect([to.receivedText, from.isClosed]).toEqual(["last words", true]);
   }
 });
 
@@ -161,26 +161,26 @@ test.each([
   for (let place = 0; place < length; place++) {
     const ends = talk(place);
     const victim = ends[1 - side]!;
-    expect(["", "first"]).toContain(victim.heard);
+    expect(["", "first"]).toContain(victim.receivedText);
     // An increased length field makes the receiver wait for more data. Supply it, so that the signature check
     // runs.
     if (ends.every(({ reason }) => reason === undefined)) victim.signed.received(new Uint8Array(0x1_0000));
     expect(ends.some(({ reason }) => reason !== undefined)).toBeTrue();
   }
-  expect(talk(length)[1 - side]!.heard).toBe("firstsecond");
+  expect(talk(length)[1 - side]!.receivedText).toBe("firstsecond");
 });
 
 test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8Array[], string]>([
   ["repeated", ([one, two]) => [one, one, two], "1"],
   ["reordered", ([one, two]) => [two, one], ""],
   ["sent after a dropped one", ([, two]) => [two], ""],
-])("a record that is %s is rejected", (_, order, heard) => {
+])("a record that is %s is rejected", (_, order, receivedText) => {
   const [a, b] = acquainted();
   a.say("1");
   const one = a.take();
   a.say("2");
   for (const piece of order([one, a.take()])) b.signed.received(piece);
-  expect(b.heard).toBe(heard);
+  expect(b.receivedText).toBe(receivedText);
   expect(b.reason).toContain("invalid signature");
   expect(b.isClosed).toBeTrue();
 });
@@ -189,12 +189,12 @@ test("data reflected back to its sender is rejected", () => {
   const [a] = acquainted();
   a.say("1");
   a.signed.received(a.take());
-  expect([a.heard, a.isClosed]).toEqual(["", true]);
+  expect([a.receivedText, a.isClosed]).toEqual(["", true]);
   for (const isOurs of [true, false]) {
     const alone = new End(isOurs, "secret");
     if (!isOurs) alone.signed.received(new End(true, "secret").take());
     for (let bytes = alone.take(); bytes.length > 0; bytes = alone.take()) alone.signed.received(bytes);
-    expect(alone.heard).toBe("");
+    expect(alone.receivedText).toBe("");
     expect(alone.reason ?? "it waits for more").toBe(
       isOurs ? "the peer does not know this node's cluster-bus-secret" : "it waits for more",
     );
@@ -209,21 +209,24 @@ test("recorded traffic cannot be replayed or injected into another connection", 
     if (from === a) tape.push(bytes);
     return [bytes];
   });
-  expect(b.heard).toBe("1");
+  expect(b.receivedText).toBe("1");
   const again = new End(false, "secret");
   for (const bytes of tape) again.signed.received(bytes);
-  expect([again.heard, again.reason]).toEqual(["", "the peer does not know this node's cluster-bus-secret"]);
+  expect([again.receivedText, again.reason]).toEqual([
+    "",
+    "the peer does not know this node's cluster-bus-secret",
+  ]);
   const [, other] = acquainted();
   a.say("2");
   other.signed.received(a.take());
-  expect([other.heard, other.isClosed]).toEqual(["", true]);
+  expect([other.receivedText, other.isClosed]).toEqual(["", true]);
 });
 
 test("a peer with a different secret or without signatures receives no data", () => {
   const ends = pair(["secret"], ["another"]);
   for (const end of ends) end.say("1");
   carry(ends);
-  expect(ends.map(({ heard }) => heard)).toEqual(["", ""]);
+  expect(ends.map(({ receivedText }) => receivedText)).toEqual(["", ""]);
   expect(ends[1].reason).toBe("the peer does not know this node's cluster-bus-secret");
   ends[0].signed.closed();
   expect(ends[0].reason).toContain("the peer closed the connection during authentication");
@@ -246,7 +249,7 @@ test("the secret can be rotated node by node, through a stage with both secrets"
       const ends = pair(ours, theirs);
       ends[0].say("1");
       carry(ends);
-      expect(ends[1].heard).toBe(Math.abs(i - j) < 2 ? "1" : "");
+      expect(ends[1].receivedText).toBe(Math.abs(i - j) < 2 ? "1" : "");
     }
   }
 });

@@ -2,7 +2,7 @@
 // rank: its position after the failed node in node ID order.
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL } from "../../../../src/cluster/bus/message.ts";
-import { Heard, pong, report } from "../heard.ts";
+import { ScriptedNode, pong, report } from "../heard.ts";
 
 const COUNT = 40;
 const idOf = (index: number): string => (index + 1).toString(16).padStart(40, "0");
@@ -26,24 +26,24 @@ function lineOf(index: number, myself: string): string {
  * Returns a node of this rank that has just seen the quorum.
  * @param silent other nodes that have timed out
  */
-function agreedAt(rank: number, silent: readonly string[] = []): Heard {
+function agreedAt(rank: number, silent: readonly string[] = []): ScriptedNode {
   const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, behind(rank)));
-  const node = new Heard(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`);
+  const node = new ScriptedNode(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`);
   node.live(1800, [DEAD, ...silent]);
-  for (const master of [SECOND, THIRD]) node.hear(master, report(DEAD, FLAG_MASTER | FLAG_PFAIL));
+  for (const master of [SECOND, THIRD]) node.receive(master, report(DEAD, FLAG_MASTER | FLAG_PFAIL));
   expect(node.saw(DEAD)).toBe("fail");
   return node;
 }
 
 /** Returns the nodes to which FAIL was sent since the last call. */
-const takeFailRecipients = (node: Heard): (string | undefined)[] =>
+const takeFailRecipients = (node: ScriptedNode): (string | undefined)[] =>
   node
     .take("send")
     .filter(({ message }) => message.body.type === "fail")
     .map(({ link }) => node.state.links.get(link)?.node?.id);
 
 /** Returns the milliseconds until the node broadcasts FAIL, or undefined if it does not within a second. */
-function waitOf(node: Heard): number | undefined {
+function waitOf(node: ScriptedNode): number | undefined {
   for (let waitedMs = 0; waitedMs <= 1000; waitedMs += 100) {
     if (takeFailRecipients(node).includes(THIRD)) return waitedMs;
     node.live(100, [DEAD]);
@@ -81,20 +81,20 @@ describe("a node with a delayed broadcast", () => {
 
   test("cancels the broadcast when it receives the FAIL", () => {
     const node = agreedAt(17);
-    node.hear(SECOND, { type: "fail", node: DEAD });
+    node.receive(SECOND, { type: "fail", node: DEAD });
     expect(waitOf(node)).toBeUndefined();
   });
 
   test("still broadcasts if the FAIL came from the failed master's replica, which may have sent it only to voters", () => {
     const node = agreedAt(17);
-    node.hear(REPLICA, { type: "fail", node: DEAD });
+    node.receive(REPLICA, { type: "fail", node: DEAD });
     expect(waitOf(node)).toBe(200);
   });
 
   test("cancels the broadcast when the failed node responds again", () => {
     const node = agreedAt(17);
     node.live(100, [DEAD]);
-    node.hear(DEAD, pong([]));
+    node.receive(DEAD, pong([]));
     expect(waitOf(node)).toBeUndefined();
   });
 

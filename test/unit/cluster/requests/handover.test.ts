@@ -5,7 +5,7 @@ import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/ownership-transfer.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
-import { Heard, pong } from "../heard.ts";
+import { ScriptedNode, pong } from "../heard.ts";
 import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];
@@ -128,10 +128,10 @@ test("keys of transferred slots that are loaded from an old file are deleted, un
   node.cluster("setslot 5 stable");
   const text = formatNodesConf(node.state as never);
   expect(text).toContain(" given 0-1\n");
-  const back = new Heard(text);
+  const back = new ScriptedNode(text);
   for (const slot of SLOTS) back.keys.set(slot, 1);
   back.feed({ type: "loaded" });
   expect(back.take("deleteSlotKeys")).toEqual([]);
-  expect(back.hear(B, pong([]))).toContainEqual({ type: "deleteSlotKeys", slots: [0, 1] });
+  expect(back.receive(B, pong([]))).toContainEqual({ type: "deleteSlotKeys", slots: [0, 1] });
   expect([...back.state.slots.importing]).toEqual([[5, B]]);
 });

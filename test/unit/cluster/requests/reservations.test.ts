@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { byteText } from "../../../../src/resp/byte-text.ts";
-import { Heard } from "../heard.ts";
+import { ScriptedNode } from "../heard.ts";
 import { A, B, C, D, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [6000, 6001];
@@ -12,11 +12,11 @@ const WAITING = { error: "ERR The masters have not voted yet" };
 const wanted = (from: string, slots: readonly number[]): string => from + byteText(bitmapOf(slots));
 
 /** Returns node A. Its peers are slotmesh nodes, except that those in `foreign` are redis-servers. */
-function start(text = THREE_MASTERS, foreign: readonly string[] = []): Heard {
-  const node = new Heard(text);
+function start(text = THREE_MASTERS, foreign: readonly string[] = []): ScriptedNode {
+  const node = new ScriptedNode(text);
   for (const { id } of node.state.peers()) {
     const extensions = foreign.includes(id) ? {} : ({ readsCompact: true } as const);
-    node.hear(id, { type: "ping", gossip: [], extensions });
+    node.receive(id, { type: "ping", gossip: [], extensions });
   }
   node.live(2500, []);
   node.effects = [];
@@ -24,8 +24,8 @@ function start(text = THREE_MASTERS, foreign: readonly string[] = []): Heard {
 }
 
 describe("a node that takes slots", () => {
-  const reserve = (node: Heard, slots = SLOTS) => node.ask({ type: "reserveEpoch", slots, from: B });
-  const take = (node: Heard, epoch: number) =>
+  const reserve = (node: ScriptedNode, slots = SLOTS) => node.ask({ type: "reserveEpoch", slots, from: B });
+  const take = (node: ScriptedNode, epoch: number) =>
     node.ask({ type: "takeSlots", slots: SLOTS, source: B, epoch });
 
   test("saves its own vote, requests votes for an epoch, and takes the slots only with that epoch", () => {
@@ -36,10 +36,10 @@ describe("a node that takes slots", () => {
     const asked = [B, C].map((to) => ({ to, text: wanted(B, SLOTS) }));
     expect(node.saidOurs("reserve")).toEqual(asked);
     expect(take(node, 4)).toEqual({ error: "EPOCH" });
-    node.hearOurs(D, "grant", "4"); // a replica's vote does not count
-    node.hearOurs(C, "grant", "3");
+    node.receiveExtension(D, "grant", "4"); // a replica's vote does not count
+    node.receiveExtension(C, "grant", "3");
     expect(node.take("epochReserved")).toEqual([]);
-    node.hearOurs(C, "grant", "4");
+    node.receiveExtension(C, "grant", "4");
     expect(node.take("epochReserved").length).toBe(1);
     expect(reserve(node)).toEqual({ status: "4" });
     expect(take(node, 4)).toEqual({ status: "OK" });
@@ -52,12 +52,12 @@ describe("a node that takes slots", () => {
     reserve(node);
     node.live(600, []);
     expect(reserve(node)).toEqual(WAITING);
-    node.hearOurs(C, "grant", "4");
+    node.receiveExtension(C, "grant", "4");
     expect(reserve(node)).toEqual(WAITING);
-    node.hearOurs(C, "grant", "5");
+    node.receiveExtension(C, "grant", "5");
     expect(reserve(node)).toEqual({ status: "5" });
     reserve(node, [7000]);
-    node.hearOurs(C, "grant", "6");
+    node.receiveExtension(C, "grant", "6");
     expect(node.ask({ type: "takeSlots", slots: [7000], source: B, epoch: 6 })).toEqual({ status: "OK" });
     expect(take(node, 5)).toEqual({ error: "EPOCH" });
     expect(reserve(node)).toEqual(WAITING);
@@ -71,7 +71,7 @@ describe("a node that takes slots", () => {
 
   test("also needs no vote to take slots back when the other slotmesh masters have failed", () => {
     const node = start(THREE_MASTERS, [C]);
-    node.hear(C, { type: "fail", node: B });
+    node.receive(C, { type: "fail", node: B });
     expect(reserve(node)).toEqual(WAITING); // the failed master's replica has priority
     node.live(2000, [B]);
     expect(reserve(node)).toEqual({ status: "4" });
@@ -81,11 +81,11 @@ describe("a node that takes slots", () => {
 test("a node that takes slots back from a failed master yields to that master's replica, which needs the same votes", () => {
   const node = start();
   const reserve = () => node.ask({ type: "reserveEpoch", slots: SLOTS, from: B });
-  node.hear(C, { type: "fail", node: B });
+  node.receive(C, { type: "fail", node: B });
   node.live(2000, [B]);
   expect(reserve()).toEqual(WAITING);
   expect(node.saidOurs("reserve").length).toBe(1);
-  node.hear(D, { type: "authRequest" }, { currentEpoch: 5 });
+  node.receive(D, { type: "authRequest" }, { currentEpoch: 5 });
   expect(node.saidOurs("cancelReservation")).toEqual([{ to: C, text: "4" }]);
   expect(node.state.lastVoteEpoch).toBe(5);
   expect(reserve()).toEqual(WAITING);
@@ -97,9 +97,9 @@ test("a node that takes slots back from a failed master yields to that master's 
 
 describe("a master that is asked to vote for a reservation", () => {
   /** Delivers B's reservation request for these slots of `from`. Returns true if A grants its vote. */
-  function voteFor(node: Heard, from: string, slots: readonly number[], epoch = 4): boolean {
+  function voteFor(node: ScriptedNode, from: string, slots: readonly number[], epoch = 4): boolean {
     node.effects = [];
-    node.hearOurs(B, "reserve", wanted(from, slots), { currentEpoch: epoch });
+    node.receiveExtension(B, "reserve", wanted(from, slots), { currentEpoch: epoch });
     const isFirst = node.effects[0]?.type === "persist";
     const granted = node.saidOurs("grant");
     if (granted.length === 0) return false;
@@ -113,7 +113,7 @@ describe("a master that is asked to vote for a reservation", () => {
     expect(voteFor(node, C, [11_000])).toBe(true);
     expect(voteFor(node, C, [11_000])).toBe(false);
     const votesForReplica = (epoch: number): boolean => {
-      node.hear(D, { type: "authRequest" }, { forceAck: true, currentEpoch: epoch });
+      node.receive(D, { type: "authRequest" }, { forceAck: true, currentEpoch: epoch });
       return node.take("send").some(({ message }) => message.body.type === "authAck");
     };
     expect([votesForReplica(4), votesForReplica(5)]).toEqual([false, true]);
@@ -123,7 +123,7 @@ describe("a master that is asked to vote for a reservation", () => {
   test("refuses if the target or the source may have been replaced in a failover", () => {
     for (const replaced of [B, C]) {
       const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${replaced}`));
-      node.hear(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 4 });
+      node.receive(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 4 });
       expect(voteFor(node, C, [11_000], 5)).toBe(false);
       node.live(2100, []); // the election ends without a winner
       expect(voteFor(node, C, [11_000], 6)).toBe(true);
@@ -139,7 +139,7 @@ describe("a master that is asked to vote for a reservation", () => {
     ] as const) {
       node.live(waitMs, []);
       node.take("send");
-      node.hear(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 5 });
+      node.receive(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 5 });
       expect(node.take("send").filter(({ message }) => message.body.type === "authAck").length).toBe(count);
     }
   });
@@ -147,21 +147,23 @@ describe("a master that is asked to vote for a reservation", () => {
   test("refuses those failover votes until every reservation for that master's slots has ended", () => {
     const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${C}`));
     const ask = (from: string, epoch: number): void => {
-      node.hearOurs(from, "reserve", wanted(C, [from === A ? 11_000 : 11_001]), { currentEpoch: epoch });
+      node.receiveExtension(from, "reserve", wanted(C, [from === A ? 11_000 : 11_001]), {
+        currentEpoch: epoch,
+      });
     };
     const votesForReplica = (epoch: number): boolean => {
       node.take("send");
-      node.hear(D, { type: "authRequest" }, { forceAck: true, currentEpoch: epoch });
+      node.receive(D, { type: "authRequest" }, { forceAck: true, currentEpoch: epoch });
       return node.take("send").some(({ message }) => message.body.type === "authAck");
     };
     ask(B, 4);
     node.ask({ type: "reserveEpoch", slots: [11_000], from: C }); // reserves epoch 5
     expect(votesForReplica(6)).toBe(false);
-    node.hearOurs(B, "cancelReservation", "3");
+    node.receiveExtension(B, "cancelReservation", "3");
     node.ask({ type: "cancelReservations", slots: [11_000], from: C });
     expect(node.saidOurs("cancelReservation")).toEqual([B, C].map((to) => ({ to, text: "5" })));
     expect(votesForReplica(6)).toBe(false);
-    node.hearOurs(B, "cancelReservation", "4");
+    node.receiveExtension(B, "cancelReservation", "4");
     expect(votesForReplica(6)).toBe(true);
   });
 
@@ -174,7 +176,7 @@ describe("a master that is asked to vote for a reservation", () => {
 
   test("ignores malformed requests", () => {
     const node = start();
-    for (const text of ["", B, "x".repeat(2087), "x".repeat(5000)]) node.hearOurs(B, "reserve", text);
+    for (const text of ["", B, "x".repeat(2087), "x".repeat(5000)]) node.receiveExtension(B, "reserve", text);
     expect(node.saidOurs("grant")).toEqual([]);
   });
 });

@@ -137,17 +137,17 @@ test("a pipeline of blocking commands does not dispatch all remaining input agai
   };
   const count = 200;
   for (let i = 0; i < count; i++) taker.chunk(`BLPOP k 0\r\nECHO ${i}\r\n`);
-  let heard = "";
+  let received = "";
   for (let i = 0; i < count; i++) {
     giver.ask("RPUSH", "k", i);
     await released();
-    heard += taker.takeOutput();
+    received += taker.takeOutput();
   }
   const expected = Array.from({ length: count }, (_, i) => {
     const bulk = `$${String(i).length}\r\n${i}\r\n`;
     return `*2\r\n$1\r\nk\r\n${bulk}${bulk}`;
   });
-  expect(heard).toBe(expected.join(""));
+  expect(received).toBe(expected.join(""));
   expect(handed).toBeLessThan(count * 5);
 });
 

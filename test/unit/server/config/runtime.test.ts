@@ -69,10 +69,10 @@ describe("CONFIG GET and SET", () => {
 
   test("watchers are called for each change, and all changes are rolled back if a watcher throws", () => {
     const config = new Config();
-    const heard: unknown[] = [];
-    config.watch("timeout", (value) => heard.push(value));
+    const observed: unknown[] = [];
+    config.watch("timeout", (value) => observed.push(value));
     config.watch("port", (value) => {
-      heard.push(value);
+      observed.push(value);
       if (value === 13) throw new ConfigError("Unable to listen on this port. Check server logs.");
     });
     accept(config, [
@@ -80,22 +80,22 @@ describe("CONFIG GET and SET", () => {
       ["port", "14"],
     ]);
     accept(config, [["timeout", "5"]]);
-    expect(heard).toEqual([0, 6379, 5, 14]);
+    expect(observed).toEqual([0, 6379, 5, 14]);
     expect(refused(config, ["timeout", "6"], ["port", "13"])).toEqual([
       "port",
       "Unable to listen on this port. Check server logs.",
     ]);
-    expect(heard).toEqual([0, 6379, 5, 14, 6, 13, 5, 14]);
+    expect(observed).toEqual([0, 6379, 5, 14, 6, 13, 5, 14]);
     expect([config.number("timeout"), config.number("port")]).toEqual([5, 14]);
   });
 
   test("a watcher is called even if the change is not visible in CONFIG GET", () => {
     const config = new Config();
     accept(config, [["notify-keyspace-events", "AKn"]]);
-    const heard: string[] = [];
-    config.watch("notify-keyspace-events", (classes) => heard.push(classes));
+    const observed: string[] = [];
+    config.watch("notify-keyspace-events", (classes) => observed.push(classes));
     accept(config, [["notify-keyspace-events", "AK"]]);
-    expect(heard.map((classes) => classes.includes("n"))).toEqual([true, false]);
+    expect(observed.map((classes) => classes.includes("n"))).toEqual([true, false]);
   });
 
   test("an announced address may be an IP address, a hostname or empty, but may not contain a comma", () => {

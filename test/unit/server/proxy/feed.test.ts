@@ -11,9 +11,9 @@ const scope = fileScope();
 
 test("the link does not subscribe to a master that was replaced while the link was connecting", async () => {
   const ports = await freePorts(2);
-  const heard = ports.map(() => "");
+  const received = ports.map(() => "");
   for (const [i, port] of ports.entries()) {
-    const data = (_: unknown, chunk: Buffer): void => void (heard[i] += chunk.toString());
+    const data = (_: unknown, chunk: Buffer): void => void (received[i] += chunk.toString());
     const server = Bun.listen({ hostname: "127.0.0.1", port, socket: { data } });
     scope.defer(() => server.stop(true));
   }
@@ -28,6 +28,6 @@ test("the link does not subscribe to a master that was replaced while the link w
   scope.defer(() => feed.close());
   feed.subscribe("channel", "news");
   shard.switchMaster(second!);
-  await eventually(() => heard[1]!.includes("news"), 5000, "the new master receives the subscription");
-  expect(heard[0]).toBe("");
+  await eventually(() => received[1]!.includes("news"), 5000, "the new master receives the subscription");
+  expect(received[0]).toBe("");
 });
