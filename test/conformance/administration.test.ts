@@ -31,7 +31,7 @@ async function same(dialogue: (server: Server) => Promise<unknown>): Promise<voi
  * Sends the requests in one write, followed by a marker PING. Returns everything received up to the marker's
  * reply, masked.
  */
-async function say(client: Client, ...requests: readonly (readonly Argument[])[]): Promise<string> {
+async function send(client: Client, ...requests: readonly (readonly Argument[])[]): Promise<string> {
   const before = client.received.length;
   client.write(
     Buffer.concat([...requests, ["PING", "the end"]].map((request) => encodeRequest([...request]))),
@@ -57,14 +57,14 @@ test.each([2, 3])("DEBUG PROTOCOL returns every reply type in RESP%i", (protocol
     const client = await server.connect();
     await client.reply("HELLO", protocol);
     const types = "string INTEGER double bignum null array set map attrib push verbatim true false nope";
-    return say(client, ...types.split(" ").map((type) => ["DEBUG", "PROTOCOL", type]));
+    return send(client, ...types.split(" ").map((type) => ["DEBUG", "PROTOCOL", type]));
   }),
 );
 
 test("CLIENT REPLY OFF and SKIP suppress replies", () =>
   same(async (server) => {
     const client = await server.connect();
-    return say(
+    return send(
       client,
       ["CLIENT", "REPLY", "SKIP"],
       ["ECHO", "a"],
@@ -179,7 +179,7 @@ test.each([
     await client.ok("SET", "{t}new", "v");
     const { value } = await client.reply("DUMP", "{t}new");
     const payload = value.kind === "bulk" ? value.bytes : "";
-    const results = await say(
+    const results = await send(
       client,
       ["MULTI"],
       ["CLIENT", "PAUSE", "60000", "WRITE"],
@@ -207,7 +207,7 @@ test("MONITOR shows executed commands, but no passwords and no admin commands", 
   same(async (server) => {
     const [monitor, client] = [await server.connect(), await server.connect()];
     await monitor.ok("MONITOR");
-    await say(
+    await send(
       client,
       ["AUTH", "hidden"],
       ["SET", 'a"b\\\x80\n\t', "v"],

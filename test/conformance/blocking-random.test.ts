@@ -114,18 +114,22 @@ class Side {
    * now blocked.
    */
   async take({ who, wait, changes, unblocks }: Step): Promise<unknown> {
-    const said: string[] = [];
+    const writerReplies: string[] = [];
     if (wait !== undefined && !this.#waiting.has(who)) {
       this.#asked[who]!++;
       void this.#note(who, wait).catch(() => {}); // a client that is still blocked at the end gets no reply
     }
-    if (unblocks) said.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
-    for (const { raw } of await this.writer.pipeline(changes)) said.push(raw.toString("latin1"));
+    if (unblocks) writerReplies.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
+    for (const { raw } of await this.writer.pipeline(changes)) writerReplies.push(raw.toString("latin1"));
     await eventually(() => this.#isSettled(), 5000, "every client has its reply or is blocked");
     const clientReplies = this.#replies.map((replies) => replies.splice(0));
     this.#asked.fill(0);
     for (const waiter of this.#waiting) this.#asked[waiter] = 1;
-    return { said, told: clientReplies, waiting: [...this.#waiting].toSorted((a, b) => a - b) };
+    return {
+      input: writerReplies,
+      told: clientReplies,
+      waiting: [...this.#waiting].toSorted((a, b) => a - b),
+    };
   }
 
   close(): void {

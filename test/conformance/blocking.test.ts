@@ -53,18 +53,18 @@ describe("blocking commands that return immediately", () => {
         "BLMPOP 0 1 l LEFT COUNT; BLMPOP 0 1 l LEFT COUNT x; BLMPOP 0 3 l LEFT; BLMPOP 0 1 l LEFT COUNT 1 COUNT 1; BLMPOP 0 1 l LEFT BY 1; BZMPOP 0 1 z LEFT; BZMPOP 0 1 z MIN COUNT -1; BZMPOP 0 9 z MIN",
         "BLPOP; BLPOP l; BZPOPMIN z; BLMOVE l m LEFT RIGHT; BRPOPLPUSH l m; BLMPOP 0 1 l; BZMPOP 0 1",
       ])
-        await party.say("a", ...all(lines));
+        await party.send("a", ...all(lines));
     }));
 
   for (const name of ["BLPOP n", "BZPOPMAX n", "BRPOPLPUSH n m", "BLMOVE n m LEFT RIGHT"])
     test(`${name}: unusual and invalid timeouts are parsed as in Redis`, () =>
       same(async (party) => {
-        for (const timeout of TIMEOUTS) await party.say("a", ["MULTI"], [...words(name), timeout], ["EXEC"]);
+        for (const timeout of TIMEOUTS) await party.send("a", ["MULTI"], [...words(name), timeout], ["EXEC"]);
       }));
 
   test("commands do not block inside a transaction", () =>
     same(async (party) => {
-      await party.say(
+      await party.send(
         "a",
         ...all(
           "MULTI; BLPOP n 0; BRPOPLPUSH n m 0; BLMOVE n m LEFT LEFT 1; BLMPOP 0 1 n LEFT; BZPOPMIN n 0; BZMPOP 0 1 n MIN; WAIT 3 0; EXEC",
@@ -92,27 +92,27 @@ describe("a blocked client", () => {
     test(`${wait} is served by ${write}`, () =>
       same(async (party) => {
         await party.wait("a", words(wait), ["PING"], ["GET", "nope"]);
-        await party.say("b", words(write), ["TYPE", "k"], ["TYPE", "m"], ["DBSIZE"]);
-        await party.say("a", ["LRANGE", "m", "0", "-1"]);
+        await party.send("b", words(write), ["TYPE", "k"], ["TYPE", "m"], ["DBSIZE"]);
+        await party.send("a", ["LRANGE", "m", "0", "-1"]);
       }));
 
     test(`${wait} ignores other types and short-lived keys, and is served by RENAME, COPY, SWAPDB and MOVE`, () =>
       same(async (party) => {
         const isList = write.startsWith("RPUSH");
         await party.wait("a", words(wait));
-        await party.say("b", ["SET", "k", "1"], ["DEL", "k"], ["HSET", "k", "f", "1"], ["DEL", "k"]);
-        await party.say("b", words(isList ? "ZADD k 1 a" : "RPUSH k a"), ["DEL", "k"]);
-        await party.say("b", ["MULTI"], words(write), ["DEL", "k"], ["EXEC"]);
-        await party.say("b", ["MULTI"], words(write), ["SET", "k", "1"], ["EXEC"], ["DEL", "k"]);
-        await party.say("b", words(write.replace(" k ", " other ")), ["RENAME", "other", "k"]);
+        await party.send("b", ["SET", "k", "1"], ["DEL", "k"], ["HSET", "k", "f", "1"], ["DEL", "k"]);
+        await party.send("b", words(isList ? "ZADD k 1 a" : "RPUSH k a"), ["DEL", "k"]);
+        await party.send("b", ["MULTI"], words(write), ["DEL", "k"], ["EXEC"]);
+        await party.send("b", ["MULTI"], words(write), ["SET", "k", "1"], ["EXEC"], ["DEL", "k"]);
+        await party.send("b", words(write.replace(" k ", " other ")), ["RENAME", "other", "k"]);
         await party.settled();
-        await party.say("b", ["FLUSHALL"]);
+        await party.send("b", ["FLUSHALL"]);
         await party.wait("a", words(wait));
-        await party.say("b", words(write.replace(" k ", " other ")), ["COPY", "other", "k"]);
+        await party.send("b", words(write.replace(" k ", " other ")), ["COPY", "other", "k"]);
         await party.settled();
-        await party.say("b", ["FLUSHALL"]);
+        await party.send("b", ["FLUSHALL"]);
         await party.wait("a", words(wait));
-        await party.say(
+        await party.send(
           "b",
           ["SELECT", "1"],
           words(write),
@@ -121,7 +121,7 @@ describe("a blocked client", () => {
           ["SELECT", "0"],
         );
         await party.wait("a", words(wait));
-        await party.say(
+        await party.send(
           "b",
           ["SELECT", "1"],
           words(write),
@@ -134,17 +134,17 @@ describe("a blocked client", () => {
     test(`${wait} is unblocked by its timeout and by CLIENT UNBLOCK`, () =>
       same(async (party) => {
         const short = wait.replace(/ 0$/, " 0.01").replace(/MPOP 0/, "MPOP 0.01");
-        await party.say("a", words(short), ["PING"]);
+        await party.send("a", words(short), ["PING"]);
         await party.wait("a", words(wait), ["PING"]);
-        await party.say("b", ["CLIENT", "UNBLOCK", "$a"], ["CLIENT", "UNBLOCK", "$a"], words(write), [
+        await party.send("b", ["CLIENT", "UNBLOCK", "$a"], ["CLIENT", "UNBLOCK", "$a"], words(write), [
           "DEL",
           "k",
         ]);
         await party.wait("a", words(wait), ["PING"]);
-        await party.say("b", ["CLIENT", "UNBLOCK", "$a", "TIMEOUT"]);
+        await party.send("b", ["CLIENT", "UNBLOCK", "$a", "TIMEOUT"]);
         await party.wait("a", words(wait), ["PING"]);
-        await party.say("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"]);
-        await party.say("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"], ["CLIENT", "UNBLOCK", "9999"]);
+        await party.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"]);
+        await party.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"], ["CLIENT", "UNBLOCK", "9999"]);
       }));
   }
 });
@@ -153,7 +153,7 @@ describe("several blocked clients", () => {
   test("clients are served in the order in which they blocked", () =>
     same(async (party) => {
       for (const name of ["b", "a", "c"]) await party.wait(name, words("BLPOP k 0"));
-      await party.say(
+      await party.send(
         "d",
         words("RPUSH k 1 2"),
         words("LLEN k"),
@@ -167,7 +167,7 @@ describe("several blocked clients", () => {
       await party.wait("a", words("BZPOPMIN k 0"));
       await party.wait("b", words("BLPOP k 0"));
       await party.wait("c", words("BZPOPMAX k 0"));
-      await party.say("d", words("RPUSH k 1"), words("ZADD k 1 a 2 b"), words("EXISTS k"));
+      await party.send("d", words("RPUSH k 1"), words("ZADD k 1 a 2 b"), words("EXISTS k"));
     }));
 
   const BEFORE = ["XADD k 0-1 f v", "XGROUP CREATE k g 0 MKSTREAM", "RPUSH k 1", "SET k 1"] as const;
@@ -187,13 +187,13 @@ describe("several blocked clients", () => {
       for (const before of BEFORE) {
         for (const over of OVER) {
           for (const [other, isAtOnce] of OTHERS) {
-            await party.say("d", ["FLUSHALL"], ...all("ZADD z 1 1 2 2"));
+            await party.send("d", ["FLUSHALL"], ...all("ZADD z 1 1 2 2"));
             await party.wait("a", words(over.startsWith("SORT") ? "BLPOP k 0" : "BZPOPMIN k 0"));
             await party.wait("b", words(other));
             const first = [words(before), words(over)];
-            await party.say("d", ...(isAtOnce ? [["MULTI"], ...first, ["EXEC"]] : first));
-            await party.say("d", ...all("TYPE k; DEL k z; ZADD k 1 1; DEL k; RPUSH k 1; DEL k"));
-            await party.say("d", ...all("XADD other 0-1 f v; DEL other; RPUSH other 1"));
+            await party.send("d", ...(isAtOnce ? [["MULTI"], ...first, ["EXEC"]] : first));
+            await party.send("d", ...all("TYPE k; DEL k z; ZADD k 1 1; DEL k; RPUSH k 1; DEL k"));
+            await party.send("d", ...all("XADD other 0-1 f v; DEL other; RPUSH other 1"));
           }
         }
       }
@@ -202,13 +202,13 @@ describe("several blocked clients", () => {
   test("keys are served in the order in which they were created", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k1 k2 k3 0"));
-      await party.say(
+      await party.send(
         "d",
         ...all("MULTI; RPUSH k3 c; RPUSH k1 a; RPUSH k2 b; EXEC; EXISTS k1 k2 k3 k l m; FLUSHALL"),
       );
       await party.wait("a", words("BLPOP k1 k2 k3 0"));
       await party.wait("b", words("BLPOP k2 k3 0"));
-      await party.say(
+      await party.send(
         "d",
         ...all(
           "MULTI; RPUSH k2 b; RPUSH k3 c; RPUSH k1 a; LPUSH k2 z; EXEC; EXISTS k1 k2 k3 k l m; FLUSHALL",
@@ -221,13 +221,13 @@ describe("several blocked clients", () => {
       await party.wait("a", words("BLMOVE k l LEFT RIGHT 0"));
       await party.wait("b", words("BLMOVE l m LEFT RIGHT 0"));
       await party.wait("c", words("BLPOP m 0"));
-      await party.say("d", ...all("RPUSH k 1 2; EXISTS k l m; LRANGE k 0 -1; FLUSHALL"));
+      await party.send("d", ...all("RPUSH k 1 2; EXISTS k l m; LRANGE k 0 -1; FLUSHALL"));
       await party.wait("a", words("BRPOPLPUSH k k 0"));
       await party.wait("b", words("BLPOP k 0"));
-      await party.say("d", ...all("RPUSH k 1; EXISTS k; FLUSHALL"));
+      await party.send("d", ...all("RPUSH k 1; EXISTS k; FLUSHALL"));
       await party.wait("a", words("BLMOVE k s LEFT RIGHT 0"));
       await party.wait("b", words("BLPOP k 0"));
-      await party.say("d", ...all("SET s 1; RPUSH k 1 2; LRANGE k 0 -1"));
+      await party.send("d", ...all("SET s 1; RPUSH k 1 2; LRANGE k 0 -1"));
     }));
 
   test("a client that disconnects or is killed is not served", () =>
@@ -236,8 +236,8 @@ describe("several blocked clients", () => {
       await party.wait("b", words("BLPOP k 0"));
       await party.wait("c", words("BLPOP k 0"));
       await party.leave("a");
-      await party.say("d", ["CLIENT", "KILL", "ID", "$b"]);
-      await party.say("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
+      await party.send("d", ["CLIENT", "KILL", "ID", "$b"]);
+      await party.send("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
     }));
 
   test("CLIENT REPLY applies to blocked commands, and pipelined requests run after the client is unblocked", () =>
@@ -250,30 +250,30 @@ describe("several blocked clients", () => {
         words("BLPOP k 0"),
         words("PING"),
       );
-      await party.say("d", words("RPUSH k 1 2 3 4"));
+      await party.send("d", words("RPUSH k 1 2 3 4"));
       await party.settled();
-      await party.say("d", words("LRANGE k 0 -1"));
+      await party.send("d", words("LRANGE k 0 -1"));
     }));
 
   test("a write pipelined after a blocking command serves other blocked clients", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k 0"), words("RPUSH l 1"), words("BLPOP m 0"));
       await party.wait("b", words("BLPOP l 0"), words("RPUSH m 2"));
-      await party.say("d", words("RPUSH k 0"));
+      await party.send("d", words("RPUSH k 0"));
       await party.settled();
     }));
 
   test("serving a blocked client invalidates watched and tracked keys", () =>
     same(async (party) => {
       await party.join("e", 3);
-      await party.say("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
+      await party.send("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
       await party.wait("a", words("BLMOVE k l LEFT LEFT 0"));
       await party.ask("b", ...all("WATCH l; MULTI; PING"));
       await party.ask("c", ...all("WATCH k; MULTI; PING"));
-      await party.say("d", words("RPUSH k 1"));
+      await party.send("d", words("RPUSH k 1"));
       await party.ask("b", ["EXEC"]);
       await party.ask("c", ["EXEC"]);
-      await party.say("e", ...all("LRANGE l 0 -1"));
+      await party.send("e", ...all("LRANGE l 0 -1"));
       await party.wait("a", words("BLPOP k 0"));
       await party.ask("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
     }));
@@ -281,33 +281,33 @@ describe("several blocked clients", () => {
   test("serving a blocked client publishes keyspace notifications", () =>
     same(async (party) => {
       await party.join("e", 2);
-      await party.say("d", ...all("CONFIG SET notify-keyspace-events KEA"));
+      await party.send("d", ...all("CONFIG SET notify-keyspace-events KEA"));
       await party.subscribe("e", ["PSUBSCRIBE", "__key*"]);
       await party.wait("a", words("BLMOVE k l LEFT LEFT 0"));
       await party.wait("b", words("BZMPOP 0 1 z MIN"));
       await party.wait("c", words("BLPOP l 0"));
-      await party.say(
+      await party.send(
         "d",
         ...all("MULTI; RPUSH k 1 2; ZADD z 1 a; EXEC; BLPOP k 0; RPUSH m 1; BLMPOP 0 1 m LEFT"),
       );
-      await party.say("d", ["CONFIG", "SET", "notify-keyspace-events", ""]);
+      await party.send("d", ["CONFIG", "SET", "notify-keyspace-events", ""]);
       await party.subscribe("e", ["PUNSUBSCRIBE"]);
     }));
 
   test("INFO statistics and MONITOR report blocked commands as in Redis", () =>
     same(async (party) => {
       await party.join("m", 2);
-      await party.say("d", ["CONFIG", "RESETSTAT"]);
-      await party.say("m", ["MONITOR"]);
+      await party.send("d", ["CONFIG", "RESETSTAT"]);
+      await party.send("m", ["MONITOR"]);
       await party.wait("a", words("BLPOP k 0"));
       await party.wait("b", words("BLMOVE k s LEFT LEFT 0"));
       await party.count("blocked_clients:");
-      await party.say("d", ...all("SET s 1; RPUSH k 1 2"));
+      await party.send("d", ...all("SET s 1; RPUSH k 1 2"));
       await party.count("blocked_clients:");
       for (const name of ["blpop", "blmove", "lpop", "lmove"])
         await party.count(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
       await party.count("errorstat_WRONGTYPE");
-      await party.say("m", ["PING"]);
+      await party.send("m", ["PING"]);
       // Remove the harness's own polling from the MONITOR output: the number of polls depends on the
       // machine's load.
       party.blot(/\+\d+\.\d+ \[\d+ [\d.:]+\] "(CLIENT" "LIST|INFO)".*?\\r\\n/g, "");
@@ -328,13 +328,13 @@ describe("blocked clients and changes of the server's state", () => {
   test("CLIENT PAUSE WRITE lets blocked clients time out, and delays the writes that would serve them", () =>
     same(async (party) => {
       await party.wait("a", words("BLPOP k 1"));
-      await party.say("d", words("CLIENT PAUSE 100000 WRITE"));
+      await party.send("d", words("CLIENT PAUSE 100000 WRITE"));
       await party.settled();
-      await party.say("d", words("CLIENT UNPAUSE"));
+      await party.send("d", words("CLIENT UNPAUSE"));
       await party.wait("a", words("BLPOP k 0"));
-      await party.say("d", words("CLIENT PAUSE 100000 WRITE"));
+      await party.send("d", words("CLIENT PAUSE 100000 WRITE"));
       await party.wait("b", words("RPUSH k 1"));
-      await party.say("d", words("CLIENT UNPAUSE"));
+      await party.send("d", words("CLIENT UNPAUSE"));
       await party.settled();
     }));
 
@@ -342,27 +342,27 @@ describe("blocked clients and changes of the server's state", () => {
     same(async (party) => {
       await party.wait("a", words("BLPOP k 0"));
       await party.wait("b", words("WAIT 5 0"));
-      await party.say("d", words("REPLICAOF 127.0.0.1 1"));
+      await party.send("d", words("REPLICAOF 127.0.0.1 1"));
       await party.closed("a");
       await party.closed("b");
-      await party.say("d", words("REPLICAOF NO ONE"));
+      await party.send("d", words("REPLICAOF NO ONE"));
     }));
 
   test("clients are unblocked when their slot is unassigned or the cluster goes down", () =>
     same(async (party) => {
-      await party.say("d", words("CONFIG SET cluster-require-full-coverage no"));
+      await party.send("d", words("CONFIG SET cluster-require-full-coverage no"));
       await party.wait("a", words("BLPOP k 0"));
       await party.wait("b", words("BZPOPMIN l 0"));
-      await party.say("d", words("CLUSTER DELSLOTS 7629"));
+      await party.send("d", words("CLUSTER DELSLOTS 7629"));
       await party.settled(1);
-      await party.say("d", words("CLUSTER ADDSLOTS 7629"), words("ZADD l 1 a"));
-      await party.say("d", words("CONFIG SET cluster-require-full-coverage yes"));
+      await party.send("d", words("CLUSTER ADDSLOTS 7629"), words("ZADD l 1 a"));
+      await party.send("d", words("CONFIG SET cluster-require-full-coverage yes"));
       await party.wait("a", words("BLPOP k 0"));
       await party.wait("b", words("BLMOVE {k}1 k LEFT LEFT 0"));
-      await party.say("d", words("CLUSTER DELSLOTS 1"));
+      await party.send("d", words("CLUSTER DELSLOTS 1"));
       await party.settled();
-      await party.say("d", words("CLUSTER ADDSLOTS 1"));
-      await party.say(
+      await party.send("d", words("CLUSTER ADDSLOTS 1"));
+      await party.send(
         "a",
         words("BLPOP k l 0"),
         words("BLMOVE k l LEFT LEFT 0"),

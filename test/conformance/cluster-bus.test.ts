@@ -129,11 +129,11 @@ test("all nodes mark a stopped slotmesh node as FAIL, and remove it after CLUSTE
   const [first, second, third] = ours;
   first!.stop();
   const dead = first!.machine.state.myself.id;
-  const says = async (flag: string): Promise<boolean> =>
+  const allViewsShow = async (flag: string): Promise<boolean> =>
     (await views(reals, [second!, third!])).every((view) =>
       view.split("\n").some((line) => line.startsWith(dead) && line.includes(flag)),
     );
-  await eventually(() => says(" master,fail "), LIMIT_MS);
+  await eventually(() => allViewsShow(" master,fail "), LIMIT_MS);
   await eventually(
     async () => (await cli(reals[0]!, "cluster", "info")).includes("cluster_state:fail"),
     LIMIT_MS,

@@ -322,7 +322,7 @@ test("redis-cli --functions-rdb fetches the functions but no keys", async () => 
 });
 
 test("Redis and slotmesh replicas receive functions in a full sync and in the replication stream", async () => {
-  const says = (text: string): string =>
+  const libraryReturning = (text: string): string =>
     library(
       `redis.register_function{function_name='f', callback=function() return '${text}' end, flags={'no-writes'}}`,
     );
@@ -333,10 +333,10 @@ test("Redis and slotmesh replicas receive functions in a full sync and in the re
       const replica = await server.connect();
       const replies = (wanted: string): Promise<boolean> =>
         eventually(async () => (await replica.ask("FCALL_RO", "f", 0)) === wanted, 10_000);
-      await client.text("FUNCTION", "LOAD", "REPLACE", says("copied"));
+      await client.text("FUNCTION", "LOAD", "REPLACE", libraryReturning("copied"));
       await replica.ok("REPLICAOF", "127.0.0.1", master.port);
       await replies("copied");
-      await client.text("FUNCTION", "LOAD", "REPLACE", says("changed"));
+      await client.text("FUNCTION", "LOAD", "REPLACE", libraryReturning("changed"));
       await replies("changed");
       await client.ok("FUNCTION", "DELETE", "lib");
       await replies("-ERR Function not found");

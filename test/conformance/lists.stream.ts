@@ -88,7 +88,7 @@ function findPlace(random: Random): Argument[] {
 
 function popSeveral(random: Random, mode: Mode): Argument[] {
   const names = random.chance(0.8) ? sameSlot(random) : keys(random, random.between(1, 3), mode);
-  const said = random.chance(0.95)
+  const numKeys = random.chance(0.95)
     ? String(names.length)
     : random.pick(["0", "-1", "1", "2", "9", "x", "9223372036854775807"]);
   const rest = random.weighted<Argument[]>([
@@ -98,7 +98,7 @@ function popSeveral(random: Random, mode: Mode): Argument[] {
     [0.5, () => ["COUNT"]],
     [0.3, () => ["NOSUCH", "1"]],
   ]);
-  return ["LMPOP", said, ...names, side(random), ...rest];
+  return ["LMPOP", numKeys, ...names, side(random), ...rest];
 }
 
 const sameSlot = (random: Random): Argument[] =>

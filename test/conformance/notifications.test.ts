@@ -104,13 +104,13 @@ describe("keyspace notifications", () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {
     test(`${name}: a separate subscriber receives the same events`, () =>
       sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-        await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
-        await party.say("writer", ...requests(script));
+        await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+        await party.send("writer", ...requests(script));
       }));
     test(`${name}: the writing client receives events and replies in the same order`, () =>
       sameDialogue(pair.servers, { writer: 3 }, async (party) => {
-        await party.say("writer", ["PSUBSCRIBE", "__key*__:*"]);
-        await party.say(
+        await party.send("writer", ["PSUBSCRIBE", "__key*__:*"]);
+        await party.send(
           "writer",
           ...requests(script).filter(([word]) => !BOTH_SIDES.has(word!.toLowerCase())),
         );
@@ -119,7 +119,7 @@ describe("keyspace notifications", () => {
 
   test("RESTORE emits the same events with each option", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
-      for (const who of ["listener", "writer"]) await party.say(who, ["PSUBSCRIBE", "__key*__:*"]);
+      for (const who of ["listener", "writer"]) await party.send(who, ["PSUBSCRIBE", "__key*__:*"]);
       for (const more of [
         ["0"],
         ["0"],
@@ -130,12 +130,12 @@ describe("keyspace notifications", () => {
         ["1000000"],
         ["1000000", "IDLETIME", "5", "REPLACE"],
       ])
-        await party.say("writer", ["RESTORE", "r", more[0]!, DUMPED, ...more.slice(1)], ["GET", "r"]);
+        await party.send("writer", ["RESTORE", "r", more[0]!, DUMPED, ...more.slice(1)], ["GET", "r"]);
     }));
 
   test("keys that expire on access emit the same events", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
-      for (const who of ["listener", "writer"]) await party.say(who, ["PSUBSCRIBE", "__key*__:*"]);
+      for (const who of ["listener", "writer"]) await party.send(who, ["PSUBSCRIBE", "__key*__:*"]);
       const looks = [
         "GET k",
         "EXISTS a k",
@@ -147,16 +147,16 @@ describe("keyspace notifications", () => {
         "RENAME a k",
       ];
       for (const look of looks) {
-        await party.say("writer", ["SET", "a", "1"], ["SET", "k", "v", "PX", "20"]);
+        await party.send("writer", ["SET", "a", "1"], ["SET", "k", "v", "PX", "20"]);
         await party.outlasts(20);
-        await party.say("writer", look.split(" "), ["FLUSHALL"]);
+        await party.send("writer", look.split(" "), ["FLUSHALL"]);
       }
     }));
 
   test("cluster mode emits the same events", () =>
     sameDialogue(clustered.servers, { listener: 2, writer: 2 }, async (party) => {
-      await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
-      await party.say(
+      await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await party.send(
         "writer",
         ...requests("SET {a}1 v;RENAME {a}1 {a}2;COPY {a}2 {a}3;DEL {a}2 {a}3;GET {a}2"),
       );
@@ -164,8 +164,8 @@ describe("keyspace notifications", () => {
 
   test("a transaction emits events in the order of its changes", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-      await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
-      await party.say(
+      await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await party.send(
         "writer",
         ...requests("MULTI;SET k v;INCR i;GETDEL k;LPUSH l a;LPOP l;GET n;DEL i;EXEC"),
       );
@@ -211,11 +211,11 @@ describe("notify-keyspace-events", () => {
   for (const value of [...classes, "Q", "KEQ", "K E"])
     test(`'${value}'`, () =>
       sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-        await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
+        await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
         // Reset to KEA first: when redis-server rolls back a rejected value, it loses the `n` flag if `A` is
         // also set.
-        await party.say("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
-        await party.say(
+        await party.send("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
+        await party.send(
           "writer",
           ...requests("SET k v EX 100;GET none;LPUSH l a;SADD s a;HSET h a 1;ZADD z 1 a;DEL k l s h z"),
         );
@@ -223,12 +223,12 @@ describe("notify-keyspace-events", () => {
 
   test("controls whether expired events are emitted", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-      await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
       for (const value of ["Ex", "KEA", "KEg"]) {
-        await party.say("writer", choose(value), ["SET", "k", "v", "PX", "20"]);
+        await party.send("writer", choose(value), ["SET", "k", "v", "PX", "20"]);
         await party.outlasts(20);
-        await party.say("writer", ["GET", "k"]);
+        await party.send("writer", ["GET", "k"]);
       }
-      await party.say("writer", choose("KEAmn"));
+      await party.send("writer", choose("KEAmn"));
     }));
 });

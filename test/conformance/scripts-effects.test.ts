@@ -167,7 +167,7 @@ describe("script effects on clients", () => {
         ["GET", "x"],
         ["HGETALL", "h"],
       );
-      await party.say("a", ["CLIENT", "REPLY", "SKIP"], run("return redis.call('set','y',1)"), ["GET", "y"]);
+      await party.send("a", ["CLIENT", "REPLY", "SKIP"], run("return redis.call('set','y',1)"), ["GET", "y"]);
     }));
 
   test("MONITOR and the slow log show scripts as Redis does", () =>
@@ -176,8 +176,8 @@ describe("script effects on clients", () => {
       party.blot(/\+[\d.]+ (?=\[\d+ lua\])/g, "");
       party.blot(/\*6(?:\\r\\n:\d+){3}/g, "*6");
       party.blot(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "<address>");
-      await party.say("b", ["MONITOR"]);
-      await party.say("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
+      await party.send("b", ["MONITOR"]);
+      await party.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
       await party.ask(
         "a",
         ["CLIENT", "SETNAME", "caller"],
@@ -194,8 +194,8 @@ describe("script effects on clients", () => {
         ["EVALSHA", "x", "0"],
         ["FCALL", "x", "0"],
       );
-      await party.say("a", ["SLOWLOG", "GET", "-1"]);
-      await party.say("c", ["CONFIG", "SET", "slowlog-log-slower-than", "10000"]);
+      await party.send("a", ["SLOWLOG", "GET", "-1"]);
+      await party.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "10000"]);
     }));
 
   test("commandstats and errorstats count scripts and the commands that they call", () =>

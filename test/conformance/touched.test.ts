@@ -116,13 +116,13 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
       }
       for (const command of all(lines))
         await sameDialogue(pair.servers, { writer: 2, reader: 3, cache: 3, listener: 2 }, async (party) => {
-          await party.say("writer", ...THERE);
-          await party.say("reader", ["CLIENT", "TRACKING", "ON"], ["EXISTS", ...KEYS]);
-          await party.say("cache", ["CLIENT", "TRACKING", "ON", "BCAST"]);
-          await party.say("listener", ["PSUBSCRIBE", "__key*__:*"]);
-          await party.say("writer", command);
-          await party.say("reader", ["EXISTS", ...KEYS]);
-          await party.say("writer", ["MULTI"], command, ["SET", "t", "end"], ["EXEC"]);
+          await party.send("writer", ...THERE);
+          await party.send("reader", ["CLIENT", "TRACKING", "ON"], ["EXISTS", ...KEYS]);
+          await party.send("cache", ["CLIENT", "TRACKING", "ON", "BCAST"]);
+          await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+          await party.send("writer", command);
+          await party.send("reader", ["EXISTS", ...KEYS]);
+          await party.send("writer", ["MULTI"], command, ["SET", "t", "end"], ["EXEC"]);
         });
     });
   });

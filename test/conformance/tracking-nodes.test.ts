@@ -29,16 +29,16 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
     const writer = await master.connect();
     await writer.ok("SET", "k", "theirs");
     const party = await Party.of(replica, { reader: 3, listener: 3 });
-    await party.say("reader", ["CLIENT", "TRACKING", "ON"], ["SET", "k", "own"], ["MGET", "k", "l", "e"]);
-    await party.say("listener", ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"]);
-    await party.say("reader", ["REPLICAOF", "127.0.0.1", String(master.port)]);
+    await party.send("reader", ["CLIENT", "TRACKING", "ON"], ["SET", "k", "own"], ["MGET", "k", "l", "e"]);
+    await party.send("listener", ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"]);
+    await party.send("reader", ["REPLICAOF", "127.0.0.1", String(master.port)]);
     const witness = await replica.connect();
     await eventually(
       async () => (await witness.ask("GET", "k")) === "theirs",
       20_000,
       "the full sync finishes",
     );
-    await party.say("reader", ["MGET", "k", "l", "e"]);
+    await party.send("reader", ["MGET", "k", "l", "e"]);
     // Wait until each write is replicated before sending the next, so that the replica does not batch them.
     const writes = [
       ["SET", "k", "2"],
@@ -48,7 +48,7 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
       ["SET", "k", "4"],
     ];
     for (const write of writes) {
-      await party.say("reader", ["MGET", "k", "l", "e"]);
+      await party.send("reader", ["MGET", "k", "l", "e"]);
       await writer.ok(...write);
       await untilCaughtUp(writer, witness);
       if (write[1] === "e") await party.untilKeyCount(2); // wait until "e" has expired on the replica too

@@ -83,10 +83,10 @@ describe("invalidations caused by writes", () => {
     test(`${name}: the writer and other clients receive the same invalidations as in Redis`, () =>
       same({ writer: 3, other: 3, old: 2 }, async (party) => {
         for (const who of ["writer", "other", "old"])
-          await party.say(who, ["CLIENT", "TRACKING", "ON", ...options]);
+          await party.send(who, ["CLIENT", "TRACKING", "ON", ...options]);
         for (const write of WRITES) {
-          for (const who of ["other", "writer", "old"]) await party.say(who, READ);
-          await party.say("writer", write);
+          for (const who of ["other", "writer", "old"]) await party.send(who, READ);
+          await party.send("writer", write);
         }
       }));
   }
@@ -94,27 +94,27 @@ describe("invalidations caused by writes", () => {
   test("a REDIRECT target receives invalidations before the reply to its own write, and immediately for other writes", () =>
     same({ reader: 3, old: 2, target: 3, other: 2 }, async (party) => {
       for (const who of ["reader", "old"])
-        await party.say(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
+        await party.send(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
       for (const write of WRITES) {
         // Known difference: for an expiry in the past, redis-server sends the push before the reply and
         // slotmesh sends it after.
         if (write.join(" ") === "EXPIRE k -1") continue;
-        await party.say("reader", READ);
-        await party.say("target", write);
-        await party.say("old", READ);
-        await party.say("other", write);
+        await party.send("reader", READ);
+        await party.send("target", write);
+        await party.send("old", READ);
+        await party.send("other", write);
       }
     }));
 
   test("replies and invalidations of a pipeline arrive in order", () =>
     same({ both: 3, target: 3, reader: 3 }, async (party) => {
-      await party.say("both", ["CLIENT", "TRACKING", "ON"]);
-      await party.say(
+      await party.send("both", ["CLIENT", "TRACKING", "ON"]);
+      await party.send(
         "reader",
         ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"],
         ...[1, 2, 3].map((n) => ["GET", `k${n}`]),
       );
-      await party.say(
+      await party.send(
         "both",
         ["GET", "k1"],
         ["SET", "k1", "1"],
@@ -123,8 +123,8 @@ describe("invalidations caused by writes", () => {
         ["DEL", "k1", "k2"],
         ["PING"],
       );
-      await party.say("reader", ...[1, 2, 3].map((n) => ["GET", `k${n}`]));
-      await party.say(
+      await party.send("reader", ...[1, 2, 3].map((n) => ["GET", `k${n}`]));
+      await party.send(
         "target",
         ["PING"],
         ["SET", "k1", "2"],
@@ -132,8 +132,8 @@ describe("invalidations caused by writes", () => {
         ["MSET", "k2", "2", "k3", "3"],
         ["GET", "k1"],
       );
-      await party.say("both", ["CLIENT", "TRACKING", "OFF"], ["CLIENT", "TRACKING", "ON", "BCAST"]);
-      await party.say(
+      await party.send("both", ["CLIENT", "TRACKING", "OFF"], ["CLIENT", "TRACKING", "ON", "BCAST"]);
+      await party.send(
         "both",
         ["SET", "b", "1"],
         ["SET", "a", "1"],
@@ -196,14 +196,14 @@ describe("CLIENT TRACKING options", () => {
       same({ me: protocol, other: 3 }, async (party) => {
         for (const words of asked) {
           const request = tracking(...words.split(" ").filter((word) => word !== ""));
-          await party.say("me", request, INFO, ["CLIENT", "INFO"]);
+          await party.send("me", request, INFO, ["CLIENT", "INFO"]);
         }
       }));
 
   test("CLIENT CACHING applies to the next command other than CLIENT", () =>
     same({ me: 3, other: 3 }, async (party) => {
-      await party.say("me", caching("yes"), INFO, REDIRECTED, tracking("ON"), caching("yes"), caching("no"));
-      await party.say("me", REDIRECTED, tracking("ON", "OPTIN"), caching("no"), caching("maybe"), INFO);
+      await party.send("me", caching("yes"), INFO, REDIRECTED, tracking("ON"), caching("yes"), caching("no"));
+      await party.send("me", REDIRECTED, tracking("ON", "OPTIN"), caching("no"), caching("maybe"), INFO);
       const between: readonly Words[] = [
         ["PING"],
         ["GET", "k"],
@@ -220,32 +220,32 @@ describe("CLIENT TRACKING options", () => {
         tracking("ON"),
       ];
       for (const request of between) {
-        await party.say("me", tracking("OFF"), tracking("ON", "OPTIN"), caching("YES"), request, INFO, [
+        await party.send("me", tracking("OFF"), tracking("ON", "OPTIN"), caching("YES"), request, INFO, [
           "GET",
           "seen",
         ]);
-        await party.say("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
-        await party.say("me", tracking("OFF"), tracking("ON", "OPTOUT"), caching("NO"), request, INFO, [
+        await party.send("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
+        await party.send("me", tracking("OFF"), tracking("ON", "OPTOUT"), caching("NO"), request, INFO, [
           "GET",
           "seen",
         ]);
-        await party.say("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
+        await party.send("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
       }
     }));
 
   test("RESET and HELLO 2 stop invalidations, and keys read before OFF can be invalidated after ON", () =>
     same({ me: 3, other: 2 }, async (party) => {
-      await party.say("me", tracking("ON"), ["GET", "k"], ["GET", "l"], ["HELLO", "2"]);
-      await party.say("other", ["SET", "k", "1"]);
-      await party.say("me", ["HELLO", "3"], tracking("OFF"));
-      await party.say("other", ["SET", "k", "1"]);
-      await party.say("me", tracking("ON"));
-      await party.say("other", ["SET", "l", "1"]);
-      await party.say("me", tracking("OFF"), tracking("ON", "BCAST"));
-      await party.say("other", ["SET", "l", "1"]);
-      await party.say("me", ["RESET"], INFO, caching("YES"), REDIRECTED, ["HELLO", "3"]);
-      await party.say("other", ["SET", "l", "1"], ["FLUSHALL"]);
-      await party.say("me", INFO);
+      await party.send("me", tracking("ON"), ["GET", "k"], ["GET", "l"], ["HELLO", "2"]);
+      await party.send("other", ["SET", "k", "1"]);
+      await party.send("me", ["HELLO", "3"], tracking("OFF"));
+      await party.send("other", ["SET", "k", "1"]);
+      await party.send("me", tracking("ON"));
+      await party.send("other", ["SET", "l", "1"]);
+      await party.send("me", tracking("OFF"), tracking("ON", "BCAST"));
+      await party.send("other", ["SET", "l", "1"]);
+      await party.send("me", ["RESET"], INFO, caching("YES"), REDIRECTED, ["HELLO", "3"]);
+      await party.send("other", ["SET", "l", "1"], ["FLUSHALL"]);
+      await party.send("me", INFO);
     }));
 });
 
@@ -268,11 +268,11 @@ test("exceeding tracking-table-max-keys sends an invalidation without a further 
 test("exceeding tracking-table-max-keys sends an invalidation before the next QUEUED reply", () =>
   same({ me: 3, other: 2 }, async (party) => {
     party.blot(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "<key>");
-    await party.say("other", ["DEBUG", "PAUSE-CRON", "1"]);
+    await party.send("other", ["DEBUG", "PAUSE-CRON", "1"]);
     await party.ask("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
     await party.ask("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
     await party.ask("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
-    await party.say(
+    await party.send(
       "other",
       ["CONFIG", "SET", "tracking-table-max-keys", "1000000"],
       ["DEBUG", "PAUSE-CRON", "0"],
@@ -290,23 +290,23 @@ test("invalidations for evicted keys arrive before the reply of the request that
       tenacity,
     ];
     // With tenacity 100, eviction has no time limit and finishes before the request runs.
-    await party.say("both", evicting("volatile-ttl", "100"), ["SET", "other", "1"]);
+    await party.send("both", evicting("volatile-ttl", "100"), ["SET", "other", "1"]);
     for (const options of [[], ["NOLOOP"], ["BCAST"]]) {
-      await party.say("both", ["CLIENT", "TRACKING", "ON", ...options]);
-      await party.say("other", ["CLIENT", "TRACKING", "ON", ...options]);
-      await party.say("both", ["SET", "k", "1", "EX", "100"], ["GET", "k"]);
-      await party.say("other", ["GET", "k"]);
-      await party.say(
+      await party.send("both", ["CLIENT", "TRACKING", "ON", ...options]);
+      await party.send("other", ["CLIENT", "TRACKING", "ON", ...options]);
+      await party.send("both", ["SET", "k", "1", "EX", "100"], ["GET", "k"]);
+      await party.send("other", ["GET", "k"]);
+      await party.send(
         "both",
         ["CONFIG", "SET", "maxmemory", "1"],
         ["GET", "other"],
         ["SET", "k", "2"],
         ["GET", "k"],
       );
-      await party.say("both", ["CONFIG", "SET", "maxmemory", "0"], ["CLIENT", "TRACKING", "OFF"]);
-      await party.say("other", ["CLIENT", "TRACKING", "OFF"]);
+      await party.send("both", ["CONFIG", "SET", "maxmemory", "0"], ["CLIENT", "TRACKING", "OFF"]);
+      await party.send("other", ["CLIENT", "TRACKING", "OFF"]);
     }
-    await party.say("both", evicting("noeviction", "10"));
+    await party.send("both", evicting("noeviction", "10"));
   }));
 
 test("CLIENT GETREDIR returns the redirect target's ID", async () => {
@@ -347,10 +347,10 @@ describe("the tracking table", () => {
   ];
   test("records the keys of read-only commands, even if the command fails", () =>
     same({ me: 3, other: 2 }, async (party) => {
-      await party.say("me", ["SET", "k", "v"], tracking("ON"));
+      await party.send("me", ["SET", "k", "v"], tracking("ON"));
       for (const read of reads) {
-        await party.say("me", read, ["ECHO", read.join(" ")]);
-        await party.say("other", ["MSET", "l", "1", "k", "v", "m", "v"], ["DEL", "z", "m", "l"]);
+        await party.send("me", read, ["ECHO", read.join(" ")]);
+        await party.send("other", ["MSET", "l", "1", "k", "v", "m", "v"], ["DEL", "z", "m", "l"]);
       }
     }));
 
@@ -358,40 +358,40 @@ describe("the tracking table", () => {
     same({ me: 3, you: 3, other: 2 }, async (party) => {
       const count = (): Promise<void> => party.count("tracking_");
       await count();
-      await party.say("me", tracking("ON"), ["MGET", "a", "b", "c", "a"], ["GET", "a"]);
+      await party.send("me", tracking("ON"), ["MGET", "a", "b", "c", "a"], ["GET", "a"]);
       await count();
-      await party.say("you", tracking("ON", "OPTIN"), ["MGET", "a", "b", "c"], caching("YES"), [
+      await party.send("you", tracking("ON", "OPTIN"), ["MGET", "a", "b", "c"], caching("YES"), [
         "MGET",
         "a",
         "d",
       ]);
       await count();
-      await party.say("other", ["SET", "a", "1"], ["DEL", "b"]);
+      await party.send("other", ["SET", "a", "1"], ["DEL", "b"]);
       await count();
-      await party.say("you", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "a", "PREFIX", "b"));
-      await party.say("me", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "b"));
+      await party.send("you", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "a", "PREFIX", "b"));
+      await party.send("me", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "b"));
       await count();
-      await party.say("you", ["RESET"]);
+      await party.send("you", ["RESET"]);
       await count();
-      await party.say("other", ["FLUSHALL"]);
+      await party.send("other", ["FLUSHALL"]);
       await count();
     }));
 
   test("is limited by tracking-table-max-keys", () =>
     same({ me: 3, you: 3, other: 2 }, async (party) => {
-      await party.say("me", tracking("ON"));
-      await party.say("you", tracking("ON", "REDIRECT", "$me"));
-      await party.say("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
-      await party.say("me", ["GET", "a"], ["GET", "a"], ["PING"]);
+      await party.send("me", tracking("ON"));
+      await party.send("you", tracking("ON", "REDIRECT", "$me"));
+      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
+      await party.send("me", ["GET", "a"], ["GET", "a"], ["PING"]);
       await party.count("tracking_");
-      await party.say("other", ["CONFIG", "SET", "tracking-table-max-keys", "0"]);
-      await party.say("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
+      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "0"]);
+      await party.send("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
       await party.count("tracking_");
-      await party.say("me", tracking("ON"), tracking("OFF"));
+      await party.send("me", tracking("ON"), tracking("OFF"));
       // The first request over the limit evicts up to 100 keys, and the next one up to 200.
-      await party.say("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
+      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
       await party.count("tracking_");
-      await party.say("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
+      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
     }));
 });
 
@@ -399,68 +399,68 @@ describe("invalidations on expiry, flush and disconnect", () => {
   for (const options of [[], ["NOLOOP"], ["BCAST"], ["BCAST", "NOLOOP"]])
     test(`lazy and active expiry invalidate keys: ${options.join(" ") || "default mode"}`, () =>
       same({ me: 3, other: 2 }, async (party) => {
-        await party.say("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
-        await party.say("me", tracking("ON", ...options));
+        await party.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
+        await party.send("me", tracking("ON", ...options));
         const keys = ["e1", "e2", "e3", "e4"];
-        await party.say("me", ...keys.map((key) => ["SET", key, "v", "PX", "100"]), ["MGET", ...keys]);
+        await party.send("me", ...keys.map((key) => ["SET", key, "v", "PX", "100"]), ["MGET", ...keys]);
         await party.outlasts(100);
-        await party.say("me", ["GET", "e1"], ["GET", "e1"], ["DEL", "e2"], ["SET", "e3", "v"]);
-        await party.say("other", ["GET", "e4"]);
-        await party.say("me", ["SET", "active", "v", "PX", "100"], ["GET", "active"]);
-        await party.say("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "1"]);
+        await party.send("me", ["GET", "e1"], ["GET", "e1"], ["DEL", "e2"], ["SET", "e3", "v"]);
+        await party.send("other", ["GET", "e4"]);
+        await party.send("me", ["SET", "active", "v", "PX", "100"], ["GET", "active"]);
+        await party.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "1"]);
         await party.untilKeyCount(1);
       }));
 
   test("FLUSHALL and FLUSHDB notify the caller, other tracking clients and redirect targets", () =>
     same({ me: 3, old: 2, peer: 3, target: 3, broadcast: 3, quiet: 3 }, async (party) => {
-      for (const who of ["me", "peer"]) await party.say(who, tracking("ON"), ["GET", "k"]);
-      await party.say("quiet", tracking("ON", "NOLOOP"), ["GET", "k"]);
-      await party.say("old", tracking("ON", "REDIRECT", "$target"), ["GET", "k"]);
-      await party.say("broadcast", tracking("ON", "BCAST", "PREFIX", "z"));
-      await party.say("me", ["PING"], ["FLUSHALL"], ["SET", "k", "1"], ["FLUSHDB"], ["GET", "k"]);
-      await party.say("quiet", ["FLUSHDB", "SYNC"], ["FLUSHDB", "wrong"]);
-      await party.say("old", ["FLUSHALL"]);
-      await party.say("target", ["FLUSHALL"]);
-      await party.say("me", ["SET", "k", "1"]);
+      for (const who of ["me", "peer"]) await party.send(who, tracking("ON"), ["GET", "k"]);
+      await party.send("quiet", tracking("ON", "NOLOOP"), ["GET", "k"]);
+      await party.send("old", tracking("ON", "REDIRECT", "$target"), ["GET", "k"]);
+      await party.send("broadcast", tracking("ON", "BCAST", "PREFIX", "z"));
+      await party.send("me", ["PING"], ["FLUSHALL"], ["SET", "k", "1"], ["FLUSHDB"], ["GET", "k"]);
+      await party.send("quiet", ["FLUSHDB", "SYNC"], ["FLUSHDB", "wrong"]);
+      await party.send("old", ["FLUSHALL"]);
+      await party.send("target", ["FLUSHALL"]);
+      await party.send("me", ["SET", "k", "1"]);
     }));
 
   test("a closed redirect target is reported as tracking-redir-broken", () =>
     same({ me: 3, old: 2, target: 3, other: 2 }, async (party) => {
       for (const who of ["me", "old"])
-        await party.say(who, tracking("ON", "REDIRECT", "$target"), ["GET", "k"], INFO);
+        await party.send(who, tracking("ON", "REDIRECT", "$target"), ["GET", "k"], INFO);
       await party.leave("target");
-      await party.say("me", INFO);
-      await party.say("other", ["SET", "k", "1"]);
-      for (const who of ["me", "old"]) await party.say(who, INFO, ["CLIENT", "INFO"], ["GET", "k"]);
-      await party.say("me", ["SET", "k", "2"], ["FLUSHALL"], tracking("ON", "REDIRECT", "$other"), INFO, [
+      await party.send("me", INFO);
+      await party.send("other", ["SET", "k", "1"]);
+      for (const who of ["me", "old"]) await party.send(who, INFO, ["CLIENT", "INFO"], ["GET", "k"]);
+      await party.send("me", ["SET", "k", "2"], ["FLUSHALL"], tracking("ON", "REDIRECT", "$other"), INFO, [
         "GET",
         "k",
       ]);
-      await party.say("other", ["SET", "k", "1"]);
-      await party.say("me", tracking("OFF"), tracking("ON", "BCAST", "REDIRECT", "$old"), INFO, [
+      await party.send("other", ["SET", "k", "1"]);
+      await party.send("me", tracking("OFF"), tracking("ON", "BCAST", "REDIRECT", "$old"), INFO, [
         "SET",
         "k",
         "2",
       ]);
       await party.leave("old");
-      await party.say("me", ["SET", "k", "2"], ["PING"]);
-      await party.say("me", INFO);
+      await party.send("me", ["SET", "k", "2"], ["PING"]);
+      await party.send("me", INFO);
     }));
 
   test("killing a tracking client removes its tracking state", () =>
     same({ me: 3, also: 3, other: 2 }, async (party) => {
-      await party.say("me", tracking("ON", "BCAST"));
-      await party.say("also", tracking("ON"), ["GET", "k"]);
-      await party.say("other", ["CLIENT", "KILL", "ID", "$me"], ["SET", "k", "1"]);
+      await party.send("me", tracking("ON", "BCAST"));
+      await party.send("also", tracking("ON"), ["GET", "k"]);
+      await party.send("other", ["CLIENT", "KILL", "ID", "$me"], ["SET", "k", "1"]);
       await party.count("tracking_");
-      await party.say("also", ["GET", "k"]);
+      await party.send("also", ["GET", "k"]);
     }));
 
   test("CLIENT REPLY OFF and SKIP do not suppress invalidations", () =>
     same({ me: 3, other: 2 }, async (party) => {
       const silent: Words = ["CLIENT", "REPLY", "OFF"];
       const loud: Words = ["CLIENT", "REPLY", "ON"];
-      await party.say(
+      await party.send(
         "me",
         tracking("ON"),
         ["GET", "k"],
@@ -468,8 +468,15 @@ describe("invalidations on expiry, flush and disconnect", () => {
         ["SET", "k", "2"],
         ["GET", "k"],
       );
-      await party.say("me", silent, ["SET", "k", "3"], ["GET", "k"], ["FLUSHALL"], loud);
-      await party.say("me", tracking("ON", "REDIRECT", "$me"), ["GET", "k"], silent, ["SET", "k", "3"], loud);
+      await party.send("me", silent, ["SET", "k", "3"], ["GET", "k"], ["FLUSHALL"], loud);
+      await party.send(
+        "me",
+        tracking("ON", "REDIRECT", "$me"),
+        ["GET", "k"],
+        silent,
+        ["SET", "k", "3"],
+        loud,
+      );
     }));
 });
 
@@ -529,7 +536,7 @@ describe("random requests", () => {
         // each client's RESP version. Their order varies, because redis-server's cron rotates the client
         // list.
         party.blot(/(invalidate\\r\\n)(?:_|\$-1)/g, "$1all");
-        for (const { who, requests } of script) await party.say(who, ...requests);
+        for (const { who, requests } of script) await party.send(who, ...requests);
       };
       try {
         await same({ x: 3, y: 3, z: 2 }, dialogue, servers);

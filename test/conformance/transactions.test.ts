@@ -104,7 +104,7 @@ describe("one connection", () => {
         // expire between them on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
           await party.ask("a", ...all(packet));
-        await party.say("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
+        await party.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
       }),
     );
   }
@@ -117,11 +117,11 @@ describe("one connection", () => {
 
   test("CLIENT REPLY works before and inside a transaction", () =>
     same(async (party) => {
-      await party.say("a", ...all("MULTI; CLIENT REPLY SKIP; PING; EXEC; PING; PING"));
-      await party.say("a", ...all("CLIENT REPLY OFF; MULTI; PING; SET k 1; EXEC; CLIENT REPLY ON; GET k"));
-      await party.say("a", ...all("MULTI; PING; CLIENT REPLY SKIP; EXEC; PING; PING"));
-      await party.say("a", ...all("CLIENT REPLY SKIP; MULTI; PING; CLIENT REPLY SKIP; EXEC; PING"));
-      await party.say("a", ...all("PING; MULTI; PING; EXEC; PING"));
+      await party.send("a", ...all("MULTI; CLIENT REPLY SKIP; PING; EXEC; PING; PING"));
+      await party.send("a", ...all("CLIENT REPLY OFF; MULTI; PING; SET k 1; EXEC; CLIENT REPLY ON; GET k"));
+      await party.send("a", ...all("MULTI; PING; CLIENT REPLY SKIP; EXEC; PING; PING"));
+      await party.send("a", ...all("CLIENT REPLY SKIP; MULTI; PING; CLIENT REPLY SKIP; EXEC; PING"));
+      await party.send("a", ...all("PING; MULTI; PING; EXEC; PING"));
     }));
 
   const seed = pickSeed();
@@ -262,30 +262,30 @@ describe("observing a transaction", () => {
     same(async (party) => {
       await party.join("d", 3);
       await party.join("e", 3);
-      await party.say("d", ...all("CLIENT TRACKING ON; GET k; GET l"));
-      await party.say("e", ...all("CLIENT TRACKING ON; GET k; GET l"));
-      await party.say("d", ...all("MULTI; SET k 1; SET l 1; GET k; GET m; EXEC"));
-      await party.say("e", ...all("SET k 2; SET m 2"));
-      await party.say(
+      await party.send("d", ...all("CLIENT TRACKING ON; GET k; GET l"));
+      await party.send("e", ...all("CLIENT TRACKING ON; GET k; GET l"));
+      await party.send("d", ...all("MULTI; SET k 1; SET l 1; GET k; GET m; EXEC"));
+      await party.send("e", ...all("SET k 2; SET m 2"));
+      await party.send(
         "d",
         ...all(
           "CLIENT TRACKING OFF; CLIENT TRACKING ON OPTIN; CLIENT CACHING YES; MULTI; GET k; GET l; EXEC",
         ),
       );
-      await party.say("e", ...all("SET k 2; SET l 2"));
-      await party.say("d", ...all("CLIENT CACHING YES; GET k; MULTI; GET l; EXEC"));
-      await party.say("e", ...all("SET k 2; SET l 2"));
+      await party.send("e", ...all("SET k 2; SET l 2"));
+      await party.send("d", ...all("CLIENT CACHING YES; GET k; MULTI; GET l; EXEC"));
+      await party.send("e", ...all("SET k 2; SET l 2"));
     }));
 
   test("MONITOR shows its commands", () =>
     same(async (party) => {
       await party.join("m", 2);
-      await party.say("m", ["MONITOR"]);
-      await party.say(
+      await party.send("m", ["MONITOR"]);
+      await party.send(
         "a",
         ...all("MULTI; SET k 1; GET k; CONFIG GET x; EXEC; WATCH k; MULTI; NOSUCH; EXEC; MULTI; EXEC x"),
       );
-      await party.say("m", ["PING"]);
+      await party.send("m", ["PING"]);
       party.blot(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
     }));
 });

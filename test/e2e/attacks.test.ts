@@ -81,7 +81,7 @@ describe("misbehaving clients", () => {
   test("a protocol error reaches a client that has sent another 100 KB, as in Redis", async () => {
     server = await startSubject(scope);
     const judge = await startRedis(scope);
-    const said = async (port: number): Promise<string> => {
+    const repliesFrom = async (port: number): Promise<string> => {
       const socket = connect({ port, host: "127.0.0.1" });
       scope.defer(() => void socket.destroy());
       let received = "";
@@ -92,8 +92,8 @@ describe("misbehaving clients", () => {
       await closed;
       return received;
     };
-    expect(await said(server.port)).toBe("+PONG\r\n-ERR Protocol error: expected '$', got 'f'\r\n");
-    expect(await said(judge.port)).toBe(await said(server.port));
+    expect(await repliesFrom(server.port)).toBe("+PONG\r\n-ERR Protocol error: expected '$', got 'f'\r\n");
+    expect(await repliesFrom(judge.port)).toBe(await repliesFrom(server.port));
   });
 
   test("a subscriber that does not read is disconnected at its output buffer limit", async () => {

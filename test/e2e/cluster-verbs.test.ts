@@ -147,9 +147,9 @@ describe("a cluster of three masters and two spare nodes", () => {
 
   test("reshard with flags rejects invalid sources and targets", async () => {
     const refused = async (flags: string): Promise<string> => {
-      const said = await twins.same(`reshard @b ${flags} --cluster-yes`);
-      expect(said).toEndWith("\n(1)");
-      return said;
+      const output = await twins.same(`reshard @b ${flags} --cluster-yes`);
+      expect(output).toEndWith("\n(1)");
+      return output;
     };
     const few = "--cluster-slots 2";
     expect(await refused(`--cluster-from #a --cluster-to #a ${few}`)).toContain(

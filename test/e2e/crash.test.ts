@@ -22,7 +22,7 @@ async function crash(port: number, how: "PANIC" | "SEGFAULT" = "PANIC"): Promise
 }
 
 describe("a server", () => {
-  for (const [how, says] of [
+  for (const [how, trapMessage] of [
     ["PANIC", "Unreachable code"],
     ["SEGFAULT", "Out of bounds memory access"],
   ] as const) {
@@ -31,7 +31,7 @@ describe("a server", () => {
       await crash(server.port, how);
       const { code, output } = await server.child.exited;
       expect(code).toBe(CODE);
-      expect(output).toContain(`Error: engine trap, RuntimeError: ${says}`);
+      expect(output).toContain(`Error: engine trap, RuntimeError: ${trapMessage}`);
       expect(output).toContain("Request: debug, from client");
       expect(output).toContain(`Arguments: 2, sizes in bytes: 5 ${how.length}\n`);
       expect(output).toMatch(/Build: slotmesh [\d.]+, release engine [0-9a-f]{64}, Bun /);

@@ -129,10 +129,10 @@ describe("a configuration file", () => {
     ["port 70000", /port/],
     ['dir "unbalanced', /line 1\b/],
     ["port", /line 1\b/],
-  ])("with an invalid value prevents startup: %s", async (line, says) => {
+  ])("with an invalid value prevents startup: %s", async (line, pattern) => {
     const ended = await attempt(configure(`${line}\n`));
     expect(ended.code).toBe(1);
-    expect(ended.output).toMatch(says);
+    expect(ended.output).toMatch(pattern);
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 

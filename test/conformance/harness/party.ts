@@ -14,7 +14,7 @@ export class Party {
   readonly #from = new Map<string, number>();
   readonly #counts: string[] = [];
   readonly #blots: (readonly [pattern: RegExp, by: string])[] = [];
-  #said = 0;
+  #markerCount = 0;
 
   private constructor(
     private readonly server: Server,
@@ -28,7 +28,7 @@ export class Party {
   static async of(server: Server, protocols: Readonly<Record<string, 2 | 3>>): Promise<Party> {
     const party = new Party(server, new Map());
     for (const [name, protocol] of Object.entries(protocols)) await party.join(name, protocol);
-    await party.say(Object.keys(protocols)[0]!, ["FLUSHALL"]);
+    await party.send(Object.keys(protocols)[0]!, ["FLUSHALL"]);
     return party;
   }
 
@@ -44,9 +44,9 @@ export class Party {
    * Sends requests in one write, followed by a marker PING. Waits for the marker's reply or for the
    * connection to close.
    */
-  async say(name: string, ...requests: readonly Words[]): Promise<void> {
+  async send(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
-    const end = `the end ${++this.#said}`;
+    const end = `the end ${++this.#markerCount}`;
     const words = this.#named([...requests, ["PING", end]]);
     const before = client.received.length;
     client.write(Buffer.concat(words.map((request) => encodeRequest(request))));
@@ -182,7 +182,7 @@ export class Party {
   async transcript(): Promise<Readonly<Record<string, readonly string[]>>> {
     const received: Record<string, readonly string[]> = { counts: this.#counts };
     for (const [name, client] of this.clients) {
-      if (!client.isClosed) await this.say(name);
+      if (!client.isClosed) await this.send(name);
       let text = printable(client.received.subarray(this.#from.get(name)), Infinity);
       for (const [other, id] of this.#ids) {
         text = text.replace(

@@ -191,7 +191,7 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
       scope.defer(() => void [listener, speaker].map((client) => client.close()));
       const before = listener.received.length;
       const received = (): string => printable(listener.received.subarray(before), 10_000);
-      const say = async (channel: string): Promise<void> => {
+      const publish = async (channel: string): Promise<void> => {
         await speaker.reply("PUBLISH", channel, `to ${channel}`);
         await eventually(() => received().includes(`to ${channel}`), 5000, "the message arrives");
       };
@@ -201,9 +201,9 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
         await eventually(() => received().slice(from).includes(end), 5000, `${words}: ${end}`);
       };
       await sendAndWaitFor("subscribe one two three four", ":4");
-      for (const channel of ["one", "two", "three", "four"]) await say(channel);
+      for (const channel of ["one", "two", "three", "four"]) await publish(channel);
       await sendAndWaitFor("psubscribe p*", ":5");
-      await say("pattern");
+      await publish("pattern");
       await sendAndWaitFor("unsubscribe one none", "none");
       await sendAndWaitFor("ping", protocol === 2 ? "pong" : "PONG");
       if (protocol === 2) await sendAndWaitFor("get k", "in this context");

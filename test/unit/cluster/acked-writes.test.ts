@@ -24,12 +24,12 @@ describe("a restarted master", () => {
   test("is replaced by the replica with the latest epoch, not by one with a higher offset from an earlier master", () => {
     const node = new ScriptedNode(withReplicas(THREE_MASTERS, A), { writeAcks: 1 });
     node.wait(100);
-    const asked = node.saidOurs("statusRequest");
+    const asked = node.takeExtensions("statusRequest");
     expect(asked.map(({ to }) => to)).toEqual([D, E]);
     replyStatus(node, D, asked[0]!.text, "1 500 1");
     replyStatus(node, E, asked[1]!.text, "2 300 1");
     node.wait(100);
-    expect(node.saidOurs("takeOver")).toEqual([{ to: E, text: `${D} ${E}` }]);
+    expect(node.takeExtensions("takeOver")).toEqual([{ to: E, text: `${D} ${E}` }]);
   });
 });
 
@@ -62,31 +62,31 @@ describe("a replica whose master has failed", () => {
 
   test("becomes a candidate once its sibling reports an offset that is not higher", () => {
     const node = candidate();
-    const [asked] = node.saidOurs("statusRequest");
+    const [asked] = node.takeExtensions("statusRequest");
     expect(asked!.to).toBe(E);
     replyStatus(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
-    expect(node.saidOurs("inSync").length).toBeGreaterThan(0);
+    expect(node.takeExtensions("inSync").length).toBeGreaterThan(0);
   });
 
   test("discards the sibling's status when the master turns out to have been alive after it", () => {
     const node = candidate();
-    replyStatus(node, E, node.saidOurs("statusRequest")[0]!.text, "2 100 1");
+    replyStatus(node, E, node.takeExtensions("statusRequest")[0]!.text, "2 100 1");
     node.live(1500, [B]);
     const { slots } = node.header(B);
     node.take("send");
     node.receive(C, { type: "update", node: B, configEpoch: node.state.currentEpoch, slots });
     node.live(200, [B]);
     expect(node.state.election.phase).toBe("voting");
-    expect(node.saidOurs("inSync")).toEqual([]);
+    expect(node.takeExtensions("inSync")).toEqual([]);
   });
 
   test("ignores a status reply that may have become stale while the replica was paused", () => {
     const node = candidate();
-    const [asked] = node.saidOurs("statusRequest");
+    const [asked] = node.takeExtensions("statusRequest");
     node.nowMs += 60_000;
     replyStatus(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
-    expect(node.saidOurs("inSync")).toEqual([]);
+    expect(node.takeExtensions("inSync")).toEqual([]);
   });
 });

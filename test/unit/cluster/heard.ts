@@ -10,7 +10,7 @@ import { OneNode } from "./one-node.ts";
 
 const TIMEOUT_MS = 1000;
 
-interface Said {
+interface SentMessage {
   readonly to: string | undefined;
   readonly text: string;
 }
@@ -76,7 +76,7 @@ export class ScriptedNode extends OneNode {
    * Returns the slotmesh-specific messages of this kind sent since the last call. Clears all pending `send`
    * effects.
    */
-  saidOurs(kind: keyof typeof KINDS): Said[] {
+  takeExtensions(kind: keyof typeof KINDS): SentMessage[] {
     return this.take("send").flatMap(({ link, message: { body } }) => {
       if (body.type !== "module" || body.kind !== KINDS[kind]) return [];
       return [{ to: this.state.links.get(link)?.node?.id, text: byteText(body.payload) }];

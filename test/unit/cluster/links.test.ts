@@ -7,14 +7,14 @@ import { D, THREE_MASTERS } from "./one-node.ts";
 test("a peer that closed its own link is pinged again, because its last messages there may be read after newer ones", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   const replica = node.state.nodes.get(D)!;
-  const say = (link: LinkId, type: "ping" | "pong", offset: number): void => {
+  const receive = (link: LinkId, type: "ping" | "pong", offset: number): void => {
     const body = { type, gossip: [], extensions: { readsCompact: true } } as const;
     node.feed({ type: "received", link, message: { header: node.header(D, { offset }), body } });
   };
   node.receive(D, pong([]));
   const [ours, its] = [replica.link!, replica.inbound!];
-  say(ours, "pong", 14);
-  say(its, "ping", 0);
+  receive(ours, "pong", 14);
+  receive(its, "ping", 0);
   expect(replica.replicationOffset).toBe(0);
   node.effects = [];
   node.feed({ type: "unlinked", link: its });

@@ -173,11 +173,11 @@ test("a claim updates every slot as the ownership rule requires, however little 
     disowned += isGone.filter(Boolean).length;
     for (let slot = 0; slot < SLOTS; slot++) {
       const owner = state.slots.owner(slot);
-      const isAsSaid =
+      const isAsExpected =
         owner === owners[slot] &&
         state.slots.isDisowned(slot) === isGone[slot] &&
         (owner === undefined || hasSlot(owner.slots, slot));
-      if (!isAsSaid) expect.unreachable(`slot ${slot} in round ${round}`);
+      if (!isAsExpected) expect.unreachable(`slot ${slot} in round ${round}`);
     }
     for (const [one, count] of counts) {
       expect(one.slotCount).toBe(count);

@@ -103,7 +103,7 @@ const damages: readonly (readonly [
   title: string,
   key: string,
   damage: (space: Keyspace) => void,
-  says: string,
+  message: string,
 ])[] = [
   [
     "an unsorted intset",
@@ -131,10 +131,10 @@ const damages: readonly (readonly [
   ],
 ];
 
-test.each(damages)("%s is detected", (_, key, damage, says) => {
+test.each(damages)("%s is detected", (_, key, damage, message) => {
   const space = filled();
   damage(space);
-  expect(() => space.run("exists", key)).toThrow(says);
+  expect(() => space.run("exists", key)).toThrow(message);
 });
 
 test("a double free is detected", () => {

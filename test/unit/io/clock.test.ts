@@ -16,16 +16,16 @@ async function times(count: number, run: () => void): Promise<void> {
 }
 
 test("timers with the same period fire together, even as timers start and stop", async () => {
-  const said: string[] = [];
-  const one = every(5, () => said.push("one"));
+  const calls: string[] = [];
+  const one = every(5, () => calls.push("one"));
   const two: Timer = every(5, () => {
-    said.push("two");
+    calls.push("two");
     two.stop();
   });
-  await times(3, () => said.push("|"));
+  await times(3, () => calls.push("|"));
   one.stop();
-  await times(2, () => said.push("|"));
-  expect(said.join(" ")).toBe("one two | one | one | | |");
+  await times(2, () => calls.push("|"));
+  expect(calls.join(" ")).toBe("one two | one | one | | |");
 });
 
 test("a timer that throws stops only its own fault domain", async () => {

@@ -17,19 +17,19 @@ interface Case {
   readonly about: string;
   readonly preludes: number;
   readonly restores: number;
-  readonly said: string;
+  readonly input: string;
   readonly acknowledged: readonly boolean[];
   readonly error?: string;
   readonly isWhole?: boolean;
 }
 
 const cases: readonly Case[] = [
-  { about: "all keys stored", preludes: 0, restores: 2, said: "+OK\r\n+OK\r\n", acknowledged: [true, true] },
+  { about: "all keys stored", preludes: 0, restores: 2, input: "+OK\r\n+OK\r\n", acknowledged: [true, true] },
   {
     about: "one key rejected",
     preludes: 0,
     restores: 3,
-    said: "+OK\r\n-BUSYKEY there\r\n+OK\r\n",
+    input: "+OK\r\n-BUSYKEY there\r\n+OK\r\n",
     acknowledged: [true, false, true],
     error: "BUSYKEY there",
   },
@@ -37,7 +37,7 @@ const cases: readonly Case[] = [
     about: "SELECT rejected: no key counts as stored",
     preludes: 1,
     restores: 2,
-    said: "-ERR DB\r\n+OK\r\n+OK\r\n",
+    input: "-ERR DB\r\n+OK\r\n+OK\r\n",
     acknowledged: [false, false],
     error: "ERR DB",
   },
@@ -45,30 +45,30 @@ const cases: readonly Case[] = [
     about: "AUTH and SELECT rejected: the first error is reported",
     preludes: 2,
     restores: 1,
-    said: "-WRONGPASS\r\n-NOAUTH\r\n-NOAUTH\r\n",
+    input: "-WRONGPASS\r\n-NOAUTH\r\n-NOAUTH\r\n",
     acknowledged: [false],
     error: "WRONGPASS",
   },
-  { about: "no key sent, AUTH rejected", preludes: 1, restores: 0, said: "-ERR no\r\n", acknowledged: [] },
+  { about: "no key sent, AUTH rejected", preludes: 1, restores: 0, input: "-ERR no\r\n", acknowledged: [] },
   {
     about: "lines that end in a bare LF",
     preludes: 1,
     restores: 1,
-    said: "+OK\n+OK\n",
+    input: "+OK\n+OK\n",
     acknowledged: [true],
   },
   {
     about: "truncated replies",
     preludes: 0,
     restores: 2,
-    said: "+OK\r\n-BUS",
+    input: "+OK\r\n-BUS",
     acknowledged: [true],
     isWhole: false,
   },
 ];
 
-for (const { about, preludes, restores, said, acknowledged, error, isWhole = true } of cases) {
-  for (const pieces of [[said], [...said]]) {
+for (const { about, preludes, restores, input, acknowledged, error, isWhole = true } of cases) {
+  for (const pieces of [[input], [...input]]) {
     test(`${about}, in ${pieces.length === 1 ? "one piece" : "single bytes"}`, () => {
       const replies = asked(preludes, restores);
       for (const piece of pieces) expect(replies.feed(bytes(piece))).toBe(true);
@@ -112,13 +112,13 @@ test("an error's bytes are preserved", () => {
 });
 
 test("replies that arrive before the requests are buffered and then used as the first replies", () => {
-  for (const [said, acknowledged, isWhole] of [
+  for (const [input, acknowledged, isWhole] of [
     ["-ERR max number of clients reached\r\n", [], false],
     ["+OK\r\n+OK\r\n", [true], false],
     ["+OK\r\n+OK\r\n-ERR no\r\n+more", [true, false], true],
   ] as const) {
     const replies = new RestoreReplies();
-    for (const byte of bytes(said)) expect(replies.feed(Uint8Array.of(byte))).toBe(true);
+    for (const byte of bytes(input)) expect(replies.feed(Uint8Array.of(byte))).toBe(true);
     expect([replies.isComplete, replies.acknowledged]).toEqual([false, []]);
     expect(replies.expect(1, 2)).toBe(true);
     expect([replies.isComplete, replies.acknowledged]).toEqual([isWhole, [...acknowledged]]);

@@ -11,38 +11,38 @@ import {
 import type { Tag } from "../../support/cluster-fix/tags.ts";
 
 const before: KeyLocations = { a: "A:1", b: "A:2", c: "B:3" };
-const said = (dots: string): string => `>>> Fixing open slot 7\nMoving slot 7 from A to B: ${dots}\n`;
+const fixOutput = (dots: string): string => `>>> Fixing open slot 7\nMoving slot 7 from A to B: ${dots}\n`;
 
 describe("deletersOf returns", () => {
   test("a node whose missing keys were not moved", () => {
-    expect(deletersOf(before, { c: "B:3" }, said(""))).toEqual(["A"]);
-    expect(deletersOf(before, { b: "B:2", c: "B:3" }, said("."))).toEqual(["A"]);
+    expect(deletersOf(before, { c: "B:3" }, fixOutput(""))).toEqual(["A"]);
+    expect(deletersOf(before, { b: "B:2", c: "B:3" }, fixOutput("."))).toEqual(["A"]);
   });
 
   test("no node if all keys still exist", () => {
-    expect(deletersOf(before, { a: "B:1", b: "B:2", c: "B:3" }, said(".."))).toEqual([]);
+    expect(deletersOf(before, { a: "B:1", b: "B:2", c: "B:3" }, fixOutput(".."))).toEqual([]);
     expect(deletersOf(before, before, "")).toEqual([]);
   });
 
   test("no node if a key was lost after it was moved", () => {
-    expect(deletersOf(before, { a: "B:1", c: "B:3" }, said(".."))).toEqual([]);
-    expect(deletersOf(before, { c: "B:3" }, said("."))).toEqual([]);
+    expect(deletersOf(before, { a: "B:1", c: "B:3" }, fixOutput(".."))).toEqual([]);
+    expect(deletersOf(before, { c: "B:3" }, fixOutput("."))).toEqual([]);
   });
 
   test("the target if its own keys are missing", () => {
-    expect(deletersOf(before, { a: "B:1", b: "B:2" }, said(".."))).toEqual(["B"]);
+    expect(deletersOf(before, { a: "B:1", b: "B:2" }, fixOutput(".."))).toEqual(["B"]);
   });
 
   test("no node for a missing key that two nodes had", () => {
-    expect(deletersOf({ a: "A:1 B:1" }, {}, said(""))).toEqual([]);
-    expect(deletersOf({ a: "A:1 B:1", b: "A:2" }, { a: "B:1" }, said(""))).toEqual(["A"]);
+    expect(deletersOf({ a: "A:1 B:1" }, {}, fixOutput(""))).toEqual([]);
+    expect(deletersOf({ a: "A:1 B:1", b: "A:2" }, { a: "B:1" }, fixOutput(""))).toEqual(["A"]);
   });
 });
 
 test("gaveUp detects the error about an already unassigned slot", () => {
   const refusal = "Node A replied with error:\nERR Slot 7 is already unassigned\n";
   expect(gaveUp(`*** Configuring B as the slot owner\n${refusal}>>> Check slots coverage...\n`)).toBe(true);
-  expect(gaveUp(said(".."))).toBe(false);
+  expect(gaveUp(fixOutput(".."))).toBe(false);
 });
 
 describe("retryOnGossipRace", () => {

@@ -68,22 +68,22 @@ class Ends {
    * Sends a message and checks that it arrives unchanged, apart from the offer to use compact frames. Returns
    * the encoded frame.
    */
-  say(from: LinkCodec, said: BusMessage, isKnown = true): Uint8Array {
-    const frame = from.encode(said, isKnown);
+  send(from: LinkCodec, sent: BusMessage, isKnown = true): Uint8Array {
+    const frame = from.encode(sent, isKnown);
     const to = from === this.caller ? this.called : this.caller;
     to.frames.add(frame);
     const received = to.next();
     if (received === undefined || "malformed" in received)
       throw new Error(received?.malformed ?? "no message was decoded");
-    expect(withoutOffer(received)).toEqual(said);
+    expect(withoutOffer(received)).toEqual(sent);
     expect(to.next()).toBeUndefined();
     return frame;
   }
 
   /** Exchanges a PING and a PONG, which negotiates the format. */
   greet(): this {
-    this.say(this.caller, heartbeat("ping"));
-    this.say(this.called, heartbeat("pong"));
+    this.send(this.caller, heartbeat("ping"));
+    this.send(this.called, heartbeat("pong"));
     return this;
   }
 }
@@ -95,11 +95,11 @@ function withoutOffer({ header, body }: BusMessage): BusMessage {
 }
 
 test("any sequence of messages survives encoding and decoding in both directions", () => {
-  const said = fc.array(fc.tuple(fc.boolean(), message), { minLength: 1, maxLength: 12 });
+  const sent = fc.array(fc.tuple(fc.boolean(), message), { minLength: 1, maxLength: 12 });
   fc.assert(
-    fc.property(said, (messages) => {
+    fc.property(sent, (messages) => {
       const ends = new Ends().greet();
-      for (const [isCaller, one] of messages) ends.say(isCaller ? ends.caller : ends.called, one);
+      for (const [isCaller, one] of messages) ends.send(isCaller ? ends.caller : ends.called, one);
     }),
     { numRuns: 200 },
   );
@@ -116,7 +116,7 @@ test("subscription messages round-trip, are not resent in full, and never go to 
     { type: "interestAck", number: 4 },
   ];
   const ends = new Ends().greet();
-  const lengths = bodies.map((body) => ends.say(ends.called, { header: HEADER, body }).length);
+  const lengths = bodies.map((body) => ends.send(ends.called, { header: HEADER, body }).length);
   expect(lengths[1]).toBeGreaterThan(64);
   expect(lengths[2]).toBeLessThan(16);
   const unsupported = new Ends(true, false);
@@ -127,7 +127,7 @@ test("overlong strings are truncated as in Redis's format, and the link stays op
   const ends = new Ends().greet();
   const long = "x".repeat(300);
   const [entry] = gossipOf(1);
-  const said: BusMessage = {
+  const sent: BusMessage = {
     header: { ...HEADER, ip: long },
     body: {
       type: "ping",
@@ -135,8 +135,8 @@ test("overlong strings are truncated as in Redis's format, and the link stays op
       extensions: { hostname: long, readsCompact: true },
     },
   };
-  const { messages } = feed(ends.called.frames, ends.caller.encode(said, true));
-  expect(messages).toEqual(feed(new FrameDecoder(), encodeMessage(said)).messages);
+  const { messages } = feed(ends.called.frames, ends.caller.encode(sent, true));
+  expect(messages).toEqual(feed(new FrameDecoder(), encodeMessage(sent)).messages);
   expect(messages.length).toBe(1);
 });
 
@@ -145,9 +145,9 @@ describe("format negotiation", () => {
 
   test("two nodes that support compact frames use them from the first PONG on", () => {
     const ends = new Ends();
-    expect(isCompact(ends.say(ends.caller, heartbeat("ping")))).toBe(false);
-    expect(isCompact(ends.say(ends.called, heartbeat("pong")))).toBe(true);
-    expect(isCompact(ends.say(ends.caller, heartbeat("ping")))).toBe(true);
+    expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(false);
+    expect(isCompact(ends.send(ends.called, heartbeat("pong")))).toBe(true);
+    expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(true);
   });
 
   test.each([
@@ -159,23 +159,23 @@ describe("format negotiation", () => {
     (callerSpeaks, calledSpeaks) => {
       const ends = new Ends(callerSpeaks, calledSpeaks);
       for (let n = 0; n < 3; n++) {
-        expect(isCompact(ends.say(ends.caller, heartbeat("ping")))).toBe(false);
-        expect(isCompact(ends.say(ends.called, heartbeat("pong")))).toBe(false);
+        expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(false);
+        expect(isCompact(ends.send(ends.called, heartbeat("pong")))).toBe(false);
       }
     },
   );
 
   test("a redis-server gets only one offer per link, because it logs each unknown extension", () => {
     const ends = new Ends(true, false);
-    const lengths = [1, 2, 3].map(() => ends.say(ends.caller, heartbeat("ping")).length);
+    const lengths = [1, 2, 3].map(() => ends.send(ends.caller, heartbeat("ping")).length);
     expect(lengths).toEqual([2264, 2256, 2256]);
   });
 
   test("an unknown peer gets replies in Redis's format until it is known", () => {
     const ends = new Ends();
-    ends.say(ends.caller, heartbeat("meet"), false);
-    expect(isCompact(ends.say(ends.called, heartbeat("pong"), false))).toBe(false);
-    expect(isCompact(ends.say(ends.called, heartbeat("pong"), true))).toBe(true);
+    ends.send(ends.caller, heartbeat("meet"), false);
+    expect(isCompact(ends.send(ends.called, heartbeat("pong"), false))).toBe(false);
+    expect(isCompact(ends.send(ends.called, heartbeat("pong"), true))).toBe(true);
   });
 
   test("a compact frame without prior negotiation is malformed", () => {
@@ -189,7 +189,7 @@ describe("format negotiation", () => {
 });
 
 describe("unchanged data is not resent", () => {
-  const bytesOf = (ends: Ends, said: BusMessage): number => ends.say(ends.caller, said).length;
+  const bytesOf = (ends: Ends, sent: BusMessage): number => ends.send(ends.caller, sent).length;
 
   test("in a repeated heartbeat with ten gossip entries", () => {
     const ends = new Ends().greet();
@@ -213,9 +213,9 @@ describe("unchanged data is not resent", () => {
       header: { ...HEADER, offset: 99_999 },
       body: { type: "publish", channel: Uint8Array.of(1, 2, 3), payload: Uint8Array.of(4, 5, 6, 7) },
     };
-    const frame = some.say(some.caller, publication);
+    const frame = some.send(some.caller, publication);
     expect(frame.length).toBeLessThan(7 + 20);
-    expect(others.say(others.caller, publication)).toBe(frame);
+    expect(others.send(others.caller, publication)).toBe(frame);
   });
 });
 
@@ -277,7 +277,7 @@ test("a brief heartbeat with arbitrary content is either decoded or reported as 
   fc.assert(
     fc.property(fc.nat(127), fc.oneof(bytes, fc.array(fc.nat(255), { maxLength: 60 })), (first, rest) => {
       const ends = new Ends().greet();
-      ends.say(ends.caller, heartbeat("ping", gossipOf(9)));
+      ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
       const head = [COMPACT, 0, 0, 0, rest.length + 1, first];
       const { messages, malformed } = feed(ends.called.frames, Uint8Array.from([...head, ...rest]));
       expect(messages.length).toBe(malformed === undefined ? 1 : 0);
@@ -300,7 +300,7 @@ test("an array with arbitrary values is either decoded or reported as malformed"
   fc.assert(
     fc.property(fc.nat(11), fc.nat(127), fc.array(value, { maxLength: 14 }), (type, marks, rest) => {
       const ends = new Ends().greet();
-      ends.say(ends.caller, heartbeat("ping", gossipOf(9)));
+      ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
       const array = pack([type, marks, ...rest]);
       const head = Uint8Array.of(COMPACT, 0, 0, array.length >> 8, array.length & 255);
       const { messages, malformed } = feed(ends.called.frames, Buffer.concat([head, array]));

@@ -53,7 +53,7 @@ class End implements BusConnection, BusConnectionUser {
 
   closed(): void {}
 
-  say(text: string): void {
+  sendText(text: string): void {
     this.signed.send(Buffer.from(text));
   }
 
@@ -95,11 +95,11 @@ test("data arrives in both directions however it is split, and data sent before 
   const ends = pair();
   const [a, b] = ends;
   const long = "long ".repeat(50_000);
-  a.say("early");
-  b.say("too");
+  a.sendText("early");
+  b.sendText("too");
   carry(ends, (bytes) => Array.from(bytes, (byte) => Uint8Array.of(byte)));
   expect([a.receivedText, b.receivedText]).toEqual(["too", "early"]);
-  a.say(long);
+  a.sendText(long);
   carry(ends);
   expect(b.receivedText).toBe(`early${long}`);
   expect([a.reason, b.reason]).toEqual([undefined, undefined]);
@@ -107,7 +107,7 @@ test("data arrives in both directions however it is split, and data sent before 
 
 test("a partial record is copied out of the chunk that delivered it", () => {
   const [a, b] = acquainted();
-  a.say("in two parts");
+  a.sendText("in two parts");
   const bytes = a.take();
   const chunk = Uint8Array.from(bytes.subarray(0, 20));
   b.signed.received(chunk);
@@ -120,7 +120,7 @@ test("a connection finished before authentication closes only after its queued d
   for (const side of [0, 1] as const) {
     const ends = pair();
     const [from, to] = [ends[side]!, ends[1 - side]!];
-    from.say("last words");
+    from.sendText("last words");
     from.signed.finish();
     expect(from.isClosed).toBeFalse();
     carry(ends);
@@ -130,7 +130,7 @@ test("a connection finished before authentication closes only after its queued d
 
 test("a finished connection also closes if the peer fails authentication", () => {
   const [a, b] = pair(["secret"], ["guess"]);
-  a.say("last words");
+  a.sendText("last words");
   a.signed.finish();
   b.signed.finish(); // this end has no queued data
   expect(b.isClosed).toBeTrue();
@@ -153,7 +153,7 @@ test.each([
       return [bytes];
     };
     for (const word of ["first", "second"]) {
-      for (const end of ends) end.say(word);
+      for (const end of ends) end.sendText(word);
       carry(ends, alter);
     }
     return ends;
@@ -176,9 +176,9 @@ test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8
   ["sent after a dropped one", ([, two]) => [two], ""],
 ])("a record that is %s is rejected", (_, order, receivedText) => {
   const [a, b] = acquainted();
-  a.say("1");
+  a.sendText("1");
   const one = a.take();
-  a.say("2");
+  a.sendText("2");
   for (const piece of order([one, a.take()])) b.signed.received(piece);
   expect(b.receivedText).toBe(receivedText);
   expect(b.reason).toContain("invalid signature");
@@ -187,7 +187,7 @@ test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8
 
 test("data reflected back to its sender is rejected", () => {
   const [a] = acquainted();
-  a.say("1");
+  a.sendText("1");
   a.signed.received(a.take());
   expect([a.receivedText, a.isClosed]).toEqual(["", true]);
   for (const isOurs of [true, false]) {
@@ -204,7 +204,7 @@ test("data reflected back to its sender is rejected", () => {
 test("recorded traffic cannot be replayed or injected into another connection", () => {
   const [a, b] = pair();
   const tape: Buffer[] = [];
-  a.say("1");
+  a.sendText("1");
   carry([a, b], (bytes, from) => {
     if (from === a) tape.push(bytes);
     return [bytes];
@@ -217,14 +217,14 @@ test("recorded traffic cannot be replayed or injected into another connection", 
     "the peer does not know this node's cluster-bus-secret",
   ]);
   const [, other] = acquainted();
-  a.say("2");
+  a.sendText("2");
   other.signed.received(a.take());
   expect([other.receivedText, other.isClosed]).toEqual(["", true]);
 });
 
 test("a peer with a different secret or without signatures receives no data", () => {
   const ends = pair(["secret"], ["another"]);
-  for (const end of ends) end.say("1");
+  for (const end of ends) end.sendText("1");
   carry(ends);
   expect(ends.map(({ receivedText }) => receivedText)).toEqual(["", ""]);
   expect(ends[1].reason).toBe("the peer does not know this node's cluster-bus-secret");
@@ -247,7 +247,7 @@ test("the secret can be rotated node by node, through a stage with both secrets"
   for (const [i, ours] of stages.entries()) {
     for (const [j, theirs] of stages.entries()) {
       const ends = pair(ours, theirs);
-      ends[0].say("1");
+      ends[0].sendText("1");
       carry(ends);
       expect(ends[1].receivedText).toBe(Math.abs(i - j) < 2 ? "1" : "");
     }

@@ -34,7 +34,7 @@ describe("a node that takes slots", () => {
     expect(node.effects[0]).toEqual({ type: "persist", sync: true });
     expect(node.state.lastVoteEpoch).toBe(4);
     const asked = [B, C].map((to) => ({ to, text: wanted(B, SLOTS) }));
-    expect(node.saidOurs("reserve")).toEqual(asked);
+    expect(node.takeExtensions("reserve")).toEqual(asked);
     expect(take(node, 4)).toEqual({ error: "EPOCH" });
     node.receiveExtension(D, "grant", "4"); // a replica's vote does not count
     node.receiveExtension(C, "grant", "3");
@@ -84,15 +84,15 @@ test("a node that takes slots back from a failed master yields to that master's 
   node.receive(C, { type: "fail", node: B });
   node.live(2000, [B]);
   expect(reserve()).toEqual(WAITING);
-  expect(node.saidOurs("reserve").length).toBe(1);
+  expect(node.takeExtensions("reserve").length).toBe(1);
   node.receive(D, { type: "authRequest" }, { currentEpoch: 5 });
-  expect(node.saidOurs("cancelReservation")).toEqual([{ to: C, text: "4" }]);
+  expect(node.takeExtensions("cancelReservation")).toEqual([{ to: C, text: "4" }]);
   expect(node.state.lastVoteEpoch).toBe(5);
   expect(reserve()).toEqual(WAITING);
-  expect(node.saidOurs("reserve")).toEqual([]);
+  expect(node.takeExtensions("reserve")).toEqual([]);
   node.live(2000, [B]); // the replica has not won its election
   expect(reserve()).toEqual(WAITING);
-  expect(node.saidOurs("reserve").length).toBe(1);
+  expect(node.takeExtensions("reserve").length).toBe(1);
 });
 
 describe("a master that is asked to vote for a reservation", () => {
@@ -101,7 +101,7 @@ describe("a master that is asked to vote for a reservation", () => {
     node.effects = [];
     node.receiveExtension(B, "reserve", wanted(from, slots), { currentEpoch: epoch });
     const isFirst = node.effects[0]?.type === "persist";
-    const granted = node.saidOurs("grant");
+    const granted = node.takeExtensions("grant");
     if (granted.length === 0) return false;
     expect(granted).toEqual([{ to: B, text: String(epoch) }]);
     expect([isFirst, node.state.lastVoteEpoch]).toEqual([true, epoch]);
@@ -161,7 +161,7 @@ describe("a master that is asked to vote for a reservation", () => {
     expect(votesForReplica(6)).toBe(false);
     node.receiveExtension(B, "cancelReservation", "3");
     node.ask({ type: "cancelReservations", slots: [11_000], from: C });
-    expect(node.saidOurs("cancelReservation")).toEqual([B, C].map((to) => ({ to, text: "5" })));
+    expect(node.takeExtensions("cancelReservation")).toEqual([B, C].map((to) => ({ to, text: "5" })));
     expect(votesForReplica(6)).toBe(false);
     node.receiveExtension(B, "cancelReservation", "4");
     expect(votesForReplica(6)).toBe(true);
@@ -177,6 +177,6 @@ describe("a master that is asked to vote for a reservation", () => {
   test("ignores malformed requests", () => {
     const node = start();
     for (const text of ["", B, "x".repeat(2087), "x".repeat(5000)]) node.receiveExtension(B, "reserve", text);
-    expect(node.saidOurs("grant")).toEqual([]);
+    expect(node.takeExtensions("grant")).toEqual([]);
   });
 });

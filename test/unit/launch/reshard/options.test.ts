@@ -14,11 +14,11 @@ test("the defaults are 127.0.0.1:8001 and balancing by slot count, and flags ove
     skipsConfirmation: false,
     isDryRun: false,
   });
-  const said = read(
+  const parsed = read(
     "add-node",
     "db7:8007 --host db1 --port=7000 --by keys --weight 8007=2 --weight a:1=0.5 --yes",
   );
-  expect(said).toMatchObject({
+  expect(parsed).toMatchObject({
     entry: { host: "db1", port: 7000 },
     node: "db7:8007",
     by: "keys",

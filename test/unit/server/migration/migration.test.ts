@@ -86,7 +86,7 @@ test("a graceful shutdown waits for a key in flight, which is then deleted", asy
   expect(node.keys.size(0)).toBe(0);
 });
 
-for (const [how, said, left] of [
+for (const [how, targetReplies, left] of [
   ["arrives", "+OK\r\n+OK\r\n", "new"],
   ["is rejected", "+OK\r\n-BUSYKEY Target key name already exists.\r\n", "old knew"],
 ] as const) {
@@ -94,9 +94,9 @@ for (const [how, said, left] of [
     const { target, mover, other } = await inFlight(["k"]);
     expect(other.ask("APPEND", "k", "new")).toBe("");
     expect(other.ask("PING")).toBe(""); // Queued behind the APPEND.
-    target.write(said);
+    target.write(targetReplies);
     const error = "-ERR Target instance replied with error: BUSYKEY Target key name already exists.\r\n";
-    expect(await nextReply(mover)).toBe(said.includes("BUSYKEY") ? error : OK);
+    expect(await nextReply(mover)).toBe(targetReplies.includes("BUSYKEY") ? error : OK);
     expect(await nextReply(other)).toBe(`:${left.length}\r\n+PONG\r\n`);
     expect(other.ask("GET", "k")).toBe(`$${left.length}\r\n${left}\r\n`);
   });

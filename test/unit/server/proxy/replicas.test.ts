@@ -34,7 +34,7 @@ test.each([
   ["is loading its data", "-LOADING Redis is loading the dataset in memory\r\n", "master"],
   ["has lost its master", "-MASTERDOWN Link with MASTER is down\r\n", "master"],
   ["closes the connection", "", "master"],
-])("a read succeeds with a replica that %s", async (_, said, expected) => {
+])("a read succeeds with a replica that %s", async (_, replicaReply, expected) => {
   const [port = 0, master = 0, replica = 0] = await freePorts(3);
   const place = (node: number): string => `*2\r\n$9\r\n127.0.0.1\r\n:${node}\r\n`;
   const slots = `*1\r\n*4\r\n:0\r\n:16383\r\n${place(master)}${place(replica)}`;
@@ -43,9 +43,9 @@ test.each([
     if (name === "SET") writes.push(name);
     return name === "SET" ? undefined : name === "CLUSTER" ? slots : "+master\r\n";
   });
-  if (said !== undefined)
+  if (replicaReply !== undefined)
     startNode(replica, (name) =>
-      name === "GET" ? said || undefined : name === "CLUSTER" ? slots : "+OK\r\n",
+      name === "GET" ? replicaReply || undefined : name === "CLUSTER" ? slots : "+OK\r\n",
     );
   const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));
   scope.defer(() => proxy.stop());
