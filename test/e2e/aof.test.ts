@@ -67,12 +67,12 @@ test("a killed cluster master that restarts within the node timeout keeps every 
   const found = Number(await again.ask("GET", KEY));
   expect([acknowledged, acknowledged + 1]).toContain(found); // the last INCR may have been written but not acknowledged
   expect((await untilAgreed(ports)).find((node) => node.id === id)!.flags).toContain("master");
-  const copied = async (): Promise<boolean> => {
+  const isReplicated = async (): Promise<boolean> => {
     const reads = await replica!.connect();
     await reads.ok("READONLY");
     return Number(await reads.ask("GET", KEY)) === found;
   };
-  await eventually(copied, 20_000, "the replica has the same value");
+  await eventually(isReplicated, 20_000, "the replica has the same value");
 }, 60_000);
 
 test("writes fail while the disk is full and resume when space is freed, and no acknowledged write is lost", async () => {

@@ -122,7 +122,7 @@ test("delay() postpones replication, and heal() delivers all data without a full
   const cluster = await started({ masters: 1, config: {} });
   const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
   const client = await Client.open(master.port);
-  const fullCopies = (await info(master.port, "stats"))["sync_full"];
+  const fullSyncs = (await info(master.port, "stats"))["sync_full"];
   cluster.delay(master, replica, 300);
   const startedAtMs = performance.now();
   await client.ok("SET", "key", "1");
@@ -136,7 +136,7 @@ test("delay() postpones replication, and heal() delivers all data without a full
   cluster.heal();
   expect(await client.ask("WAIT", "1", "0")).toBe(1);
   expect(await ask(replica, "DBSIZE")).toBe(31);
-  expect((await info(master.port, "stats"))["sync_full"]).toBe(fullCopies);
+  expect((await info(master.port, "stats"))["sync_full"]).toBe(fullSyncs);
   client.close();
 });
 

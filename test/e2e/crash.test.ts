@@ -115,14 +115,14 @@ describe("a server", () => {
     expect(code).toBe(CODE);
     expect(output).toContain("Request: debug, inside EXEC, from client");
     expect(output).not.toContain("secret");
-    const copy = await replica.connect();
+    const replicaClient = await replica.connect();
     await eventually(
       async () => (await info(replica.port, "replication"))["master_link_status"] === "down",
       5000,
       "the replica's link to the master is down",
     );
-    expect(await copy.text("GET", "whole")).toBe("1");
-    expect(await copy.ask("GET", "half")).toBe(null);
+    expect(await replicaClient.text("GET", "whole")).toBe("1");
+    expect(await replicaClient.ask("GET", "half")).toBe(null);
   });
 });
 

@@ -73,16 +73,16 @@ describe.each([
     expect(output.match(/^OK$/gm)?.length).toBe(200);
     for (const replica of nodes.filter(({ flags }) => flags.includes("slave"))) {
       const master = nodes.find(({ id }) => id === replica.master);
-      const [theirs, copy] = [await Client.open(master?.port ?? 0), await Client.open(replica.port)];
+      const [theirs, replicaClient] = [await Client.open(master?.port ?? 0), await Client.open(replica.port)];
       const keyCount = await theirs.ask("DBSIZE");
       expect(Number(keyCount)).toBeGreaterThan(20);
       await eventually(
-        async () => (await copy.ask("DBSIZE")) === keyCount,
+        async () => (await replicaClient.ask("DBSIZE")) === keyCount,
         10_000,
         `the replica has ${String(keyCount)} keys`,
       );
       theirs.close();
-      copy.close();
+      replicaClient.close();
     }
   });
 

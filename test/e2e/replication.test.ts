@@ -291,10 +291,10 @@ test("a slotmesh replica handles MULTI/EXEC and PUBLISH from a redis-server mast
 
 test("an unknown command in the replication stream breaks the link and is logged", async () => {
   const id = "6".repeat(40);
-  const copy = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);
+  const rdb = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);
   const master = await startFakeMaster(scope, (socket) => {
-    socket.write(`+FULLRESYNC ${id} 100\r\n$${copy.length}\r\n`);
-    socket.write(Buffer.concat([copy, Buffer.from("*2\r\n$9\r\nMYMODULE1\r\n$1\r\nk\r\n")]));
+    socket.write(`+FULLRESYNC ${id} 100\r\n$${rdb.length}\r\n`);
+    socket.write(Buffer.concat([rdb, Buffer.from("*2\r\n$9\r\nMYMODULE1\r\n$1\r\nk\r\n")]));
   });
   const server = await start("ours");
   const replica = await server.connect();
@@ -308,9 +308,9 @@ test("an unknown command in the replication stream breaks the link and is logged
 
 test("a replica keeps its data if an RDB transfer is truncated or corrupt", async () => {
   const id = "5".repeat(40);
-  const copy = Buffer.from(`REDIS0010\xfe\0\0\x03new\x01n\xff`, "latin1");
-  const whole = Buffer.concat([copy, Buffer.alloc(8)]);
-  const damaged = Buffer.concat([copy, Buffer.alloc(8, 1)]);
+  const rdb = Buffer.from(`REDIS0010\xfe\0\0\x03new\x01n\xff`, "latin1");
+  const whole = Buffer.concat([rdb, Buffer.alloc(8)]);
+  const damaged = Buffer.concat([rdb, Buffer.alloc(8, 1)]);
   const hasLooked = Promise.withResolvers<void>();
   const master = await startFakeMaster(scope, (socket, attempt) => {
     socket.write(`+FULLRESYNC ${id} 100\r\n$${whole.length}\r\n`);

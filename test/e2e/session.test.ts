@@ -131,25 +131,25 @@ describe("redis-cli --cluster create on six nodes", () => {
     for (const replica of replicas) {
       const master = masters().find(({ id }) => id === replica.master);
       if (master === undefined) throw new Error(`replica ${replica.port} has no master`);
-      const [theirs, copy] = [await Client.open(master.port), await Client.open(replica.port)];
+      const [theirs, replicaClient] = [await Client.open(master.port), await Client.open(replica.port)];
       const keyCount = Number(await theirs.ask("DBSIZE"));
       expect(keyCount).toBeGreaterThan(50);
       await eventually(
-        async () => (await copy.ask("DBSIZE")) === keyCount,
+        async () => (await replicaClient.ask("DBSIZE")) === keyCount,
         10_000,
         `replica ${replica.port} has ${keyCount} keys`,
       );
-      await copy.ok("READONLY");
+      await replicaClient.ok("READONLY");
       const names = await theirs.reply("KEYS", "*");
       if (names.value.kind !== "array") throw new Error("KEYS did not return an array");
       for (const name of names.value.items) {
         if (name.kind !== "bulk") throw new Error("a key is not a bulk string");
-        expect((await copy.reply("GET", name.bytes)).raw).toEqual(
+        expect((await replicaClient.reply("GET", name.bytes)).raw).toEqual(
           (await theirs.reply("GET", name.bytes)).raw,
         );
       }
       theirs.close();
-      copy.close();
+      replicaClient.close();
     }
   });
 

@@ -27,8 +27,8 @@ describe("a job queue on a cluster", () => {
     const safe = new Set<string>();
     for (let i = 0; i < JOBS; i++) {
       // After the failover the new master has no replica to wait for, and no other node is killed.
-      const copies = i <= JOBS / 2 ? 1 : 0;
-      if (await add(ports, `job:${i}`, i % 10 === 0, copies)) safe.add(`job:${i}`);
+      const requiredAcks = i <= JOBS / 2 ? 1 : 0;
+      if (await add(ports, `job:${i}`, i % 10 === 0, requiredAcks)) safe.add(`job:${i}`);
       if (i !== JOBS / 2) continue;
       await servers.find(({ port }) => port === owner)?.stop("SIGKILL");
       // Lower the timeout only now. Earlier, it could fail over healthy masters on a busy machine.
@@ -113,7 +113,7 @@ async function add(
   ports: readonly number[],
   job: string,
   isDelayed: boolean,
-  copies: number,
+  requiredAcks: number,
 ): Promise<boolean> {
   try {
     if (owner === 0) owner = await findOwner(ports);
@@ -125,12 +125,12 @@ async function add(
         ["SET", `{q}${job}`, "what is to be done"],
         queue,
         ["EXEC"],
-        ["WAIT", copies, 2000],
+        ["WAIT", requiredAcks, 2000],
       ]);
       const [ran, waited] = [replies[3]!.value, replies[4]!.value];
       if (ran.kind === "error") throw new Error(ran.text);
       // A delayed job may be lost: when the master dies, `promote` may have popped it and not pushed it yet.
-      return !isDelayed && waited.kind === "integer" && Number(waited.text) >= copies;
+      return !isDelayed && waited.kind === "integer" && Number(waited.text) >= requiredAcks;
     } finally {
       client.close();
     }

@@ -91,7 +91,7 @@ export class AckedStreams extends Replication {
   constructor(
     private readonly sim: World,
     private readonly net: Network,
-    private readonly copies: number,
+    private readonly requiredAcks: number,
   ) {
     super(sim, net, () => {});
   }
@@ -114,7 +114,7 @@ export class AckedStreams extends Replication {
     const { serveHere, state } = node.machine;
     if (!node.isResponsive || node.writesPaused || serveHere[slot] !== 1 || !isMaster(state.myself))
       return false;
-    if (data.links.size < this.copies) return false;
+    if (data.links.size < this.requiredAcks) return false;
     this.#slots.push(slot);
     this.#append(node, this.#slots.length - 1);
     return true;
@@ -348,7 +348,7 @@ export class AckedStreams extends Replication {
     const links = this.#eligibleLinks(node);
     if (node.unsaved || node.writesPaused || links.length === 0 || !isMaster(node.machine.state.myself))
       return;
-    const inSyncSet = data.writes.nextSet(this.copies, links);
+    const inSyncSet = data.writes.nextSet(this.requiredAcks, links);
     if (inSyncSet === undefined) return;
     this.#append(node, inSyncSet);
     data.writes.onAnnounced(inSyncSet, links, data.stream.length);

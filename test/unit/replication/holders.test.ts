@@ -35,8 +35,8 @@ class Master {
    * Updates the set of in-sync replicas. Returns the first character of each member's ID, or undefined if the
    * set is unchanged.
    */
-  choose(copies: number, followers: readonly ConnectedReplica[]): string | undefined {
-    const inSyncReplicas = this.writes.nextSet(copies, followers);
+  choose(requiredAcks: number, followers: readonly ConnectedReplica[]): string | undefined {
+    const inSyncReplicas = this.writes.nextSet(requiredAcks, followers);
     if (inSyncReplicas === undefined) return undefined;
     this.end += 10;
     this.writes.onAnnounced(inSyncReplicas, followers, this.end);

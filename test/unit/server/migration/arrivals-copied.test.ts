@@ -51,7 +51,7 @@ function change(random: Random, tag: string): Words {
 const none = (): void => {};
 
 /** A simulated full sync: a snapshot in progress, plus the replication stream since the snapshot started. */
-class Copying {
+class SimulatedFullSync {
   readonly #pieces: Uint8Array[] = [];
   readonly #log: LogReader;
   readonly snapshot: Snapshot;
@@ -125,7 +125,7 @@ class Moving {
   readonly slot: number;
   state: "theirs" | "arriving" | "ours" = "theirs";
   adoptions = 0;
-  #copy: ImportSnapshotLoader | undefined;
+  #loader: ImportSnapshotLoader | undefined;
   #rdb: Buffer = Buffer.alloc(0);
   /** Writes on the source since its snapshot, not yet applied to the target. */
   #behind: Buffer[] = [];
@@ -175,13 +175,13 @@ class Moving {
     }
     this.#source = source;
     importStaging.clearNow([this.slot]);
-    this.#copy = importStaging.open(this.stream);
+    this.#loader = importStaging.open(this.stream);
     this.state = "arriving";
   }
 
   #goOn(random: Random): void {
     const { importStaging, dispatcher } = this.node;
-    const copy = this.#copy!;
+    const copy = this.#loader!;
     if (random.chance(0.005)) {
       copy.abandon();
       importStaging.discard([this.slot]);
@@ -231,11 +231,11 @@ test("a slot that is lost and reimported during a snapshot appears in the snapsh
   const client = new Peer(node);
   client.ask("SET", "key", "ours");
   importKey(node, "other"); // Makes the snapshot include the staging database.
-  const copying = new Copying(node);
-  copying.snapshot.writeDatabase(0, () => true);
+  const fullSync = new SimulatedFullSync(node);
+  fullSync.snapshot.writeDatabase(0, () => true);
   node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
   const slot = importKey(node, "key");
-  copying.check();
+  fullSync.check();
   node.importStaging.commit([slot]);
   expect(client.ask("GET", "key")).toBe("$6\r\ntheirs\r\n");
 });
@@ -271,19 +271,19 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
     const follower = new Follower(node);
     const client = new Peer(node);
     const slots = TAGS.map((tag) => new Moving(node, stream, client, tag));
-    let copies: Copying[] = [];
+    let fullSyncs: SimulatedFullSync[] = [];
     let checked = 0;
     for (let step = 0; step < STEPS; step++) {
       random.pick(slots).step(random);
       if (random.chance(0.1)) node.frame.run(() => node.importStaging.step() || node.slotDeletions.step());
       if (random.chance(0.2)) follower.follow();
-      if (copies.length < 3 && random.chance(0.02))
-        copies.push(new Copying(random.pick([node, follower.node])));
-      for (const { snapshot } of copies) if (random.chance(0.01)) snapshot.step(() => random.chance(0.5));
+      if (fullSyncs.length < 3 && random.chance(0.02))
+        fullSyncs.push(new SimulatedFullSync(random.pick([node, follower.node])));
+      for (const { snapshot } of fullSyncs) if (random.chance(0.01)) snapshot.step(() => random.chance(0.5));
       if (!random.chance(0.01)) continue;
-      for (const copy of copies) copy.check();
-      checked += copies.length;
-      copies = [];
+      for (const copy of fullSyncs) copy.check();
+      checked += fullSyncs.length;
+      fullSyncs = [];
     }
     follower.follow();
     expect(dataSummary(follower.node)).toEqual(dataSummary(node));

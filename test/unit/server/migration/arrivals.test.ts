@@ -23,12 +23,12 @@ function sizeOf(parts: readonly { readonly length: number }[]): number {
 
 /** Feeds RDB data to the node's import in chunks of random sizes. */
 function feed(node: Node, rdb: Uint8Array, random: Random): void {
-  const copy = node.importStaging.open(streamTo(node), () => {});
+  const loader = node.importStaging.open(streamTo(node), () => {});
   for (let at = 0; at < rdb.length;) {
     const size = 1 + random.below(random.pick([3, 100, 5000, 100_000]));
-    copy.feed(rdb.subarray(at, (at += size)));
+    loader.feed(rdb.subarray(at, (at += size)));
   }
-  expect(copy.done).toBe(true);
+  expect(loader.done).toBe(true);
 }
 
 test("30 000 keys of all types are invisible while staged and identical to the source after the commit", async () => {
@@ -55,8 +55,8 @@ function nodeWithStagedKeys(): { readonly node: Node; readonly peer: Peer } {
   const source = bareNode(scope);
   new Peer(source).ask("MSET", "there", "1", "other", "2");
   const node = bareNode(scope);
-  const copy = node.importStaging.open(streamTo(node));
-  copy.feed(rdbOf(source));
+  const loader = node.importStaging.open(streamTo(node));
+  loader.feed(rdbOf(source));
   return { node, peer: new Peer(node) };
 }
 
@@ -83,9 +83,9 @@ test("an import that exceeds maxmemory fails with OOM instead of evicting all ex
   const node = bareNode(scope, { maxmemory: "5mb", "maxmemory-policy": "allkeys-random" });
   const peer = new Peer(node);
   for (let i = 0; i < 2000; i++) peer.ask("SET", `own:${i}`, "v".repeat(1000));
-  const copy = node.importStaging.open(streamTo(node));
+  const loader = node.importStaging.open(streamTo(node));
   const feedAll = (): void => {
-    for (let at = 0; at < rdb.length; at += 10_000) copy.feed(rdb.subarray(at, at + 10_000));
+    for (let at = 0; at < rdb.length; at += 10_000) loader.feed(rdb.subarray(at, at + 10_000));
   };
   expect(feedAll).toThrow("OOM");
   expect(node.keys.size(0)).toBeGreaterThan(1000);
@@ -249,14 +249,14 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
       },
       endUnit: () => {},
     });
-    const copy = node.importStaging.open(streamTo(node));
+    const loader = node.importStaging.open(streamTo(node));
     const steps: number[] = [];
     for (let at = 0; at < rdb.length; at += PIECE_BYTES) {
       propagatedBytes = 0;
-      copy.feed(rdb.subarray(at, at + PIECE_BYTES));
+      loader.feed(rdb.subarray(at, at + PIECE_BYTES));
       steps.push(propagatedBytes);
     }
-    expect(copy.done).toBe(true);
+    expect(loader.done).toBe(true);
     expect(sizeOf(steps.map((length) => ({ length })))).toBeGreaterThan(1_000_000);
     expect(Math.max(...steps)).toBeLessThan(250_000);
     node.importStaging.commit(ALL);
@@ -274,20 +274,20 @@ test("adding to a large staged value waits for a snapshot that has not written t
   );
   const rdb = rdbOf(source);
   const node = bareNode(scope);
-  const copy = node.importStaging.open(streamTo(node));
+  const loader = node.importStaging.open(streamTo(node));
   const half = rdb.length >> 1;
-  copy.feed(rdb.subarray(0, half));
-  expect(copy.mustWait).toBe(false);
+  loader.feed(rdb.subarray(0, half));
+  expect(loader.mustWait).toBe(false);
   const snapshot = new Snapshot(node.snapshots.source, new RdbWriter(undefined, () => {}), {
     createdAtMs: 0,
     usedMemory: 0,
     aofBase: false,
   });
   node.snapshots.add(snapshot, { onFailed: () => {}, isWaitedFor: () => {} });
-  expect(copy.mustWait).toBe(true);
-  while (copy.mustWait) snapshot.step(() => false);
-  copy.feed(rdb.subarray(half));
-  expect(copy.mustWait).toBe(false);
+  expect(loader.mustWait).toBe(true);
+  while (loader.mustWait) snapshot.step(() => false);
+  loader.feed(rdb.subarray(half));
+  expect(loader.mustWait).toBe(false);
   node.snapshots.remove(snapshot);
   node.importStaging.commit(ALL);
   expect(node.rdb.digest()).toEqual(source.rdb.digest());
@@ -295,8 +295,8 @@ test("adding to a large staged value waits for a snapshot that has not written t
 
 test("corrupt RDB data is rejected, and the node keeps serving", () => {
   const { node, peer } = nodeWithStagedKeys();
-  const copy = node.importStaging.open(streamTo(node));
-  expect(() => copy.feed(Buffer.from("REDIS0010\x63what"))).toThrow(RdbError);
-  copy.abandon();
+  const loader = node.importStaging.open(streamTo(node));
+  expect(() => loader.feed(Buffer.from("REDIS0010\x63what"))).toThrow(RdbError);
+  loader.abandon();
   expect(peer.ask("SET", "k", "v")).toBe("+OK\r\n");
 });

@@ -60,9 +60,9 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   replica.exportTracker.markLeaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
-  const copy = new FullSync(master, { ...origin, inSyncReplicas: undefined });
-  const reader = copy.bytes.open("test", 0)!;
-  copy.snapshot.complete();
+  const fullSync = new FullSync(master, { ...origin, inSyncReplicas: undefined });
+  const reader = fullSync.bytes.open("test", 0)!;
+  fullSync.snapshot.complete();
   const failed = (reason: string): never => {
     throw new Error(reason);
   };
@@ -72,7 +72,7 @@ test("a full sync replaces the replica's list of leaving slots with the master's
     false,
     undefined,
   );
-  for (const bytes of copy.bytes.peekAll(reader)) loader.feed(bytes.slice());
+  for (const bytes of fullSync.bytes.peekAll(reader)) loader.feed(bytes.slice());
   loader.end();
   expect(replica.exportTracker.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 1-2 9`]);
 });

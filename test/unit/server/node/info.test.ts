@@ -42,9 +42,9 @@ test("total_net_repl_output_bytes counts the RDB transfer and the replication st
   const [peer, replica] = [new Peer(node), new Peer(node)];
   const sent = (): number => counters(peer, "total_net_repl_output_bytes")[0] ?? 0;
   expect(sent()).toBe(0);
-  let copy = replica.ask("PSYNC", "?", -1);
+  let received = replica.ask("PSYNC", "?", -1);
   await eventually(
-    () => (copy += replica.takeOutput()).includes("REDIS0010"),
+    () => (received += replica.takeOutput()).includes("REDIS0010"),
     5000,
     "the RDB transfer starts",
   );

@@ -230,7 +230,7 @@ function command(random: Random): Uint8Array {
 }
 
 function draw(random: Random): Lie {
-  const copy = (bytes: Uint8Array): Uint8Array[] => {
+  const fullSync = (bytes: Uint8Array): Uint8Array[] => {
     const full = latin(`+FULLRESYNC ${ID} 100\r\n`);
     const first = head(random, bytes.length);
     const mark = first.includes("EOF") && random.chance(0.8) ? [latin(MARK)] : [];
@@ -246,7 +246,7 @@ function draw(random: Random): Lie {
         pieces: [answer(random), ...(random.chance(0.5) ? [damaged(random, FILE)] : [])],
       }),
     ],
-    [8, () => ({ step: "psync", pieces: copy(damaged(random, FILE)) })],
+    [8, () => ({ step: "psync", pieces: fullSync(damaged(random, FILE)) })],
     [
       8,
       () => ({

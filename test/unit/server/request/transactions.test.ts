@@ -9,7 +9,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 const ID = "5".repeat(40);
-const COPY = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);
+const EMPTY_RDB = Buffer.concat([Buffer.from("REDIS0010\xff", "latin1"), Buffer.alloc(8)]);
 const all = (...requests: string[][]): Buffer => Buffer.concat(requests.map(encodeRequest));
 
 test("queued commands use about their wire size in memory, which is freed by EXEC or a disconnect", () => {
@@ -90,8 +90,8 @@ test("a replica whose link breaks inside a transaction resumes from the MULTI", 
     if (turn === 0) {
       socket.write(
         Buffer.concat([
-          Buffer.from(`+FULLRESYNC ${ID} 100\r\n$${COPY.length}\r\n`),
-          COPY,
+          Buffer.from(`+FULLRESYNC ${ID} 100\r\n$${EMPTY_RDB.length}\r\n`),
+          EMPTY_RDB,
           all(["PING"]),
           half,
         ]),
