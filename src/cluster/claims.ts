@@ -18,7 +18,7 @@ import { adoptSlots } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
 import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
 import {
-  followSuccessor,
+  replicateSuccessor,
   isBeingReplaced,
   noteMemberRole,
   noteTakenSlots,
@@ -68,7 +68,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
     if (isMaster(sender)) applyClaim(step, sender, header.configEpoch, header.slots, isPromotedReplica);
     correctStaleClaim(step, sender, header);
   }
-  followSuccessor(step);
+  replicateSuccessor(step);
   if (!isMaster(sender)) return;
   checkClaims(step, sender, header);
   resolveEpochCollision(step, sender, header.configEpoch);
@@ -307,7 +307,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   node.configEpoch = body.configEpoch;
   step.saveSoon();
   applyClaim(step, node, body.configEpoch, body.slots, isPromotedReplica);
-  followSuccessor(step);
+  replicateSuccessor(step);
 }
 
 /**

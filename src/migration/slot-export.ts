@@ -103,7 +103,7 @@ export class SlotExport {
   pauseMs = 0;
   #pausedAtMs = 0;
   #receivedAtMs: number;
-  #followsSinceMs = 0;
+  #streamingStartedAtMs = 0;
   #marks = 0;
   /** The epoch that the target reserved for these slots. */
   #epoch = 0;
@@ -183,7 +183,7 @@ export class SlotExport {
         return this.#onReply(event.line, event.lagBytes);
       case "copied":
         this.phase = "following";
-        this.#followsSinceMs = this.#nowMs;
+        this.#streamingStartedAtMs = this.#nowMs;
         this.#emit({ type: "announce" });
         return this.#mark();
       case "held":
@@ -222,7 +222,7 @@ export class SlotExport {
         const [mark, reserved] = line.split(" ");
         if (mark !== `:${this.#marks}`) return;
         this.#epoch = Number(reserved);
-        const seconds = (this.#nowMs - this.#followsSinceMs) / 1000;
+        const seconds = (this.#nowMs - this.#streamingStartedAtMs) / 1000;
         if (lagBytes <= MAX_LAG_BYTES * 2 ** Math.min(seconds, 20)) return this.#pauseSlots();
         return this.#mark();
       }

@@ -114,8 +114,8 @@ async function expectSizes(clients: readonly Client[], sizes: readonly number[])
   }, 20_000);
 }
 
-async function expectSame(target: Target, followers: readonly Client[]): Promise<void> {
-  const clients = [target.client, ...followers];
+async function expectSame(target: Target, replicas: readonly Client[]): Promise<void> {
+  const clients = [target.client, ...replicas];
   await eventually(
     async () => {
       const digests = await Promise.all(clients.map((client) => client.ask("DEBUG", "DIGEST")));
@@ -128,7 +128,7 @@ async function expectSame(target: Target, followers: readonly Client[]): Promise
 }
 
 /** Attaches two replicas to the target: a redis-server and a slotmesh node. */
-async function followersOf(target: Target): Promise<readonly [redis: Client, ours: Client]> {
+async function attachReplicas(target: Target): Promise<readonly [redis: Client, ours: Client]> {
   const servers: Server[] = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, target)));
   return [redis!, ours!];
@@ -173,23 +173,23 @@ function change(target: Target): void {
 
 test("Redis and slotmesh replicas match their master, whether they attach before or during an import", async () => {
   const target = await Target.start();
-  const early = await followersOf(target);
+  const early = await attachReplicas(target);
   const half = Math.floor(rdb.length / 2);
   const copy = feedImport(target, 0, half);
   expect(target.node.keys.size(IMPORTING_DATABASE)).toBeGreaterThan(100);
-  const late = await followersOf(target);
+  const late = await attachReplicas(target);
   expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
   feedImport(target, half, rdb.length, copy);
   expect(copy.done).toBe(true);
   change(target);
-  const followers = [...early, ...late];
-  await expectSame(target, followers);
+  const replicas = [...early, ...late];
+  await expectSame(target, replicas);
   const own = await sized(target.client);
   const all = own + source.keys.size(0);
-  await expectSizes(followers, [all, own, all, own]);
+  await expectSizes(replicas, [all, own, all, own]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
-  await expectSame(target, followers);
-  await expectSizes(followers, [all, all, all, all]);
+  await expectSame(target, replicas);
+  await expectSizes(replicas, [all, all, all, all]);
   await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
@@ -199,11 +199,11 @@ test("Redis and slotmesh replicas match their master, whether they attach before
 
 test("a target that crashes before it owns the slots discards the imported keys, and so do its replicas", async () => {
   const target = await Target.start();
-  const followers = await followersOf(target);
+  const replicas = await attachReplicas(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
   feedImport(target, 0, rdb.length);
   change(target);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
   await target.restart();
   await eventually(
     () => target.node.keys.size(IMPORTING_DATABASE) === 0,
@@ -211,12 +211,12 @@ test("a target that crashes before it owns the slots discards the imported keys,
     "the staging database is empty",
   );
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
 }, 120_000);
 
 test("a target that crashes after it owns the slots, but before the commit, commits the import on restart", async () => {
   const target = await Target.start();
-  const followers = await followersOf(target);
+  const replicas = await attachReplicas(target);
   feedImport(target, 0, rdb.length);
   change(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
@@ -224,8 +224,8 @@ test("a target that crashes after it owns the slots, but before the commit, comm
   await target.restart();
   expect(target.node.keys.size(IMPORTING_DATABASE)).toBe(0);
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
-  await expectSame(target, followers);
-  await expectSizes([followers[1]], [await sized(target.client)]);
+  await expectSame(target, replicas);
+  await expectSizes([replicas[1]], [await sized(target.client)]);
 }, 120_000);
 
 test("sub-replicas that attach during an import receive the rest of the import", async () => {
@@ -248,19 +248,19 @@ test("sub-replicas that attach during an import receive the rest of the import",
 
 test("replicas that reconnect during an import continue it with a partial resync", async () => {
   const target = await Target.start();
-  const followers = await followersOf(target);
+  const replicas = await attachReplicas(target);
   const half = Math.floor(rdb.length / 2);
   const copy = feedImport(target, 0, half);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
   const { fullSyncs } = target.node.stats.totals;
   expect(await target.client.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(2);
   feedImport(target, half, rdb.length, copy);
   change(target);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
-  await expectSizes([followers[1]], [await sized(target.client)]);
+  await expectSizes([replicas[1]], [await sized(target.client)]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
 }, 120_000);
 
 test("a replica that restarts during an import continues it with a partial resync", async () => {
@@ -290,16 +290,16 @@ test("replicas keep the keys of exported slots until the master deletes them, bu
   feedImport(target, 0, rdb.length);
   target.node.importStaging.commit(IMPORTED_SLOTS);
   const all = await sized(target.client);
-  const early = await followersOf(target);
+  const early = await attachReplicas(target);
   const { slotDeletions } = target.node;
   slotDeletions.step = () => false;
   target.node.exportTracker.onSlotsLost(IMPORTED_SLOTS);
-  const followers = [...early, ...(await followersOf(target))];
-  await expectSame(target, followers);
-  await expectSizes([target.client, ...followers], [own, all, own, all, own]);
+  const replicas = [...early, ...(await attachReplicas(target))];
+  await expectSame(target, replicas);
+  await expectSizes([target.client, ...replicas], [own, all, own, all, own]);
   Reflect.deleteProperty(slotDeletions, "step");
-  await expectSizes([target.client, ...followers], [own, own, own, own, own]);
-  await expectSame(target, followers);
+  await expectSizes([target.client, ...replicas], [own, own, own, own, own]);
+  await expectSame(target, replicas);
 }, 120_000);
 
 test("a node that crashes before it has deleted the keys of exported slots deletes them on restart", async () => {
@@ -307,30 +307,30 @@ test("a node that crashes before it has deleted the keys of exported slots delet
   const digest = await target.client.ask("DEBUG", "DIGEST");
   feedImport(target, 0, rdb.length);
   target.node.importStaging.commit(IMPORTED_SLOTS);
-  const followers = await followersOf(target);
+  const replicas = await attachReplicas(target);
   target.node.slotDeletions.step = () => false;
   target.node.exportTracker.onSlotsLost(IMPORTED_SLOTS);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
   await target.restart();
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
-  await expectSame(target, followers);
+  await expectSame(target, replicas);
 }, 120_000);
 
 test.each(["FLUSHALL", "FLUSHDB"])(
   "%s also deletes the staged keys, on the target and on its replicas",
   async (flush) => {
     const target = await Target.start();
-    const followers = await followersOf(target);
+    const replicas = await attachReplicas(target);
     const { fullSyncs } = target.node.stats.totals;
     const own = await sized(target.client);
     feedImport(target, 0, rdb.length);
-    await expectSame(target, followers);
+    await expectSame(target, replicas);
     await target.client.ok(flush);
     target.node.importStaging.discard(IMPORTED_SLOTS);
     expect(target.node.keys.total()).toBe(0);
     await target.fill();
-    await expectSame(target, followers);
-    await expectSizes([target.client, ...followers], [own, own, own]);
+    await expectSame(target, replicas);
+    await expectSizes([target.client, ...replicas], [own, own, own]);
     expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
     await target.restart();
     await expectSizes([target.client], [own]);

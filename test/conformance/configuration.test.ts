@@ -246,12 +246,12 @@ describe("a binary password", () => {
     async (replica, master) => {
       const servers = await both();
       const more = await both();
-      const [follower, leader] = [servers[replica]!, more[master]!];
-      const boss = await leader.connect();
+      const [replicaServer, masterServer] = [servers[replica]!, more[master]!];
+      const boss = await masterServer.connect();
       await boss.ok("CONFIG", "SET", "requirepass", PASSWORD);
-      const client = await follower.connect();
+      const client = await replicaServer.connect();
       await client.ok("CONFIG", "SET", "masterauth", PASSWORD);
-      await client.ok("REPLICAOF", "127.0.0.1", leader.port);
+      await client.ok("REPLICAOF", "127.0.0.1", masterServer.port);
       const isUp = async (): Promise<boolean> =>
         (await client.text("INFO", "replication")).includes("master_link_status:up");
       await eventually(isUp, 15_000, "the link is up");

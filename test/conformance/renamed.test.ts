@@ -114,16 +114,20 @@ test("a slotmesh replica applies its master's commands even if it renamed or dis
   const replica = await startSlotmesh(scope, flags, {
     config: ['rename-command SADD ""', "rename-command SET put"],
   });
-  const [masterClient, follows] = [await master.connect(), await replica.connect()];
+  const [masterClient, replicaClient] = [await master.connect(), await replica.connect()];
   const isUp = async (): Promise<boolean> =>
-    (await follows.text("INFO", "replication")).includes("master_link_status:up");
+    (await replicaClient.text("INFO", "replication")).includes("master_link_status:up");
   await eventually(isUp, 15_000, "the link is up");
   await masterClient.reply("MULTI");
   await masterClient.reply("SADD", "s", "x");
   await masterClient.reply("EXEC");
   await masterClient.ok("SET", "k", "v");
-  await eventually(async () => (await follows.ask("GET", "k")) === "v", 15_000, "the replica has the key");
-  expect(await follows.ask("SCARD", "s")).toBe(1);
+  await eventually(
+    async () => (await replicaClient.ask("GET", "k")) === "v",
+    15_000,
+    "the replica has the key",
+  );
+  expect(await replicaClient.ask("SCARD", "s")).toBe(1);
 });
 
 test.each([

@@ -14,7 +14,7 @@ const WAIT = ["WAIT", 1, 30] as const;
 /** Runs the scenario on one master and returns its replies in order. */
 async function answers(master: Server): Promise<unknown[]> {
   const replica = await startRedis(scope);
-  const follower = await attachReplica(replica, master);
+  const replicaClient = await attachReplica(replica, master);
   const [first, writer, reader, popper] = (await Promise.all(
     Array.from({ length: 4 }, () => master.connect()),
   )) as [Client, Client, Client, Client];
@@ -24,12 +24,12 @@ async function answers(master: Server): Promise<unknown[]> {
   };
   const popped = popper.ask("BLPOP", "l", 0);
   await first.ok("SET", "k", "v");
-  await untilCaughtUp(first, follower);
+  await untilCaughtUp(first, replicaClient);
   expect(await first.ask("WAIT", 1, 30_000)).toBe(1);
   await first.ok("SET", "k", "v");
   expect(await first.ask("WAIT", 1, 30_000)).toBe(1);
   await reader.ok("SET", "k", "v");
-  await untilCaughtUp(first, follower);
+  await untilCaughtUp(first, replicaClient);
   expect(await reader.ask("WAIT", 1, 30_000)).toBe(1);
   const queuer = await master.connect();
   await queuer.ok("MULTI");

@@ -310,8 +310,8 @@ test("sentinels fail over a killed master while one sentinel is down, and both r
   await client.set("key", "after"); // waits for the failover
   expect(await ask(replica!, "GET", "key")).toBe("after");
   await Promise.all([sentinel!.restart(), master!.restart()]);
-  const follows = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
-  await eventually(follows, LIMIT_MS, "the former master has the promoted replica's data");
+  const hasNewData = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
+  await eventually(hasNewData, LIMIT_MS, "the former master has the promoted replica's data");
   const address = ["127.0.0.1", String(replica!.port)];
   const knows = async (): Promise<boolean> =>
     Bun.deepEquals(await ask(sentinel!, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", master!.name), address);

@@ -202,9 +202,9 @@ test("a replica is not promoted if its new master stalls before the first full s
   serverOf(master).child.kill("SIGCONT");
   // After its full sync, the replica may still be promoted, because the other nodes may not know yet that the
   // master is back. Accept either direction of replication.
-  const follows = async ({ port }: NodeLine): Promise<boolean> =>
+  const isLinkUp = async ({ port }: NodeLine): Promise<boolean> =>
     (await info(port, "replication"))["master_link_status"] === "up";
-  await eventually(async () => (await follows(moved!)) || (await follows(master)), 20_000);
+  await eventually(async () => (await isLinkUp(moved!)) || (await isLinkUp(master)), 20_000);
   await untilOk(servers.map(({ port }) => port).filter((port) => port !== lost!.port));
   await expectKeys(master.port);
 });

@@ -51,12 +51,12 @@ const AT_ONCE = { "repl-diskless-sync-delay": 0 };
 for (const clients of [1, 16]) {
   test(`redis-server replicates a slotmesh master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
-    await seeded((random) => follow(ours, redis, random, clients));
+    await seeded((random) => checkReplication(ours, redis, random, clients));
   }, 120_000);
 
   test(`slotmesh replicates a redis-server master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
-    await seeded((random) => follow(redis, ours, random, clients));
+    await seeded((random) => checkReplication(redis, ours, random, clients));
   }, 120_000);
 }
 
@@ -75,7 +75,7 @@ test("a slotmesh replica applies its master's writes even if strings exceed its 
   expect(await contents(replica)).toEqual(await contents(master));
 }, 60_000);
 
-async function follow(
+async function checkReplication(
   masterServer: Server,
   replicaServer: Server,
   random: Random,

@@ -181,7 +181,7 @@ describe("pops by blocked clients are propagated to replicas", () => {
 });
 
 async function replicate(master: Server, replica: Server, random: Random): Promise<void> {
-  const follower = await attachReplica(replica, master);
+  const replicaClient = await attachReplica(replica, master);
   const writer = await master.connect();
   const waiters = await Promise.all(Array.from({ length: 8 }, () => master.connect()));
   const key = (): string => `k${random.below(4)}`;
@@ -206,11 +206,11 @@ async function replicate(master: Server, replica: Server, random: Random): Promi
     else await writer.reply(...push);
   }
   await Promise.all(last);
-  await untilCaughtUp(writer, follower);
+  await untilCaughtUp(writer, replicaClient);
   for (let n = 0; n < 4; n++) {
     const list = ["LRANGE", `k${n}`, 0, -1] as const;
     const set = ["ZRANGE", `zk${n}`, 0, -1, "WITHSCORES"] as const;
-    expect(await follower.ask(...list)).toEqual(await writer.ask(...list));
-    expect(await follower.ask(...set)).toEqual(await writer.ask(...set));
+    expect(await replicaClient.ask(...list)).toEqual(await writer.ask(...list));
+    expect(await replicaClient.ask(...set)).toEqual(await writer.ask(...set));
   }
 }

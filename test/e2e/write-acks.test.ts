@@ -36,17 +36,17 @@ async function start(flags: Record<string, string | number>): Promise<void> {
   await untilAgreed([master.port, replica.port]);
 }
 
-async function follow(): Promise<void> {
+async function startReplication(): Promise<void> {
   const client = await replica.connect();
   await client.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
   await untilWritable();
 }
 
 /** Gives each test of the current group a new master with an attached replica. */
-function followInEach(flags: Record<string, string | number>): void {
+function useMasterWithReplica(flags: Record<string, string | number>): void {
   beforeEach(async () => {
     await start(flags);
-    await follow();
+    await startReplication();
   });
   afterEach(() => scope.close());
 }
@@ -86,7 +86,7 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
     const client = await master.connect();
     expect(await client.ask("SET", "a", "1")).toBe(NO_REPLICAS);
     expect(await client.ask("GET", "a")).toBeNull();
-    await follow();
+    await startReplication();
   });
 
   test("the reply to a write is sent only after the replica has the write", async () => {
@@ -153,7 +153,7 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
 describe("with an unresponsive replica", () => {
   beforeAll(async () => {
     await start({});
-    await follow();
+    await startReplication();
   });
   afterAll(() => scope.close());
 
@@ -178,7 +178,7 @@ describe("with an unresponsive replica", () => {
 test("an atomic slot migration transfers ownership only after the target's replica has the keys", async () => {
   await start({ "cluster-node-timeout": 15_000 });
   try {
-    await follow();
+    await startReplication();
     const source = await startSlotmesh(scope, {});
     const [atSource, atMaster] = [await source.connect(), await master.connect()];
     await atMaster.ok("CLUSTER", "DELSLOTS", 0);
@@ -208,7 +208,7 @@ test("an atomic slot migration transfers ownership only after the target's repli
 test("after a replica is replaced, writes fail with NOREPLICAS until the old replica is forgotten", async () => {
   await start({});
   try {
-    await follow();
+    await startReplication();
     const client = await master.connect();
     const gone = await (await replica.connect()).text("CLUSTER", "MYID");
     await replica.stop("SIGKILL");
@@ -233,7 +233,7 @@ test("after a replica is replaced, writes fail with NOREPLICAS until the old rep
 }, 60_000);
 
 describe("with an attached replica", () => {
-  followInEach({ "busy-reply-threshold": 20 });
+  useMasterWithReplica({ "busy-reply-threshold": 20 });
 
   async function loseReplica(): Promise<void> {
     await replica.stop("SIGKILL");
@@ -328,7 +328,7 @@ describe("with an attached replica", () => {
 });
 
 describe("a master that restarts before its failure is detected is replaced by its replica", () => {
-  followInEach({ "cluster-node-timeout": 15_000 });
+  useMasterWithReplica({ "cluster-node-timeout": 15_000 });
 
   async function restartMaster(): Promise<void> {
     await master.stop("SIGKILL");

@@ -242,7 +242,7 @@ export class AckedStreams extends Replication {
 
   // --- Overrides of Replication ----------------------------------------------------------------------------
 
-  override follow(node: SimNode, master: NodeId, sharesHistory: boolean): void {
+  override replicateFrom(node: SimNode, master: NodeId, sharesHistory: boolean): void {
     this.unlink(node);
     node.following = master;
     if (sharesHistory) return;

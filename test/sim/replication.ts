@@ -38,7 +38,7 @@ export class Replication {
     private readonly onWrite: (node: SimNode, change: Change) => void,
   ) {}
 
-  follow(node: SimNode, master: NodeId, sharesHistory: boolean): void {
+  replicateFrom(node: SimNode, master: NodeId, sharesHistory: boolean): void {
     this.unlink(node);
     node.following = master;
     if (sharesHistory) return;

@@ -515,7 +515,7 @@ export class World implements WorldContext {
     switch (effect.type) {
       case "replicateFrom":
         this.ledger.onReplicate(node);
-        return this.replication.follow(node, effect.node, effect.sharesHistory);
+        return this.replication.replicateFrom(node, effect.node, effect.sharesHistory);
       case "promote": {
         const { following } = node;
         this.replication.promote(node);

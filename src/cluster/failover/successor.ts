@@ -83,12 +83,12 @@ export function rejoinShard(step: StepContext): void {
   const replicas = state.peers().filter((node) => state.isReplicaInShard(node) && !hasFailed(node));
   const pending = { replicas: replicas.map(({ id }) => id), untilMs: nowMs + RESTART_DELAY_MS };
   state.shardChange = { ...changeOf(step), pending };
-  followSuccessor(step);
+  replicateSuccessor(step);
   if (state.shardChange?.pending !== undefined) for (const node of replicas) ping(step, node);
 }
 
 /** Completes `rejoinShard` when the successor is known, or when no replica is left to wait for. */
-export function followSuccessor(step: StepContext): void {
+export function replicateSuccessor(step: StepContext): void {
   const { state, nowMs } = step;
   const change = state.shardChange;
   if (change?.pending === undefined) return;
@@ -139,7 +139,7 @@ function mostSlotsTaken(nodes: readonly ClusterNode[], { takers }: ShardChange):
  */
 export function ageShardChange(step: StepContext): void {
   const { state, nowMs } = step;
-  followSuccessor(step);
+  replicateSuccessor(step);
   const change = state.shardChange;
   if (change === undefined || change.pending !== undefined) return;
   const isServing = isMaster(state.myself) ? state.isCurrent : state.replication.masterLinkUp;

@@ -331,7 +331,7 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
     openImport(step, slot, id);
   if (wasOurs) markDeparted(step, [slot]);
   if (node === myself && slots.importing.has(slot)) takeImported(step, slot);
-  else if (wasOurs && node !== myself) followIfSlotless(step, node);
+  else if (wasOurs && node !== myself) replicateIfSlotless(step, node);
   return undefined;
 }
 
@@ -346,7 +346,7 @@ function takeImported(step: StepContext, slot: number): void {
  * Makes a master that has lost its last slot a replica of the slot's new owner, unless it has keys in
  * importing slots.
  */
-function followIfSlotless(step: StepContext, node: ClusterNode): void {
+function replicateIfSlotless(step: StepContext, node: ClusterNode): void {
   const { state } = step;
   if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || hasImportedKeys(step)) return;
   step.log(

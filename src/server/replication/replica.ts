@@ -188,7 +188,7 @@ export class ReplicationReplica {
   }
 
   /** See Replication. */
-  follow(host: string, port: number, sharesHistory: boolean | undefined): void {
+  replicateFrom(host: string, port: number, sharesHistory: boolean | undefined): void {
     const { backlog, config, changes, memory, scripting } = this.host;
     // The writes of a suspended script are in memory and will never be in the backlog: the offset does not describe the data.
     const hasDiverged = !this.isReplicating && scripting.hasPartialWrites;

@@ -192,7 +192,7 @@ export class NodeReplication implements Replication {
     const { master } = this.replica.machine;
     if (master?.host === host && master.port === port) return false;
     this.host.importStaging.cancelDeletions();
-    this.replica.follow(host, port, sharesHistory);
+    this.replica.replicateFrom(host, port, sharesHistory);
     this.host.config.recordMaster({ host, port });
     this.master.dropReplicas("this node now replicates a different master");
     this.master.acks.onDemoted();

@@ -6,7 +6,7 @@ import { SlotImport } from "../../../src/migration/slot-import.ts";
 const GRACE_MS = 1000;
 
 /** Returns a target that has all keys and reported this to the source at time 0. */
-function follow(): SlotImport {
+function caughtUpImport(): SlotImport {
   const machine = new SlotImport(GRACE_MS, 0);
   machine.step({ type: "copied" }, 0);
   machine.step({ type: "marked", mark: 1 }, 0);
@@ -16,23 +16,23 @@ function follow(): SlotImport {
 }
 
 test("an ownership transfer request is valid only within the grace period", () => {
-  const machine = follow();
+  const machine = caughtUpImport();
   machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
   expect(machine.step({ type: "replicasCaughtUp" }, GRACE_MS)).toEqual([{ type: "take", epoch: 7 }]);
-  const late = follow();
+  const late = caughtUpImport();
   expect(late.step({ type: "takeRequested", epoch: 7 }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(late.phase).toBe("dropped");
 });
 
 test("the grace period also expires while the target waits for its replicas", () => {
-  const machine = follow();
+  const machine = caughtUpImport();
   machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
   expect(machine.step({ type: "replicasCaughtUp" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(machine.phase).toBe("dropped");
 });
 
 test("the target takes no slot until its replicas have the keys", () => {
-  const machine = follow();
+  const machine = caughtUpImport();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   const waiting = [
     { type: "send", line: "" },
@@ -40,7 +40,7 @@ test("the target takes no slot until its replicas have the keys", () => {
   ] as const;
   expect(machine.step({ type: "lagging" }, 100)).toEqual(waiting);
   expect(machine.step({ type: "replicasCaughtUp" }, 200)).toEqual([{ type: "take", epoch: 7 }]);
-  const late = follow();
+  const late = caughtUpImport();
   late.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(late.step({ type: "lagging" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
 });
@@ -58,7 +58,7 @@ test("the target reports that it has caught up only with a reserved epoch, and a
 });
 
 test("a target whose epoch is no longer usable continues and reserves another", () => {
-  const machine = follow();
+  const machine = caughtUpImport();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   machine.step({ type: "replicasCaughtUp" }, 0);
   expect(machine.step({ type: "answered", refusal: "EPOCH" }, 0)).toEqual([{ type: "send", line: "-EPOCH" }]);
@@ -67,7 +67,7 @@ test("a target whose epoch is no longer usable continues and reserves another", 
 });
 
 test("FLUSHALL on the target aborts the migration at any time before the ownership transfer", () => {
-  const machine = follow();
+  const machine = caughtUpImport();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(machine.step({ type: "flushed" }, 0)).toEqual([
     { type: "send", line: "-ERR the target was flushed during the migration" },
@@ -78,7 +78,7 @@ test("FLUSHALL on the target aborts the migration at any time before the ownersh
 });
 
 test("the import is discarded if the source times out", () => {
-  const machine = follow();
+  const machine = caughtUpImport();
   expect(machine.step({ type: "tick" }, 10_000)).toEqual([]);
   machine.onData(10_000);
   expect(machine.step({ type: "tick" }, 20_000)).toEqual([]);

@@ -35,16 +35,16 @@ class Master {
    * Updates the set of in-sync replicas. Returns the first character of each member's ID, or undefined if the
    * set is unchanged.
    */
-  choose(requiredAcks: number, followers: readonly ConnectedReplica[]): string | undefined {
-    const inSyncReplicas = this.writes.nextSet(requiredAcks, followers);
+  choose(requiredAcks: number, replicas: readonly ConnectedReplica[]): string | undefined {
+    const inSyncReplicas = this.writes.nextSet(requiredAcks, replicas);
     if (inSyncReplicas === undefined) return undefined;
     this.end += 10;
-    this.writes.onAnnounced(inSyncReplicas, followers, this.end);
+    this.writes.onAnnounced(inSyncReplicas, replicas, this.end);
     return [...inSyncReplicas.sessions.keys()].map((id) => id[0]).join("");
   }
 
-  committedOffset(followers: readonly ConnectedReplica[]): number {
-    this.writes.updateCommittedOffset(followers);
+  committedOffset(replicas: readonly ConnectedReplica[]): number {
+    this.writes.updateCommittedOffset(replicas);
     return this.writes.committedOffset;
   }
 }

@@ -32,7 +32,7 @@ class Bench {
   readonly machine = new ReplicaMachine(this.around, BUFFER_LIMIT);
   nowMs = 1000;
 
-  follow(): string[] {
+  replicate(): string[] {
     return words(this.machine.step({ type: "replicate", host: "10.0.0.1", port: 7000 }, this.nowMs));
   }
   connected(): string[] {
@@ -53,7 +53,7 @@ class Bench {
   }
   /** Runs the handshake up to PSYNC. */
   ask(): string[] {
-    this.follow();
+    this.replicate();
     this.connected();
     this.receive("+PONG\r\n");
     return this.receive("+OK\r\n+OK\r\n");
@@ -96,7 +96,7 @@ function words(effects: readonly ReplicaEffect[]): string[] {
 describe("a replica", () => {
   test("completes the handshake, loads an RDB of known size and then applies the buffered stream", () => {
     const bench = new Bench();
-    expect(bench.follow()).toEqual(["connect 10.0.0.1:7000"]);
+    expect(bench.replicate()).toEqual(["connect 10.0.0.1:7000"]);
     expect(bench.connected()).toEqual(["send PING"]);
     expect(bench.receive("+PO")).toEqual([]);
     expect(bench.receive("NG\r\n")).toEqual([
@@ -128,7 +128,7 @@ describe("a replica", () => {
     const bench = new Bench();
     bench.around.password = "secret";
     bench.around.announceIp = "192.168.1.9";
-    bench.follow();
+    bench.replicate();
     bench.connected();
     expect(bench.receive("-NOAUTH Authentication required.\r\n")).toEqual([
       "send AUTH secret",
@@ -228,9 +228,9 @@ describe("a replica", () => {
 
   test("times out an unresponsive master in every phase", () => {
     const phases: ((bench: Bench) => void)[] = [
-      (bench) => bench.follow(),
-      (bench) => [bench.follow(), bench.connected()],
-      (bench) => [bench.follow(), bench.connected(), bench.receive("+PONG\r\n")],
+      (bench) => bench.replicate(),
+      (bench) => [bench.replicate(), bench.connected()],
+      (bench) => [bench.replicate(), bench.connected(), bench.receive("+PONG\r\n")],
       (bench) => bench.ask(),
       (bench) => [bench.ask(), bench.receive(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
       (bench) => bench.online(),
@@ -254,7 +254,7 @@ describe("a replica", () => {
 
   test("reconnects with exponential backoff, up to one second", () => {
     const bench = new Bench();
-    bench.follow();
+    bench.replicate();
     const waits: number[] = [];
     for (let i = 0; i < 6; i++) {
       bench.closed();
@@ -316,7 +316,7 @@ describe("if the master dies while the replica loads the RDB", () => {
     bench.ask();
     bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
     bench.closed();
-    expect(bench.follow()).toEqual(["disconnect", "connect 10.0.0.1:7000"]);
+    expect(bench.replicate()).toEqual(["disconnect", "connect 10.0.0.1:7000"]);
     expect(bench.loaded()).toEqual([]);
   });
 });
@@ -325,8 +325,8 @@ test("a complete RDB is loaded, without an ACK, before the replica switches to t
   const bench = new Bench();
   bench.ask();
   bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
-  const follow = { type: "replicate", host: "b", port: 2, sharesHistory: true } as const;
-  expect(bench.machine.step(follow, bench.nowMs)).toEqual([]);
+  const replicate = { type: "replicate", host: "b", port: 2, sharesHistory: true } as const;
+  expect(bench.machine.step(replicate, bench.nowMs)).toEqual([]);
   expect(bench.loaded()).toEqual(["disconnect", "connect b:2"]);
 });
 

@@ -38,15 +38,15 @@ test("POPULATE aborts a transaction that watches a created key", () => {
 test("CHANGE-REPL-ID prevents a partial resync with the old replication ID", () => {
   const node = bareNode(scope, ALLOWED);
   const peer = new Peer(node);
-  const follow = (request: string): string => {
+  const psync = (request: string): string => {
     const replica = new Peer(node);
     const answer = replica.chunk(`REPLCONF capa eof capa psync2\r\n${request}\r\n`);
     return /\+(CONTINUE|FULLRESYNC) [0-9a-f]{40}/.exec(answer)?.[0] ?? answer;
   };
-  const id = follow("PSYNC ? -1").slice("+FULLRESYNC ".length);
-  expect(follow(`PSYNC ${id} 1`)).toBe(`+CONTINUE ${id}`);
+  const id = psync("PSYNC ? -1").slice("+FULLRESYNC ".length);
+  expect(psync(`PSYNC ${id} 1`)).toBe(`+CONTINUE ${id}`);
   expect(peer.ask("DEBUG", "CHANGE-REPL-ID")).toBe(OK);
-  expect(follow(`PSYNC ${id} 1`)).not.toContain("+CONTINUE");
+  expect(psync(`PSYNC ${id} 1`)).not.toContain("+CONTINUE");
   expect(peer.ask("INFO", "replication")).not.toContain(id);
 });
 

@@ -241,7 +241,7 @@ test("a slot that is lost and reimported during a snapshot appears in the snapsh
 });
 
 /** A simulated replica: a node that applies the replication stream of `master`. */
-class Follower {
+class SimulatedReplica {
   readonly node = bareNode(scope);
   readonly #log: LogReader;
   readonly #stream: ClientConnection;
@@ -254,7 +254,7 @@ class Follower {
     this.#stream.onControlRecord = (text) => this.node.importStaging.onControlRecord(this.#stream, text);
   }
 
-  follow(): void {
+  applyStream(): void {
     const { backlog, changes } = this.master;
     changes.flush();
     const bytes = Buffer.concat(backlog.peekAll(this.#log));
@@ -268,7 +268,7 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
     const node = bareNode(scope);
     node.backlog.window = 1;
     const stream = streamTo(node);
-    const follower = new Follower(node);
+    const replica = new SimulatedReplica(node);
     const client = new Peer(node);
     const slots = TAGS.map((tag) => new Moving(node, stream, client, tag));
     let fullSyncs: SimulatedFullSync[] = [];
@@ -276,17 +276,17 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
     for (let step = 0; step < STEPS; step++) {
       random.pick(slots).step(random);
       if (random.chance(0.1)) node.frame.run(() => node.importStaging.step() || node.slotDeletions.step());
-      if (random.chance(0.2)) follower.follow();
+      if (random.chance(0.2)) replica.applyStream();
       if (fullSyncs.length < 3 && random.chance(0.02))
-        fullSyncs.push(new SimulatedFullSync(random.pick([node, follower.node])));
+        fullSyncs.push(new SimulatedFullSync(random.pick([node, replica.node])));
       for (const { snapshot } of fullSyncs) if (random.chance(0.01)) snapshot.step(() => random.chance(0.5));
       if (!random.chance(0.01)) continue;
       for (const copy of fullSyncs) copy.check();
       checked += fullSyncs.length;
       fullSyncs = [];
     }
-    follower.follow();
-    expect(dataSummary(follower.node)).toEqual(dataSummary(node));
+    replica.applyStream();
+    expect(dataSummary(replica.node)).toEqual(dataSummary(node));
     expect(checked).toBeGreaterThan(0);
     expect(slots.some(({ adoptions }) => adoptions > 0)).toBe(true);
   });

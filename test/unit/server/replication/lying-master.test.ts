@@ -278,7 +278,7 @@ function sendInChunks(socket: Socket, lie: Lie, random: Random): void {
   next();
 }
 
-async function follow(random: Random): Promise<void> {
+async function runFaultyMaster(random: Random): Promise<void> {
   const lie = draw(random);
   let liar: Socket | undefined;
   const lies = (socket: Socket): void => {
@@ -337,7 +337,7 @@ test("a replica survives invalid data from its master", async () => {
     for (let round = 0; round < ROUNDS; round++) {
       // Each run has its own generator, so that scheduling does not change its data.
       const each = Array.from({ length: 8 }, () => new Random(random.below(2 ** 31)));
-      await Promise.all(each.map((own) => follow(own)));
+      await Promise.all(each.map((own) => runFaultyMaster(own)));
     }
   });
 }, 120_000);

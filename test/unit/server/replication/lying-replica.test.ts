@@ -102,7 +102,7 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
 }
 
 /** Connects a correct replica and checks its full sync and its replication stream. */
-async function follow(node: Node): Promise<void> {
+async function checkFullSync(node: Node): Promise<void> {
   const replica = new Peer(node);
   for (const name of ["eof", "psync2"]) replica.ask("REPLCONF", "capa", name);
   replica.submit("PSYNC", "?", -1);
@@ -158,7 +158,7 @@ test("a master survives invalid requests from replicas", async () => {
       expect([...node.clients.all()].length).toBe(1);
       setSystemTime();
       node.config.set([["repl-diskless-sync-delay", "0"]]);
-      await follow(node);
+      await checkFullSync(node);
       // No reader is left, so only repl-backlog-size bytes remain for partial resyncs.
       expect(node.backlog.end - node.backlog.start).toBeLessThanOrEqual(1 << 20);
       expectServes(scope, node);
