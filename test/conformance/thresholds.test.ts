@@ -71,8 +71,8 @@ for (const [walk, usual] of WALKS) {
         });
         await runner.run(scripts);
       }
-      if (runner.faults.length > 0)
-        throw new Error(`${runner.faults.join("\n\n")}\nrepeat with SLOTMESH_SEED=${seed}`);
+      if (runner.failures.length > 0)
+        throw new Error(`${runner.failures.join("\n\n")}\nrepeat with SLOTMESH_SEED=${seed}`);
     },
     60_000 + count * SCRIPT_MS,
   );
@@ -121,6 +121,6 @@ for (const [name, requests] of Object.entries(KNOWN)) {
     ];
     const script = { name, settings: {}, dumped: undefined, requests: [...requests, ...looks].map((args) => ({ args })) }; // prettier-ignore
     await runner.run([{ ...script, settings: { "list-max-listpack-size": "-2" } }]);
-    expect(runner.faults).toEqual([]);
+    expect(runner.failures).toEqual([]);
   });
 }

@@ -78,11 +78,11 @@ export function conformance(name: string, generate: Generator, options: Conforma
             const seed = saved?.seed ?? pickSeed(title);
             const random = new Random(seed);
             const steps = Array.from({ length: saved?.drawn ?? count }, () => generate(random, mode));
-            const fault = await run(saved === undefined ? steps : keptSteps(saved, steps));
-            if (fault === undefined) return;
-            if (saved !== undefined) throw new Error(fault);
+            const failure = await run(saved === undefined ? steps : keptSteps(saved, steps));
+            if (failure === undefined) return;
+            if (saved !== undefined) throw new Error(failure);
             const again = await saveShortened(pair.servers, title, seed, steps, run);
-            throw new Error(`${fault}\nreproduce with SLOTMESH_SEED=${seed}${again}`);
+            throw new Error(`${failure}\nreproduce with SLOTMESH_SEED=${seed}${again}`);
           },
           TIMEOUT_MS + count * STEP_MS,
         );
@@ -140,8 +140,8 @@ export async function runBoth(
     servers.ours.connect({ protocol }),
   ]);
   const pair = { theirs, ours };
-  const withCrashOutput = async (fault: string): Promise<string> =>
-    `${fault}${await lastWords(servers.theirs)}${await lastWords(servers.ours)}`;
+  const withCrashOutput = async (failure: string): Promise<string> =>
+    `${failure}${await lastWords(servers.theirs)}${await lastWords(servers.ours)}`;
   try {
     await Promise.all([theirs.ok("FLUSHALL"), ours.ok("FLUSHALL")]);
     const differences = await compareStream(pair, steps, mode);

@@ -23,7 +23,7 @@ interface Side {
 }
 
 export class Runner {
-  readonly faults: string[] = [];
+  readonly failures: string[] = [];
 
   private constructor(
     private readonly scope: Scope,
@@ -38,20 +38,20 @@ export class Runner {
 
   /** True once the failure limit is reached. */
   get hasEnough(): boolean {
-    return this.faults.length >= ENOUGH;
+    return this.failures.length >= ENOUGH;
   }
 
   async run(scripts: readonly Script[]): Promise<void> {
     for (let at = 0; at < scripts.length && !this.hasEnough; at += SCRIPTS_TOGETHER) {
       const some = scripts.slice(at, at + SCRIPTS_TOGETHER);
-      const fault = await this.#compare(some);
-      if (fault !== undefined) await this.#blame(some, fault);
+      const failure = await this.#compare(some);
+      if (failure !== undefined) await this.#blame(some, failure);
     }
   }
 
   /** Flushes both servers and clears the recorded failures. */
   async begin(): Promise<void> {
-    this.faults.length = 0;
+    this.failures.length = 0;
     await this.#empty();
   }
 
@@ -73,8 +73,8 @@ export class Runner {
       send(this.theirs.client, requests),
       send(this.ours.client, requests),
     ]);
-    const fault = partingOf(requests, theirs, ours);
-    return fault ?? (await this.#restore(scripts, theirs, ours));
+    const failure = partingOf(requests, theirs, ours);
+    return failure ?? (await this.#restore(scripts, theirs, ours));
   }
 
   /** Restores the DUMP payloads of both servers on both servers, and returns the first difference. */
@@ -110,19 +110,19 @@ export class Runner {
 
   /** Finds and records the scripts of a batch that fail on their own, using a fresh slotmesh server. */
   async #blame(scripts: readonly Script[], together: string): Promise<void> {
-    const before = this.faults.length;
+    const before = this.failures.length;
     await this.#renew();
     for (const script of scripts) {
-      const fault = await this.#compare([script]);
-      if (fault === undefined) continue;
+      const failure = await this.#compare([script]);
+      if (failure === undefined) continue;
       await this.#renew();
       const stepwise = await this.#compareStepwise(script);
-      this.faults.push(`${script.name}: ${stepwise ?? fault}`);
+      this.failures.push(`${script.name}: ${stepwise ?? failure}`);
       if (this.hasEnough) return;
       await this.#renew();
     }
-    if (this.faults.length === before)
-      this.faults.push(`${scripts.map(({ name }) => name).join("; ")}, fail only as a batch: ${together}`);
+    if (this.failures.length === before)
+      this.failures.push(`${scripts.map(({ name }) => name).join("; ")}, fail only as a batch: ${together}`);
     await this.#renew();
   }
 
@@ -136,8 +136,8 @@ export class Runner {
       const [theirs, ours] = await Promise.all(
         [this.theirs, this.ours].map(({ client }) => send(client, [request])),
       );
-      const fault = partingOf([request], theirs!, ours!);
-      if (fault !== undefined) return `${fault}\n${recent(requests, i)}`;
+      const failure = partingOf([request], theirs!, ours!);
+      if (failure !== undefined) return `${failure}\n${recent(requests, i)}`;
     }
     return undefined;
   }

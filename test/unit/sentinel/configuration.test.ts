@@ -21,13 +21,13 @@ function stateOf(): SentinelState {
   return new SentinelState(ID, environment, new ScriptQueue());
 }
 
-function read(lines: readonly string[]): { state: SentinelState; faults: (string | undefined)[] } {
+function read(lines: readonly string[]): { state: SentinelState; errors: (string | undefined)[] } {
   const state = stateOf();
   const words = lines.map((line): SentinelLine => line.split(" "));
   const inOrder = words.toSorted((a, b) => readingOrder(a) - readingOrder(b));
   return {
     state,
-    faults: inOrder.map((line) => readLine(state, line, 0)).filter((fault) => fault !== undefined),
+    errors: inOrder.map((line) => readLine(state, line, 0)).filter((error) => error !== undefined),
   };
 }
 
@@ -51,8 +51,8 @@ test("directives are written back as they were read, in any input order", () => 
     "current-epoch 7",
   ];
   for (const order of [lines, lines.toReversed()]) {
-    const { state, faults } = read(order);
-    expect(faults).toEqual([]);
+    const { state, errors } = read(order);
+    expect(errors).toEqual([]);
     expect(state.currentEpoch).toBe(7);
     const written = writeLines(state).map((line) => line.join(" "));
     expect(written.toSorted()).toEqual(lines.toSorted());
@@ -73,21 +73,21 @@ test.each([
   ["announce-port x", "Invalid value 'x' for 'sentinel announce-port'"],
   ["current-epoch x", "Invalid epoch 'x'"],
   ["quorum m 1", "Unrecognized sentinel configuration statement."],
-] as const)("%s: %s", (line, fault) => {
-  expect(read([line]).faults).toEqual([fault]);
+] as const)("%s: %s", (line, error) => {
+  expect(read([line]).errors).toEqual([error]);
 });
 
 test("an invalid option of a master is named in the error", () => {
   const monitor = "monitor m 10.0.0.1 6379 1";
-  const faults = (line: string): unknown => read([monitor, line]).faults;
-  expect(faults("down-after-milliseconds m 0")).toEqual([
+  const errors = (line: string): unknown => read([monitor, line]).errors;
+  expect(errors("down-after-milliseconds m 0")).toEqual([
     "Invalid value '0' for 'sentinel down-after-milliseconds'",
   ]);
-  expect(faults("client-reconfig-script m /nosuch")).toEqual([
+  expect(errors("client-reconfig-script m /nosuch")).toEqual([
     "The script '/nosuch' does not exist or cannot be executed.",
   ]);
-  expect(faults(monitor)).toEqual(["Duplicate master name."]);
-  expect(faults("known-replica m 10.0.0.1 x")).toEqual(["Invalid port number."]);
+  expect(errors(monitor)).toEqual(["Duplicate master name."]);
+  expect(errors("known-replica m 10.0.0.1 x")).toEqual(["Invalid port number."]);
 });
 
 test("a startup error names the line and suggests the closest directive", async () => {

@@ -94,7 +94,7 @@ class World implements AofWriterHost {
   skipsSync = false;
   readonly mutations = new MutationLog();
   output: OutputBuffer = writeBatch;
-  faults = 0;
+  errorChanges = 0;
   /** The writer's synced offset at each `synced` callback. */
   readonly syncedTo: number[] = [];
   syncsBegun = 0;
@@ -118,7 +118,7 @@ class World implements AofWriterHost {
     this.output = output;
   }
   onErrorChanged(): void {
-    this.faults++;
+    this.errorChanges++;
   }
   onSyncStart(): void {
     this.syncsBegun++;
@@ -438,7 +438,7 @@ test.each(["everysec", "no"] as const)(
     world.set("2");
     await nextIteration();
     world.writer.tick();
-    expect([world.writer.writeError, world.faults, world.log]).toEqual([
+    expect([world.writer.writeError, world.errorChanges, world.log]).toEqual([
       FULL,
       1,
       [`Error writing to the AOF file: ${FULL}`],
@@ -446,7 +446,7 @@ test.each(["everysec", "no"] as const)(
     const waiting = world.stream.length;
     world.file.isFull = false;
     world.writer.tick();
-    expect([world.writer.writeError, world.faults, world.stream.length]).toEqual([undefined, 2, 0]);
+    expect([world.writer.writeError, world.errorChanges, world.stream.length]).toEqual([undefined, 2, 0]);
     expect(world.file.sizeBytes).toBe(waiting);
   },
 );
@@ -464,7 +464,7 @@ test("everysec: an fsync error persists until an fsync succeeds, and triggers a 
   world.ms += 1000;
   world.writer.tick();
   world.file.synced();
-  expect([world.writer.writeError, world.faults, world.basesNeeded]).toEqual([undefined, 2, 1]);
+  expect([world.writer.writeError, world.errorChanges, world.basesNeeded]).toEqual([undefined, 2, 1]);
 });
 
 test("switching files flushes the old file first, and fails without losing data if the disk is full", async () => {
