@@ -12,7 +12,7 @@ const scope = fileScope();
 const WAIT = ["WAIT", 1, 30] as const;
 
 /** Runs the scenario on one master and returns its replies in order. */
-async function answers(master: Server): Promise<unknown[]> {
+async function collectReplies(master: Server): Promise<unknown[]> {
   const replica = await startRedis(scope);
   const replicaClient = await attachReplica(replica, master);
   const [first, writer, reader, popper] = (await Promise.all(
@@ -67,7 +67,7 @@ test("WAIT waits only for writes up to the connection's previous command", async
     startRedis(scope, { "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 3600 }),
     startSubject(scope, { "cluster-enabled": "no", "repl-ping-replica-period": 3600 }),
   ]);
-  const judge = await answers(theirs);
+  const judge = await collectReplies(theirs);
   expect(judge[0]).toEqual([1, 0]);
-  expect(await answers(ours)).toEqual(judge);
+  expect(await collectReplies(ours)).toEqual(judge);
 }, 60_000);

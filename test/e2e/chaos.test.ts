@@ -40,7 +40,7 @@ const processOf = async (port: number): Promise<string | undefined> =>
 
 const roleOf = async (port: number): Promise<string | undefined> => (await info(port, "replication"))["role"];
 
-const answers = (port: number): Promise<boolean> =>
+const acceptsConnections = (port: number): Promise<boolean> =>
   Client.open(port).then(
     (client) => {
       client.close();
@@ -59,9 +59,9 @@ test("a killed master is failed over, stays down, and rejoins as a replica after
   const [master, , , replica] = ports as [number, number, number, number];
   await chaos("kill", master);
   await eventually(async () => (await roleOf(replica)) === "master", READY_MS);
-  expect(await answers(master)).toBe(false);
+  expect(await acceptsConnections(master)).toBe(false);
   expect(await attempt("--port", master, "kill", replica, master)).toMatchObject({ code: 1 });
-  expect(await answers(replica)).toBe(true);
+  expect(await acceptsConnections(replica)).toBe(true);
   await chaos("restart", master);
   await eventually(async () => (await roleOf(master)) === "slave", READY_MS);
   await untilAgreed(ports);
@@ -71,7 +71,7 @@ test("stop shuts a node down, and restart runs the same node in a new process", 
   const port = ports[4]!;
   const before = { process: await processOf(port), id: (await nodesOf(port))[0]?.id };
   await chaos("stop", port);
-  expect(await answers(port)).toBe(false);
+  expect(await acceptsConnections(port)).toBe(false);
   await chaos("restart", port);
   const between = await processOf(port);
   expect(between).not.toBe(before.process);
@@ -225,7 +225,11 @@ test("--port selects one of two clusters, and the stale socket of a killed clust
     output: expect.stringContaining(`--port ${port}`),
   });
   await killed.stop("SIGKILL");
-  await eventually(async () => !(await answers(port)), READY_MS, "the killed cluster's node has exited");
+  await eventually(
+    async () => !(await acceptsConnections(port)),
+    READY_MS,
+    "the killed cluster's node has exited",
+  );
   expect(await attempt("--port", port, "resume", port)).toMatchObject({ code: 1 });
   await startCluster(...flags);
   const before = await processOf(port);

@@ -35,7 +35,8 @@ describe("a cluster of three masters and two spare nodes", () => {
   const expectWhole = async (): Promise<void> => {
     expect(await twins.changes(written, MASTERS)).toEqual([]);
   };
-  const answered = (line: string, ...answers: Answer[]): Promise<string> => twins.same(line, { answers });
+  const runInteractive = (line: string, ...answers: Answer[]): Promise<string> =>
+    twins.same(line, { answers });
 
   beforeAll(async () => {
     await twins.both(async (twin) => {
@@ -169,7 +170,7 @@ describe("a cluster of three masters and two spare nodes", () => {
 
   test("interactive reshard validates each answer and can be aborted", async () => {
     expect(
-      await answered(
+      await runInteractive(
         "reshard @a",
         [HOW_MANY, "0"],
         [HOW_MANY, "16385"],
@@ -179,12 +180,14 @@ describe("a cluster of three masters and two spare nodes", () => {
         [FIRST, "done"],
       ),
     ).toContain("*** No source nodes given, operation aborted.");
-    expect(await answered("reshard @a", [HOW_MANY, "3"], [TO_WHOM, "nosuch"])).toContain(
+    expect(await runInteractive("reshard @a", [HOW_MANY, "3"], [TO_WHOM, "nosuch"])).toContain(
       "(nosuch) is not known",
     );
-    expect(await answered("reshard @a", [HOW_MANY, "3"], [TO_WHOM, "#e"], [FIRST, "#d"])).toEndWith("(1)");
+    expect(await runInteractive("reshard @a", [HOW_MANY, "3"], [TO_WHOM, "#e"], [FIRST, "#d"])).toEndWith(
+      "(1)",
+    );
     const before = await twins.table(ALL);
-    const no = await answered(
+    const no = await runInteractive(
       "reshard @a",
       [HOW_MANY, "3"],
       [TO_WHOM, "#e"],
@@ -197,7 +200,7 @@ describe("a cluster of three masters and two spare nodes", () => {
   });
 
   test("interactive reshard moves the requested slots", async () => {
-    await answered(
+    await runInteractive(
       "reshard @a",
       [HOW_MANY, "12"],
       [TO_WHOM, "#e"],

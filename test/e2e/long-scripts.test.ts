@@ -39,13 +39,13 @@ beforeAll(async () => {
 async function whileItRuns(master: NodeLine, meanwhile: () => Promise<unknown>): Promise<number> {
   const [runs, looks, witness] = [await connect(master), await connect(master), await connect(master)];
   await witness.ok("CLIENT", "SETNAME", "witness");
-  const answer = runs.ask("EVAL", SCRIPT, 2, "{key}count", "{key}last");
+  const reply = runs.ask("EVAL", SCRIPT, 2, "{key}count", "{key}last");
   const isBusy = async (): Promise<boolean> => String(await looks.ask("GET", "{key}")).startsWith("-BUSY");
   await eventually(isBusy, 10_000, "the master replies with -BUSY");
   await meanwhile();
   expect(await isBusy()).toBe(true);
   witness.close();
-  return Number(await answer);
+  return Number(await reply);
 }
 
 test("a master that runs a long script is not marked as failed, and a manual failover waits for the script", async () => {

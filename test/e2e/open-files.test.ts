@@ -82,7 +82,7 @@ describe.if(isLinux)("open files", () => {
   }
 
   test("maxclients is reduced to fit the limit and CONFIG SET cannot exceed it, as in redis-server", async () => {
-    const answers = async (server: Server): Promise<unknown[]> => {
+    const repliesOf = async (server: Server): Promise<unknown[]> => {
       const client = await server.connect();
       return [
         await client.ask("CONFIG", "GET", "maxclients"),
@@ -96,7 +96,7 @@ describe.if(isLinux)("open files", () => {
     };
     const ours = await startSubject(scope, {}, { openFiles: 256 });
     const judge = await startRedis(scope, {}, { openFiles: 256 });
-    const [found, expected] = [await answers(ours), await answers(judge)];
+    const [found, expected] = [await repliesOf(ours), await repliesOf(judge)];
     expect(found).toEqual(expected);
     expect(found[0]).toEqual(["maxclients", "224"]);
     await ours.child.waitForOutput(/maxclients has been reduced to 224/);

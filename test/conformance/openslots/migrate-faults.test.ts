@@ -19,7 +19,7 @@ beforeAll(async () => {
 }, 60_000);
 
 interface Scene {
-  readonly answerTo: Responder;
+  readonly responder: Responder;
   /**
    * Arguments of each MIGRATE request. `$P` is the target's port and `$KEYS` is all keys, which are named 1,
    * 2, 3 and so on.
@@ -55,9 +55,9 @@ function but(exceptions: Readonly<Record<string, string | typeof HANG_UP | undef
 }
 
 const SCENES: Readonly<Record<string, Scene>> = {
-  "the target accepts all keys": { answerTo: ok, requests: [ALL] },
+  "the target accepts all keys": { responder: ok, requests: [ALL] },
   "the connection is reused, and SELECT is sent when the database changes": {
-    answerTo: ok,
+    responder: ok,
     requests: [
       "127.0.0.1 $P 1 0 1000",
       "127.0.0.1 $P 2 0 1000",
@@ -66,76 +66,76 @@ const SCENES: Readonly<Record<string, Scene>> = {
     ],
   },
   "SELECT is sent again after an error": {
-    answerTo: but({ "RESTORE 2": "-OOM no\r\n" }),
+    responder: but({ "RESTORE 2": "-OOM no\r\n" }),
     requests: ["127.0.0.1 $P 1 0 1000", "127.0.0.1 $P 2 0 1000", "127.0.0.1 $P 3 0 1000"],
   },
   "the target rejects one key": {
-    answerTo: but({ "RESTORE 3": "-BUSYKEY taken\r\n" }),
+    responder: but({ "RESTORE 3": "-BUSYKEY taken\r\n" }),
     requests: [ALL, ALL],
   },
   "the target rejects two keys": {
-    answerTo: but({ "RESTORE 2": "-FIRST one\r\n", "RESTORE 4": "-SECOND one\r\n" }),
+    responder: but({ "RESTORE 2": "-FIRST one\r\n", "RESTORE 4": "-SECOND one\r\n" }),
     requests: [ALL],
   },
   "the target rejects the first and the last key": {
-    answerTo: but({ "RESTORE 1": "-ERR first\r\n", "RESTORE 5": "-ERR last\r\n" }),
+    responder: but({ "RESTORE 1": "-ERR first\r\n", "RESTORE 5": "-ERR last\r\n" }),
     requests: [ALL],
   },
   "the target rejects AUTH": {
-    answerTo: but({ "AUTH x": "-WRONGPASS\r\n" }),
+    responder: but({ "AUTH x": "-WRONGPASS\r\n" }),
     requests: [`${ALL.replace("KEYS", "AUTH x KEYS")}`],
   },
   "the target rejects AUTH, SELECT and a key": {
-    answerTo: but({ "AUTH x": "-A\r\n", "SELECT 0": "-S\r\n", "RESTORE 1": "-R\r\n" }),
+    responder: but({ "AUTH x": "-A\r\n", "SELECT 0": "-S\r\n", "RESTORE 1": "-R\r\n" }),
     requests: [`${ALL.replace("KEYS", "AUTH x KEYS")}`],
   },
-  "the target rejects SELECT": { answerTo: but({ "SELECT 0": "-ERR no such\r\n" }), requests: [ALL, ALL] },
-  "the target replies with an empty error": { answerTo: but({ "RESTORE 2": "-\r\n" }), requests: [ALL] },
-  "the target ends its replies with LF instead of CRLF": { answerTo: () => "+OK\n", requests: [ALL] },
-  "the target replies with integers instead of +OK": { answerTo: () => ":1\r\n", requests: [ALL] },
-  "the target disconnects before it replies": { answerTo: () => HANG_UP, requests: [ALL, ALL] },
+  "the target rejects SELECT": { responder: but({ "SELECT 0": "-ERR no such\r\n" }), requests: [ALL, ALL] },
+  "the target replies with an empty error": { responder: but({ "RESTORE 2": "-\r\n" }), requests: [ALL] },
+  "the target ends its replies with LF instead of CRLF": { responder: () => "+OK\n", requests: [ALL] },
+  "the target replies with integers instead of +OK": { responder: () => ":1\r\n", requests: [ALL] },
+  "the target disconnects before it replies": { responder: () => HANG_UP, requests: [ALL, ALL] },
   "the target disconnects between two replies": {
-    answerTo: but({ "RESTORE 3": HANG_UP }),
+    responder: but({ "RESTORE 3": HANG_UP }),
     requests: [ALL, ALL],
   },
   "the target disconnects before it replies to the first key": {
-    answerTo: but({ "RESTORE 1": HANG_UP }),
+    responder: but({ "RESTORE 1": HANG_UP }),
     requests: [ALL],
   },
   "the target disconnects after an error reply": {
-    answerTo: but({ "RESTORE 1": "-ERR no\r\n", "RESTORE 3": HANG_UP }),
+    responder: but({ "RESTORE 1": "-ERR no\r\n", "RESTORE 3": HANG_UP }),
     requests: [ALL],
   },
   "the target disconnects after the last reply": {
-    answerTo: ok,
+    responder: ok,
     requests: [ALL, "127.0.0.1 $P 1 0 1000"],
     between: (target) => target.hangUp(),
   },
   "the target sends an incomplete reply line": {
-    answerTo: but({ "RESTORE 2": "+O" }),
+    responder: but({ "RESTORE 2": "+O" }),
     requests: [IMPATIENT],
   },
   "the target closes the cached connection and every new one": {
-    answerTo: (_, connection) => (connection === 0 ? "+OK\r\n" : HANG_UP),
+    responder: (_, connection) => (connection === 0 ? "+OK\r\n" : HANG_UP),
     requests: ["127.0.0.1 $P 1 0 1000", "127.0.0.1 $P 2 0 1000", "127.0.0.1 $P 3 0 1000"],
     between: (target) => target.hangUp(),
     tries: "vary",
   },
   "the target replies only on the second attempt": {
-    answerTo: (_, connection) => (connection === 0 ? HANG_UP : "+OK\r\n"),
+    responder: (_, connection) => (connection === 0 ? HANG_UP : "+OK\r\n"),
     requests: [ALL],
   },
-  "the target never replies": { answerTo: () => undefined, requests: [IMPATIENT, IMPATIENT] },
+  "the target never replies": { responder: () => undefined, requests: [IMPATIENT, IMPATIENT] },
   "the target omits the reply to the first key": {
-    answerTo: but({ "RESTORE 1": undefined }),
+    responder: but({ "RESTORE 1": undefined }),
     requests: [IMPATIENT],
   },
   "the target stops replying after two keys": {
-    answerTo: but({ "RESTORE 3": undefined, "RESTORE 4": undefined, "RESTORE 5": undefined }),
+    responder: but({ "RESTORE 3": undefined, "RESTORE 4": undefined, "RESTORE 5": undefined }),
     requests: [IMPATIENT, "127.0.0.1 $P 5 0 400"],
   },
   "the target stops replying after an error reply": {
-    answerTo: but({
+    responder: but({
       "RESTORE 1": "-ERR no\r\n",
       "RESTORE 3": undefined,
       "RESTORE 4": undefined,
@@ -144,32 +144,32 @@ const SCENES: Readonly<Record<string, Scene>> = {
     requests: [IMPATIENT],
   },
   "the target sends an error on connect and disconnects": {
-    answerTo: () => undefined,
+    responder: () => undefined,
     requests: [ALL],
     greet: full,
     tries: "vary",
   },
   "the target sends an error on connect and disconnects while keys are being sent": {
-    answerTo: () => undefined,
+    responder: () => undefined,
     requests: [MANY],
     keyCount: 1000,
     greet: full,
     tries: "vary",
   },
   "the target sends an error on connect and then replies normally": {
-    answerTo: ok,
+    responder: ok,
     requests: [MANY],
     keyCount: 1000,
     greet: (socket) => void socket.write("-ERR who are you\r\n"),
   },
   "the target sends four replies on connect and then never replies": {
-    answerTo: () => undefined,
+    responder: () => undefined,
     requests: [MANY.replace("5000", "500")], // leaves time for the replies sent on connect
     keyCount: 1000,
     greet: (socket) => void socket.write("+OK\r\n+OK\r\n-ERR no\r\n+OK\r\n"),
   },
   "the target disconnects partway through MIGRATE COPY and MIGRATE REPLACE": {
-    answerTo: but({ "RESTORE 3": HANG_UP }),
+    responder: but({ "RESTORE 3": HANG_UP }),
     requests: [ALL.replace("KEYS", "COPY KEYS"), ALL.replace("KEYS", "REPLACE KEYS")],
   },
 };
@@ -209,8 +209,8 @@ for (const [name, scene] of Object.entries(SCENES)) {
 }
 
 async function play(source: Client, scene: Scene): Promise<readonly string[]> {
-  const { answerTo, requests, between, keyCount = 5 } = scene;
-  const target = await FakeTarget.start(scope, answerTo, scene.greet);
+  const { responder, requests, between, keyCount = 5 } = scene;
+  const target = await FakeTarget.start(scope, responder, scene.greet);
   const keys = Array.from({ length: keyCount }, (_, i) => `${i + 1}`);
   const transcript: string[] = [];
   await source.ok("FLUSHALL");

@@ -185,7 +185,7 @@ test("a command that runs out of memory fails and leaves the list unchanged", as
     for (let i = 0; i < 6000; i++) {
       const left = [...list];
       const [name, args, expected] = draw(random, left, list.length < 15_000);
-      const got = answer(space, name, args);
+      const got = tryRun(space, name, args);
       if (got === abi.REFUSED_OUT_OF_MEMORY) refused++;
       else if (got === expected) list = left;
       else throw new Error(`${name} ${args.join(" ").slice(0, 200)}: got ${got}, expected ${expected}`);
@@ -199,7 +199,7 @@ test("a command that runs out of memory fails and leaves the list unchanged", as
   });
 });
 
-function answer(space: Keyspace, name: EngineName, args: readonly (string | number)[]): string | number {
+function tryRun(space: Keyspace, name: EngineName, args: readonly (string | number)[]): string | number {
   try {
     return space.run(name, ...args.map((arg) => bytesOf(String(arg))));
   } catch (error) {

@@ -21,10 +21,10 @@ for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {
       for (const name of [...distinct, "", "k", "another"]) expect(has(name), name).toBe(named.has(name));
       while (moving.pack(true, true) !== "all") continue;
       const sent = names.filter((name) => there.has(name));
-      const answers = random.pick([0, 1, sent.length >> 1, sent.length - 1, sent.length]);
-      moving.drop(answers);
+      const ackCount = random.pick([0, 1, sent.length >> 1, sent.length - 1, sent.length]);
+      moving.drop(ackCount);
       const gone = moving.deletedKeys().map((name) => Buffer.from(name).toString());
-      expect(gone).toEqual(sent.slice(0, answers));
+      expect(gone).toEqual(sent.slice(0, ackCount));
       for (const name of named)
         expect(space.run("exists", name), name).toBe(gone.includes(name) ? ":0\r\n" : ":1\r\n");
       moving.close();

@@ -83,7 +83,7 @@ const number = (random: Random): string =>
     "100",
   ]);
 
-function answer(random: Random): Uint8Array {
+function randomPsyncReply(random: Random): Uint8Array {
   const id = random.pick([ID, ID.slice(1), "z".repeat(40), "", "?", `${ID}${ID}`]);
   return latin(
     random.pick([
@@ -243,7 +243,7 @@ function draw(random: Random): Lie {
       3,
       () => ({
         step: "psync",
-        pieces: [answer(random), ...(random.chance(0.5) ? [damaged(random, FILE)] : [])],
+        pieces: [randomPsyncReply(random), ...(random.chance(0.5) ? [damaged(random, FILE)] : [])],
       }),
     ],
     [8, () => ({ step: "psync", pieces: fullSync(damaged(random, FILE)) })],

@@ -51,7 +51,7 @@ function send(peer: Peer, bytes: Uint8Array): string {
  * Runs the event loop until the sender has a reply, checking in each iteration that the other client is
  * served. Returns the replies and the number of iterations.
  */
-async function answered({ sender, other }: Bench, replies: string): Promise<[string, number]> {
+async function waitForReply({ sender, other }: Bench, replies: string): Promise<[string, number]> {
   let answers = replies;
   for (let iterations = 0; iterations < 5000; iterations++) {
     if (answers !== "") return [answers, iterations];
@@ -73,7 +73,7 @@ describe("RESTORE of a large value", () => {
     expect(send(sender, sent)).toBe(OUT);
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     expect(other.ask("INCR", "n")).toBe(":2\r\n");
-    const [answers, iterations] = await answered(all, "");
+    const [answers, iterations] = await waitForReply(all, "");
     expect(iterations).toBeGreaterThan(3);
     expect(answers).toBe(
       `+OK\r\n:3\r\n:${MEMBERS}\r\n-BUSYKEY Target key name already exists.\r\n$1\r\n3\r\n`,
@@ -87,7 +87,7 @@ describe("RESTORE of a large value", () => {
     const restore = encodeRequest(["RESTORE", "big", 0, all.payload.subarray(0, 10), "REPLACE"]);
     expect(all.sender.chunk(restore)).toContain("checksum are wrong");
     const whole = Buffer.concat([encodeRequest(["RESTORE", "big", 0, all.payload]), Buffer.from("PING\r\n")]);
-    const [answers] = await answered(all, all.sender.chunk(whole));
+    const [answers] = await waitForReply(all, all.sender.chunk(whole));
     expect(answers).toBe("+OK\r\n+PONG\r\n");
   });
 
@@ -96,11 +96,11 @@ describe("RESTORE of a large value", () => {
     const { sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
     other.ask("SET", "big", "other");
-    expect((await answered(all, ""))[0]).toStartWith("-BUSYKEY");
+    expect((await waitForReply(all, ""))[0]).toStartWith("-BUSYKEY");
     expect(other.ask("GET", "big")).toBe("$5\r\nother\r\n");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload, "REPLACE"]));
     expect(other.ask("GET", "big")).toBe("$5\r\nother\r\n");
-    expect((await answered(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OUT);
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
 
@@ -133,10 +133,10 @@ describe("RESTORE of a large value", () => {
       return node.memory.usedBytes;
     };
     send(sender, encodeRequest(["RESTORE", "big", 0, damaged]));
-    expect((await answered(all, ""))[0]).toBe("-ERR DUMP payload version or checksum are wrong\r\n");
+    expect((await waitForReply(all, ""))[0]).toBe("-ERR DUMP payload version or checksum are wrong\r\n");
     const before = await used();
     send(sender, encodeRequest(["RESTORE", "big", 0, cut]));
-    expect((await answered(all, ""))[0]).toBe("-ERR Bad data format\r\n");
+    expect((await waitForReply(all, ""))[0]).toBe("-ERR Bad data format\r\n");
     expect(await used()).toBe(before);
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
@@ -173,7 +173,7 @@ describe("RESTORE of a large value", () => {
     watcher.ask("WATCH", "big");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
     expect(listener.takeOutput()).toBe("");
-    expect((await answered(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OUT);
     expect(listener.takeOutput()).toContain("restore");
     watcher.ask("MULTI");
     watcher.ask("PING");
@@ -191,7 +191,7 @@ describe("RESTORE of a large value", () => {
     expect(sender.takeOutput()).toBe("");
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     node.pauses.end("operator");
-    expect((await answered(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OUT);
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
 
@@ -200,7 +200,7 @@ describe("RESTORE of a large value", () => {
     send(all.sender, encodeRequest(["RESTORE", "big", 0, all.payload]));
     await nextIteration();
     all.other.ask("REPLICAOF", "127.0.0.1", 1);
-    expect((await answered(all, ""))[0]).toStartWith("-READONLY");
+    expect((await waitForReply(all, ""))[0]).toStartWith("-READONLY");
     all.other.ask("REPLICAOF", "NO", "ONE");
     expect(all.other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
@@ -210,12 +210,12 @@ describe("RESTORE of a large value", () => {
     const { sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 1_000_000, payload]));
     const latest = Date.now() + 1_000_000;
-    expect((await answered(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OUT);
     const at = Number(other.ask("PEXPIRETIME", "big").slice(1));
     expect(at).toBeLessThanOrEqual(latest);
     send(sender, encodeRequest(["RESTORE", "big", 1, payload, "REPLACE"]));
     await new Promise((resolve) => setTimeout(resolve, 3));
-    expect((await answered(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OUT);
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
 
@@ -235,7 +235,7 @@ describe("RESTORE of a large value", () => {
         write(bytes);
       };
       other.ask("SET", "before", 1);
-      await answered(all, send(sender, encodeRequest(["RESTORE", "big", ttl, payload, ...behind])));
+      await waitForReply(all, send(sender, encodeRequest(["RESTORE", "big", ttl, payload, ...behind])));
       other.ask("SET", "behind", 1);
       const expireAtMs = Number(/\d+/.exec(other.ask("PEXPIRETIME", "big"))?.[0]);
       const options = ttl === 0 ? ["0", payload, ...behind] : [String(expireAtMs), payload, "ABSTTL"];
@@ -263,7 +263,7 @@ describe("RESTORE of a large value", () => {
     const reader = backlog.open("test")!;
     const sent = send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
     other.ask("SET", "big", 1);
-    const [answers] = await answered(all, sent);
+    const [answers] = await waitForReply(all, sent);
     expect(answers).toBe("-BUSYKEY Target key name already exists.\r\n");
     expect(node.changes.copiedArgument).toBeUndefined();
     expect(backlog.end - reader.position).toBeLessThan(100);
