@@ -92,7 +92,7 @@ function changeOf(random: Random): Words {
 /** The connections to one of the two servers: the clients that block, and one writer. */
 class Side {
   readonly #replies: string[][] = Array.from({ length: CLIENTS }, () => []);
-  readonly #asked: number[] = Array.from({ length: CLIENTS }, () => 0);
+  readonly #requestCounts: number[] = Array.from({ length: CLIENTS }, () => 0);
   #waiting = new Set<number>();
 
   private constructor(
@@ -116,15 +116,15 @@ class Side {
   async take({ who, wait, changes, unblocks }: Step): Promise<unknown> {
     const writerReplies: string[] = [];
     if (wait !== undefined && !this.#waiting.has(who)) {
-      this.#asked[who]!++;
+      this.#requestCounts[who]!++;
       void this.#note(who, wait).catch(() => {}); // a client that is still blocked at the end gets no reply
     }
     if (unblocks) writerReplies.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
     for (const { raw } of await this.writer.pipeline(changes)) writerReplies.push(raw.toString("latin1"));
     await eventually(() => this.#isSettled(), 5000, "every client has its reply or is blocked");
     const clientReplies = this.#replies.map((replies) => replies.splice(0));
-    this.#asked.fill(0);
-    for (const waiter of this.#waiting) this.#asked[waiter] = 1;
+    this.#requestCounts.fill(0);
+    for (const waiter of this.#waiting) this.#requestCounts[waiter] = 1;
     return {
       input: writerReplies,
       told: clientReplies,
@@ -148,7 +148,7 @@ class Side {
     const list = await this.writer.text("CLIENT", "LIST", "ID", ...this.ids.map(String));
     const waiting = list.split("\n").filter((line) => / flags=\S*b/.test(line));
     this.#waiting = new Set(waiting.map((line) => this.ids.indexOf(Number(/\bid=(\d+)/.exec(line)?.[1]))));
-    return this.#asked.every(
+    return this.#requestCounts.every(
       (count, who) => this.#replies[who]!.length === count - (this.#waiting.has(who) ? 1 : 0),
     );
   }

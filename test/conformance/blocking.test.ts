@@ -268,14 +268,14 @@ describe("several blocked clients", () => {
       await party.join("e", 3);
       await party.send("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
       await party.wait("a", words("BLMOVE k l LEFT LEFT 0"));
-      await party.ask("b", ...all("WATCH l; MULTI; PING"));
-      await party.ask("c", ...all("WATCH k; MULTI; PING"));
+      await party.pipeline("b", ...all("WATCH l; MULTI; PING"));
+      await party.pipeline("c", ...all("WATCH k; MULTI; PING"));
       await party.send("d", words("RPUSH k 1"));
-      await party.ask("b", ["EXEC"]);
-      await party.ask("c", ["EXEC"]);
+      await party.pipeline("b", ["EXEC"]);
+      await party.pipeline("c", ["EXEC"]);
       await party.send("e", ...all("LRANGE l 0 -1"));
       await party.wait("a", words("BLPOP k 0"));
-      await party.ask("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
+      await party.pipeline("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
     }));
 
   test("serving a blocked client publishes keyspace notifications", () =>
@@ -319,9 +319,9 @@ describe("blocked clients and changes of the server's state", () => {
   test("a list that expires before the end of the transaction that created it does not serve a client", () =>
     same(async (party) => {
       await party.wait("a", ["BLPOP", "l", "0"]);
-      await party.ask("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
+      await party.pipeline("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
       await party.note(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
-      await party.ask("b", ...all("EXISTS l; RPUSH l 2"));
+      await party.pipeline("b", ...all("EXISTS l; RPUSH l 2"));
       await party.settled();
     }));
 

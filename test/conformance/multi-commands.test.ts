@@ -76,7 +76,7 @@ const LAST = printable(Buffer.from("$7\r\nthe end\r\n"), Infinity);
  * Runs transactions on one connection and returns the replies after HELLO. Reconnects if the server closes
  * the connection.
  */
-class Asker {
+class TransactionRunner {
   #client: Client | undefined;
 
   constructor(
@@ -157,11 +157,11 @@ const NOTHING_THERE: Words = ["DEL", "1"];
 const TEXT_THERE: Words = ["SET", "1", "v"];
 
 async function sameKinds({ theirs, ours }: Judged, protocol: 2 | 3): Promise<void> {
-  const askers = [theirs, ours].map((server) => new Asker(server, protocol));
+  const runners = [theirs, ours].map((server) => new TransactionRunner(server, protocol));
   try {
     for (const request of rows.flatMap(requestsOf)) {
       for (const before of request.includes("1") ? [NOTHING_THERE, TEXT_THERE] : [NOTHING_THERE]) {
-        const [expected, found] = await Promise.all(askers.map((asker) => asker.ask(request, before)));
+        const [expected, found] = await Promise.all(runners.map((runner) => runner.ask(request, before)));
         expect({ before, request, replies: found!.map(resultsOf) }).toEqual({
           before,
           request,
@@ -170,7 +170,7 @@ async function sameKinds({ theirs, ours }: Judged, protocol: 2 | 3): Promise<voi
       }
     }
   } finally {
-    for (const asker of askers) asker.close();
+    for (const runner of runners) runner.close();
   }
 }
 

@@ -366,11 +366,11 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
     await untilCaughtUp(client, reads);
     replica.child.kill("SIGSTOP");
     await client.ok("SET", "a", "c");
-    const asking = await master.connect();
-    const asked = asking.reply("SHUTDOWN");
+    const shutdownClient = await master.connect();
+    const shutdownReply = shutdownClient.reply("SHUTDOWN");
     await master.child.waitForOutput("Waiting for replicas before shutting down.");
     const second = await master.connect();
-    const alsoAsked = second.reply("SHUTDOWN");
+    const secondShutdownReply = second.reply("SHUTDOWN");
     // Reads continue while writes are paused.
     expect(await client.ask("GET", "a")).toBe("c");
     expect(await client.text("INFO", "server")).toMatch(/^shutdown_in_milliseconds:[12]\d{4}\r$/m);
@@ -382,8 +382,10 @@ test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async
       (await client.text("CLIENT", "LIST")).match(/ flags=b /g)?.length === 3;
     await eventually(areAllBlocked, 10_000, "both SHUTDOWN clients and the writer are blocked");
     expect(await client.ask("SHUTDOWN", "ABORT")).toBe("OK");
-    expect((await asked).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
-    expect((await alsoAsked).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
+    expect((await shutdownReply).raw.toString()).toBe("-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
+    expect((await secondShutdownReply).raw.toString()).toBe(
+      "-ERR Errors trying to SHUTDOWN. Check logs.\r\n",
+    );
     expect((await written).raw.toString()).toBe("+OK\r\n");
     expect(await client.ask("SHUTDOWN", "ABORT")).toBe("-ERR No shutdown in progress.");
     expect(await client.ask("GET", "a")).toBe("d");

@@ -102,10 +102,10 @@ const same = (dialogue: (party: Party) => Promise<void>): Promise<void> =>
 describe("script effects on clients", () => {
   test("a script runs inside a transaction, and its writes abort another client's WATCH", () =>
     same(async (party) => {
-      await party.ask("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
-      await party.ask("b", run(SETS));
-      await party.ask("a", ["EXEC"]);
-      await party.ask(
+      await party.pipeline("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
+      await party.pipeline("b", run(SETS));
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline(
         "a",
         ["MULTI"],
         run("return redis.call('incr','a')"),
@@ -113,7 +113,7 @@ describe("script effects on clients", () => {
         ["GET", "a"],
         ["EXEC"],
       );
-      await party.ask(
+      await party.pipeline(
         "a",
         ["MULTI"],
         run("return redis.call('select','3')"),
@@ -126,7 +126,7 @@ describe("script effects on clients", () => {
   test("blocked clients are served after the script ends", () =>
     same(async (party) => {
       await party.wait("b", ["BLPOP", "queue", "0"]);
-      await party.ask("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
+      await party.pipeline("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
         "LRANGE",
         "queue",
         "0",
@@ -137,31 +137,31 @@ describe("script effects on clients", () => {
 
   test("a script's writes emit keyspace notifications", () =>
     same(async (party) => {
-      await party.ask("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
-      await party.ask("b", ["PSUBSCRIBE", "__key*"]);
-      await party.ask("a", run(`${SETS} redis.call('del','a') return redis.call('get','a')`));
+      await party.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
+      await party.pipeline("b", ["PSUBSCRIBE", "__key*"]);
+      await party.pipeline("a", run(`${SETS} redis.call('del','a') return redis.call('get','a')`));
       await party.settled();
-      await party.ask("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
+      await party.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
     }));
 
   test("a script's reads are tracked and its writes send invalidations", () =>
     same(async (party) => {
-      await party.ask(
+      await party.pipeline(
         "b",
         ["HELLO", "3"],
         ["CLIENT", "TRACKING", "ON"],
         run("return redis.call('get',KEYS[1])", "a"),
       );
-      await party.ask("a", run(SETS));
+      await party.pipeline("a", run(SETS));
       await party.settled();
-      await party.ask("b", ["EVAL_RO", "return redis.call('get','b')", "1", "c"]);
-      await party.ask("a", run(SETS), run("redis.call('set','c',2)"));
+      await party.pipeline("b", ["EVAL_RO", "return redis.call('get','b')", "1", "c"]);
+      await party.pipeline("a", run(SETS), run("redis.call('set','c',2)"));
       await party.settled();
     }));
 
   test("SELECT and redis.setresp in a script do not affect the caller", () =>
     same(async (party) => {
-      await party.ask(
+      await party.pipeline(
         "a",
         run("redis.setresp(3) redis.call('select',2) redis.call('set','x',1)"),
         ["GET", "x"],
@@ -178,14 +178,14 @@ describe("script effects on clients", () => {
       party.blot(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "<address>");
       await party.send("b", ["MONITOR"]);
       await party.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
-      await party.ask(
+      await party.pipeline(
         "a",
         ["CLIENT", "SETNAME", "caller"],
         run(SETS),
         ["MULTI"],
         run("redis.call('select', 1) redis.call('get', 'a')"),
       );
-      await party.ask(
+      await party.pipeline(
         "a",
         ["EXEC"],
         run("redis.call('x')"),
@@ -200,8 +200,8 @@ describe("script effects on clients", () => {
 
   test("commandstats and errorstats count scripts and the commands that they call", () =>
     same(async (party) => {
-      await party.ask("c", ["CONFIG", "RESETSTAT"]);
-      await party.ask(
+      await party.pipeline("c", ["CONFIG", "RESETSTAT"]);
+      await party.pipeline(
         "a",
         run(SETS),
         run("return redis.pcall('incr','none','x')"),

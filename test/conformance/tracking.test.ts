@@ -150,7 +150,7 @@ const tracking = (...words: readonly string[]): Words => ["CLIENT", "TRACKING", 
 const caching = (word: string): Words => ["CLIENT", "CACHING", word];
 
 describe("CLIENT TRACKING options", () => {
-  const asked: readonly string[] = [
+  const optionLists: readonly string[] = [
     "on bcast prefix a prefix ab",
     "on bcast prefix a prefix a",
     "on bcast prefix a prefix b",
@@ -194,7 +194,7 @@ describe("CLIENT TRACKING options", () => {
   for (const protocol of [2, 3] as const)
     test(`valid and invalid combinations get the same replies, RESP${protocol}`, () =>
       same({ me: protocol, other: 3 }, async (party) => {
-        for (const words of asked) {
+        for (const words of optionLists) {
           const request = tracking(...words.split(" ").filter((word) => word !== ""));
           await party.send("me", request, INFO, ["CLIENT", "INFO"]);
         }
@@ -269,9 +269,9 @@ test("exceeding tracking-table-max-keys sends an invalidation before the next QU
   same({ me: 3, other: 2 }, async (party) => {
     party.blot(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "<key>");
     await party.send("other", ["DEBUG", "PAUSE-CRON", "1"]);
-    await party.ask("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
-    await party.ask("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
-    await party.ask("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
+    await party.pipeline("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
+    await party.pipeline("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
+    await party.pipeline("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
     await party.send(
       "other",
       ["CONFIG", "SET", "tracking-table-max-keys", "1000000"],

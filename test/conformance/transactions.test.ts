@@ -103,7 +103,7 @@ describe("one connection", () => {
         // requests of a packet. Send the requests before it in a single write, so that a short TTL cannot
         // expire between them on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
-          await party.ask("a", ...all(packet));
+          await party.pipeline("a", ...all(packet));
         await party.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
       }),
     );
@@ -112,7 +112,7 @@ describe("one connection", () => {
   test("a transaction works when each request arrives in its own packet", () =>
     same(async (party) => {
       for (const line of all("MULTI; SET k 1; GET k; NOSUCH; EXEC; MULTI; GET k; EXEC"))
-        await party.ask("a", line);
+        await party.pipeline("a", line);
     }));
 
   test("CLIENT REPLY works before and inside a transaction", () =>
@@ -132,7 +132,7 @@ describe("one connection", () => {
         const size = random.chance(0.1) ? random.below(20_000) : random.below(40);
         return random.chance(0.5) ? ["SET", `k${i % 50}`, "x".repeat(size)] : ["GET", `k${random.below(50)}`];
       });
-      await party.ask("a", ["MULTI"], ...queued, ["EXEC"]);
+      await party.pipeline("a", ["MULTI"], ...queued, ["EXEC"]);
     }));
 });
 
@@ -140,44 +140,44 @@ describe("several connections", () => {
   test("another client's change to a watched key aborts EXEC", () =>
     same(async (party) => {
       for (const write of all("SET k 1; SET j 1; DEL j; DEL k; APPEND k x; FLUSHALL; PING; EXPIRE k -1")) {
-        await party.ask("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
-        await party.ask("b", ["WATCH", "j", "k"]);
-        await party.ask("c", write);
-        await party.ask("a", ["EXEC"]);
-        await party.ask("b", ["MULTI"], ["PING"], ["EXEC"]);
+        await party.pipeline("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
+        await party.pipeline("b", ["WATCH", "j", "k"]);
+        await party.pipeline("c", write);
+        await party.pipeline("a", ["EXEC"]);
+        await party.pipeline("b", ["MULTI"], ["PING"], ["EXEC"]);
       }
     }));
 
   test("a transaction's writes abort other clients' transactions that watch the keys", () =>
     same(async (party) => {
-      await party.ask("a", ...all("WATCH k; MULTI; GET k"));
-      await party.ask("b", ...all("MULTI; SET j 1; EXEC"));
-      await party.ask("a", ["EXEC"]);
-      await party.ask("a", ...all("WATCH k; MULTI; GET k"));
-      await party.ask("b", ...all("MULTI; SET j 1; SET k 1; DEL k; EXEC"));
-      await party.ask("a", ["EXEC"]);
+      await party.pipeline("a", ...all("WATCH k; MULTI; GET k"));
+      await party.pipeline("b", ...all("MULTI; SET j 1; EXEC"));
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline("a", ...all("WATCH k; MULTI; GET k"));
+      await party.pipeline("b", ...all("MULTI; SET j 1; SET k 1; DEL k; EXEC"));
+      await party.pipeline("a", ["EXEC"]);
     }));
 
   test("queued commands do not run before EXEC and are discarded on disconnect", () =>
     same(async (party) => {
-      await party.ask("a", ...all("MULTI; SET k 1"));
-      await party.ask("b", ...all("GET k"));
-      await party.ask("b", ...all("MULTI; SET l 1"));
+      await party.pipeline("a", ...all("MULTI; SET k 1"));
+      await party.pipeline("b", ...all("GET k"));
+      await party.pipeline("b", ...all("MULTI; SET l 1"));
       await party.leave("b");
-      await party.ask("a", ...all("EXEC; GET l"));
+      await party.pipeline("a", ...all("EXEC; GET l"));
     }));
 
   test("CLIENT LIST shows the transaction state, and CLIENT KILL closes a client in MULTI", () =>
     same(async (party) => {
-      await party.ask("a", ...all("MULTI; GET k; GET k"));
-      await party.ask("b", ...all("WATCH k; SET k 1"));
+      await party.pipeline("a", ...all("MULTI; GET k; GET k"));
+      await party.pipeline("b", ...all("WATCH k; SET k 1"));
       for (const name of ["a", "b"]) {
         await party.note(["CLIENT", "LIST", "ID", `$${name}`], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
       }
-      await party.ask("b", ...all("CLIENT NO-EVICT ON; MULTI"));
+      await party.pipeline("b", ...all("CLIENT NO-EVICT ON; MULTI"));
       await party.note(["CLIENT", "LIST", "ID", "$b"], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
-      await party.ask("c", ["CLIENT", "KILL", "ID", "$b"]);
-      await party.ask("a", ["EXEC"]);
+      await party.pipeline("c", ["CLIENT", "KILL", "ID", "$b"]);
+      await party.pipeline("a", ["EXEC"]);
     }));
 });
 
@@ -190,7 +190,7 @@ test("CLIENT LIST reports the buffers of running, blocked and incomplete request
     await party.note(["CLIENT", "INFO"], BUFFERS);
     await party.wait("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
     await party.note(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
-    await party.ask("b", ["RPUSH", "queue", "1"]);
+    await party.pipeline("b", ["RPUSH", "queue", "1"]);
     await party.settled();
     await party.halfway("b", ["SET", "there", "only half of it"], 30, () =>
       party.note(["CLIENT", "LIST", "ID", "$b"], BUFFERS),
@@ -200,56 +200,59 @@ test("CLIENT LIST reports the buffers of running, blocked and incomplete request
 describe("transactions are rejected", () => {
   test("over maxmemory, when queueing and at EXEC", () =>
     same(async (party) => {
-      await party.ask("b", ["SET", "big", "x".repeat(100_000)]);
+      await party.pipeline("b", ["SET", "big", "x".repeat(100_000)]);
       await party.freed();
-      await party.ask("a", ...all("MULTI; SET k 1; GET k"));
-      await party.ask("b", ...all("CONFIG SET maxmemory 1"));
-      await party.ask("a", ["EXEC"]);
-      await party.ask("a", ...all("MULTI; SET k 1; GET k; EXEC"));
-      await party.ask("a", ...all("MULTI; GET k; DISCARD"));
-      await party.ask("b", ...all("CONFIG SET maxmemory 0"));
-      await party.ask("a", ...all("MULTI; GET k"));
-      await party.ask("b", ...all("CONFIG SET maxmemory 1"));
-      await party.ask("a", ["EXEC"]);
-      await party.ask("b", ...all("CONFIG SET maxmemory 0; GET k"));
+      await party.pipeline("a", ...all("MULTI; SET k 1; GET k"));
+      await party.pipeline("b", ...all("CONFIG SET maxmemory 1"));
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
+      await party.pipeline("a", ...all("MULTI; GET k; DISCARD"));
+      await party.pipeline("b", ...all("CONFIG SET maxmemory 0"));
+      await party.pipeline("a", ...all("MULTI; GET k"));
+      await party.pipeline("b", ...all("CONFIG SET maxmemory 1"));
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline("b", ...all("CONFIG SET maxmemory 0; GET k"));
     }));
 
   test("on a replica, including writes queued before REPLICAOF", () =>
     same(async (party) => {
-      await party.ask("a", ...all("MULTI; SET k 1; GET k"));
-      await party.ask("b", ...all("MULTI; GET k"));
-      await party.ask("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
-      await party.ask("a", ["EXEC"]);
-      await party.ask("b", ["EXEC"]);
-      await party.ask("a", ...all("MULTI; SET k 1; GET k; EXEC"));
-      await party.ask("c", ...all("CONFIG SET replica-serve-stale-data no"));
-      await party.ask("a", ...all("MULTI; GET k; EXEC"));
-      await party.ask("c", ...all("MULTI; REPLICAOF NO ONE; CONFIG SET replica-serve-stale-data yes; EXEC"));
+      await party.pipeline("a", ...all("MULTI; SET k 1; GET k"));
+      await party.pipeline("b", ...all("MULTI; GET k"));
+      await party.pipeline("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline("b", ["EXEC"]);
+      await party.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
+      await party.pipeline("c", ...all("CONFIG SET replica-serve-stale-data no"));
+      await party.pipeline("a", ...all("MULTI; GET k; EXEC"));
+      await party.pipeline(
+        "c",
+        ...all("MULTI; REPLICAOF NO ONE; CONFIG SET replica-serve-stale-data yes; EXEC"),
+      );
     }));
 
   test("before authentication", () =>
     same(async (party) => {
-      await party.ask("c", ...all("CONFIG SET requirepass secret"));
+      await party.pipeline("c", ...all("CONFIG SET requirepass secret"));
       await party.join("d", 2);
-      await party.ask("d", ...all("MULTI; GET k; EXEC; DISCARD; AUTH secret; MULTI; GET k; EXEC"));
-      await party.ask("c", ["CONFIG", "SET", "requirepass", ""]);
+      await party.pipeline("d", ...all("MULTI; GET k; EXEC; DISCARD; AUTH secret; MULTI; GET k; EXEC"));
+      await party.pipeline("c", ["CONFIG", "SET", "requirepass", ""]);
     }));
 
   test("with fewer replicas than min-replicas-to-write", () =>
     same(async (party) => {
-      await party.ask("a", ...all("MULTI; SET k 1"));
-      await party.ask("c", ...all("CONFIG SET min-replicas-to-write 1"));
-      await party.ask("a", ["EXEC"]);
-      await party.ask("a", ...all("MULTI; SET k 1; GET k; EXEC; GET k"));
-      await party.ask("c", ...all("CONFIG SET min-replicas-to-write 0"));
+      await party.pipeline("a", ...all("MULTI; SET k 1"));
+      await party.pipeline("c", ...all("CONFIG SET min-replicas-to-write 1"));
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC; GET k"));
+      await party.pipeline("c", ...all("CONFIG SET min-replicas-to-write 0"));
     }));
 });
 
 describe("observing a transaction", () => {
   test("commandstats and errorstats count its commands and errors", () =>
     same(async (party) => {
-      await party.ask("a", ["CONFIG", "RESETSTAT"]);
-      await party.ask(
+      await party.pipeline("a", ["CONFIG", "RESETSTAT"]);
+      await party.pipeline(
         "a",
         ...all("MULTI; SET k v; INCR k; GET k; EXEC; MULTI; GET; EXEC; WATCH k; SET k 1; MULTI; EXEC"),
       );
@@ -293,33 +296,36 @@ describe("observing a transaction", () => {
 describe("in a cluster", () => {
   test("keys in different slots fail with CROSSSLOT", () =>
     same(async (party) => {
-      await party.ask("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
-      await party.ask("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
-      await party.ask(
+      await party.pipeline("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
+      await party.pipeline("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
+      await party.pipeline(
         "a",
         ...all("WATCH k l; WATCH k; WATCH l; SET {k}1 2; MULTI; SET {k}1 1; GET {k}1; EXEC"),
       );
-      await party.ask("a", ...all("MULTI; SELECT 1; CLUSTER KEYSLOT k; CLUSTER COUNTKEYSINSLOT 12706; EXEC"));
+      await party.pipeline(
+        "a",
+        ...all("MULTI; SELECT 1; CLUSTER KEYSLOT k; CLUSTER COUNTKEYSINSLOT 12706; EXEC"),
+      );
     }, clustered.servers));
 
   test("EXEC fails if the slot became unassigned after queueing, and slot commands work inside MULTI", () =>
     same(async (party) => {
       const id = "0123456789012345678901234567890123456789";
-      await party.ask("b", ...all("SET k 1; WATCH k"));
-      await party.ask("a", ...all("MULTI; GET k; GET {k}2"));
-      await party.ask("c", ...all("CONFIG SET cluster-require-full-coverage no"));
-      await party.ask("c", ...all(`CLUSTER SETSLOT 7629 IMPORTING ${id}; CLUSTER SETSLOT 7629 STABLE`));
-      await party.ask("c", ["CLUSTER", "DELSLOTS", "7629"]);
-      await party.ask("a", ["EXEC"]);
-      await party.ask("a", ...all("MULTI; GET k; EXEC; GET l"));
-      await party.ask("c", ["CLUSTER", "ADDSLOTS", "7629"]);
-      await party.ask("b", ...all("MULTI; PING; EXEC"));
-      await party.ask(
+      await party.pipeline("b", ...all("SET k 1; WATCH k"));
+      await party.pipeline("a", ...all("MULTI; GET k; GET {k}2"));
+      await party.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage no"));
+      await party.pipeline("c", ...all(`CLUSTER SETSLOT 7629 IMPORTING ${id}; CLUSTER SETSLOT 7629 STABLE`));
+      await party.pipeline("c", ["CLUSTER", "DELSLOTS", "7629"]);
+      await party.pipeline("a", ["EXEC"]);
+      await party.pipeline("a", ...all("MULTI; GET k; EXEC; GET l"));
+      await party.pipeline("c", ["CLUSTER", "ADDSLOTS", "7629"]);
+      await party.pipeline("b", ...all("MULTI; PING; EXEC"));
+      await party.pipeline(
         "c",
         ...all(
           "MULTI; CLUSTER DELSLOTS 7629; CLUSTER ADDSLOTS 7629; CLUSTER BUMPEPOCH; CLUSTER SETSLOT 7629 STABLE; EXEC",
         ),
       );
-      await party.ask("c", ...all("CONFIG SET cluster-require-full-coverage yes"));
+      await party.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage yes"));
     }, clustered.servers));
 });

@@ -54,7 +54,7 @@ async function untilNewOwner(
 }
 
 /** Waits until CLIENT LIST shows a client whose last command is `command`. */
-async function untilAsked(node: BreakableNode, command: string): Promise<void> {
+async function untilReceived(node: BreakableNode, command: string): Promise<void> {
   const isThere = async (): Promise<boolean> =>
     String(await ask(node, "CLIENT", "LIST")).includes(`cmd=${command}`);
   await eventually(isThere, LIMIT_MS, `the node has received ${command}`);
@@ -148,14 +148,14 @@ describe("a server", () => {
     await before.ok("SET", "soon gone", "1", "PX", "50");
     server.pause();
     server.pause();
-    const asked = Array.from({ length: 1000 }, () => before.ask("INCR", "count"));
+    const pending = Array.from({ length: 1000 }, () => before.ask("INCR", "count"));
     const during = await Client.open(server.port); // the kernel still accepts connections
     const other = during.ask("PING");
-    const isAnswered = Promise.race([...asked, other]).then(() => true);
+    const isAnswered = Promise.race([...pending, other]).then(() => true);
     expect(await Promise.race([isAnswered, Bun.sleep(100)])).toBeUndefined();
     server.resume();
     server.resume();
-    expect(await Promise.all(asked)).toEqual(Array.from({ length: 1000 }, (_, i) => i + 1));
+    expect(await Promise.all(pending)).toEqual(Array.from({ length: 1000 }, (_, i) => i + 1));
     expect(await other).toBe("PONG");
     expect(await before.ask("EXISTS", "soon gone")).toBe(0);
     before.close();
@@ -243,7 +243,7 @@ describe("failOn and slowOn", () => {
     const [slow, other] = await Promise.all([Client.open(server.port), Client.open(server.port)]);
     server.slowOn({ command: "incr", ms: HOUR_MS });
     const reply = slow.ask("INCR", "count");
-    await untilAsked(server, "incr");
+    await untilReceived(server, "incr");
     await other.ok("CLIENT", "PAUSE", String(3 * HOUR_MS), "WRITE");
     await server.clock.advance(2 * HOUR_MS);
     await other.ok("CLIENT", "UNPAUSE");
@@ -260,7 +260,7 @@ describe("failOn and slowOn", () => {
     node!.slowOn({ command: "set", ms: HOUR_MS });
     const client = await Client.open(node!.port);
     const late = client.ask("SET", "key", "value");
-    await untilAsked(node!, "set");
+    await untilReceived(node!, "set");
     expect(await ask(node!, "CLIENT", "PAUSE", String(HOUR_MS))).toBe("OK");
     await cluster.reset();
     expect(await late).toBe("OK");

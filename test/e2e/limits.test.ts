@@ -36,13 +36,13 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
 
   test("a reply larger than the output buffer limit is not sent, even to a fast reader", async () => {
     const server = await start({ "client-output-buffer-limit": "normal 100000 0 0" });
-    const [client, asker] = await Promise.all([server.connect(), server.connect()]);
+    const [client, requester] = await Promise.all([server.connect(), server.connect()]);
     await client.ok("SET", "big", Buffer.alloc(99_000, "x"));
     expect((await client.reply("GET", "big")).raw.length).toBeGreaterThan(99_000);
     expect(await client.ask("APPEND", "big", "x".repeat(51_000))).toBe(150_000);
-    const before = asker.received.length;
-    asker.write(encodeRequest(["GET", "big"]));
-    expect((await asker.untilClosed()).length).toBe(before);
+    const before = requester.received.length;
+    requester.write(encodeRequest(["GET", "big"]));
+    expect((await requester.untilClosed()).length).toBe(before);
   });
 
   test("a slow reader receives all its replies", async () => {

@@ -51,8 +51,8 @@ test(
     const [d, e] = (await startNodes(scope, { ours: 2 })) as [Server, Server];
     await fill(a.port, 100);
     const data = await readContents([a.port, b.port, c.port]);
-    const asked = await a.connect();
-    await asked.text(
+    const client = await a.connect();
+    await client.text(
       "FUNCTION",
       "LOAD",
       "#!lua name=l\nredis.register_function('f', function() return 'é' end)",

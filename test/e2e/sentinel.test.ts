@@ -103,11 +103,11 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   await hurry(sentinels);
   const [first, second] = sentinels;
-  const asked = await first!.connect();
+  const operator = await first!.connect();
   const subscriber = await second!.connect();
   await subscriber.ask("SUBSCRIBE", "+switch-master");
   await eventually(
-    async () => (await asked.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
+    async () => (await operator.ask("SENTINEL", "FAILOVER", MASTER)) === "OK",
     10_000,
     "the sentinel has recent INFO from the replicas and accepts SENTINEL FAILOVER",
   );

@@ -58,7 +58,7 @@ export class Party {
    * Sends requests in one write and waits for one reply to each. Use it inside MULTI, where the marker PING
    * of `send` would be queued.
    */
-  async ask(name: string, ...requests: readonly Words[]): Promise<void> {
+  async pipeline(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
     client.discardReplies();
     await client.pipeline(this.#named(requests));

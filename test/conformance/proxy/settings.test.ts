@@ -204,7 +204,7 @@ test("redis_auth is required from clients as in redis-server, and is sent to sha
     ["AUTH", "default", requirepass],
     ["GET", "key"],
   ];
-  const [asked = [], expected = []] = await Promise.all(
+  const [actual = [], expected = []] = await Promise.all(
     [ours, judge!.port].map(async (port) => {
       const client = await Client.open(port);
       scope.defer(() => client.close());
@@ -214,7 +214,7 @@ test("redis_auth is required from clients as in redis-server, and is sent to sha
       return replies;
     }),
   );
-  expect(asked).toEqual(expected);
+  expect(actual).toEqual(expected);
   for (const port of [ours, theirs ?? ours]) {
     const client = await Client.open(port);
     scope.defer(() => client.close());

@@ -24,10 +24,10 @@ describe("a restarted master", () => {
   test("is replaced by the replica with the latest epoch, not by one with a higher offset from an earlier master", () => {
     const node = new ScriptedNode(withReplicas(THREE_MASTERS, A), { writeAcks: 1 });
     node.wait(100);
-    const asked = node.takeExtensions("statusRequest");
-    expect(asked.map(({ to }) => to)).toEqual([D, E]);
-    replyStatus(node, D, asked[0]!.text, "1 500 1");
-    replyStatus(node, E, asked[1]!.text, "2 300 1");
+    const requests = node.takeExtensions("statusRequest");
+    expect(requests.map(({ to }) => to)).toEqual([D, E]);
+    replyStatus(node, D, requests[0]!.text, "1 500 1");
+    replyStatus(node, E, requests[1]!.text, "2 300 1");
     node.wait(100);
     expect(node.takeExtensions("takeOver")).toEqual([{ to: E, text: `${D} ${E}` }]);
   });
@@ -62,9 +62,9 @@ describe("a replica whose master has failed", () => {
 
   test("becomes a candidate once its sibling reports an offset that is not higher", () => {
     const node = candidate();
-    const [asked] = node.takeExtensions("statusRequest");
-    expect(asked!.to).toBe(E);
-    replyStatus(node, E, asked!.text, "2 100 1");
+    const [requests] = node.takeExtensions("statusRequest");
+    expect(requests!.to).toBe(E);
+    replyStatus(node, E, requests!.text, "2 100 1");
     node.live(200, [B]);
     expect(node.takeExtensions("inSync").length).toBeGreaterThan(0);
   });
@@ -83,9 +83,9 @@ describe("a replica whose master has failed", () => {
 
   test("ignores a status reply that may have become stale while the replica was paused", () => {
     const node = candidate();
-    const [asked] = node.takeExtensions("statusRequest");
+    const [requests] = node.takeExtensions("statusRequest");
     node.nowMs += 60_000;
-    replyStatus(node, E, asked!.text, "2 100 1");
+    replyStatus(node, E, requests!.text, "2 100 1");
     node.live(200, [B]);
     expect(node.takeExtensions("inSync")).toEqual([]);
   });

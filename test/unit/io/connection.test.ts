@@ -8,18 +8,18 @@ import { eventually } from "../../support/eventually.ts";
 type RawSocket = ConstructorParameters<typeof Connection>[0];
 
 /** Returns a socket that records the calls made to it, and accepts at most `capacity.bytes` per write. */
-function fakeSocket(room = { bytes: Infinity }): { raw: RawSocket; asked: string[] } {
-  const asked: string[] = [];
+function fakeSocket(room = { bytes: Infinity }): { raw: RawSocket; calls: string[] } {
+  const calls: string[] = [];
   const note =
     (what: string): (() => void) =>
     () =>
-      void asked.push(what);
+      void calls.push(what);
   const raw = {
     remoteAddress: "127.0.0.1",
     localAddress: "127.0.0.1",
     localPort: 1,
     write: (all: Uint8Array, from = 0, length = all.length) => {
-      asked.push(`write ${from}`);
+      calls.push(`write ${from}`);
       return Math.min(length, room.bytes);
     },
     pause: note("pause"),
@@ -27,7 +27,7 @@ function fakeSocket(room = { bytes: Infinity }): { raw: RawSocket; asked: string
     end: note("end"),
     shutdown: note("shutdown"),
   };
-  return { raw: raw as unknown as RawSocket, asked };
+  return { raw: raw as unknown as RawSocket, calls };
 }
 
 function spendMs(ms: number): void {
@@ -38,7 +38,7 @@ const bytes = Uint8Array.from({ length: 200_000 }, (_, i) => (i * 31) & 255);
 
 interface Receiver {
   readonly connection: Connection;
-  readonly asked: readonly string[];
+  readonly calls: readonly string[];
   readonly all: () => Buffer;
   readonly isClosed: () => boolean;
 }
@@ -48,7 +48,7 @@ interface Receiver {
  * @param ms time that the handler spends on each chunk
  */
 function createReceiver(ms: number, received?: (connection: Connection) => void): Receiver {
-  const { raw, asked } = fakeSocket();
+  const { raw, calls } = fakeSocket();
   const connection = new Connection(raw);
   const pieces: Uint8Array[] = [];
   let isClosed = false;
@@ -60,7 +60,7 @@ function createReceiver(ms: number, received?: (connection: Connection) => void)
     },
     closed: () => (isClosed = true),
   };
-  return { connection, asked, all: () => Buffer.concat(pieces), isClosed: () => isClosed };
+  return { connection, calls, all: () => Buffer.concat(pieces), isClosed: () => isClosed };
 }
 
 test("a small chunk is delivered at once, and further data in order", async () => {
@@ -73,15 +73,15 @@ test("a small chunk is delivered at once, and further data in order", async () =
 });
 
 test("with a slow handler, the socket is paused and the remaining data is delivered in later iterations", async () => {
-  const { connection, asked, all } = createReceiver(2);
+  const { connection, calls, all } = createReceiver(2);
   connection.onData(bytes.subarray(0, 150_000));
   expect(all().length).toBeLessThan(150_000);
   connection.onData(bytes.subarray(150_000, 150_010));
   connection.onData(bytes.subarray(150_010));
-  expect(asked).toEqual(["pause"]);
-  await eventually(() => asked.includes("resume"), 10_000, "all data is delivered");
+  expect(calls).toEqual(["pause"]);
+  await eventually(() => calls.includes("resume"), 10_000, "all data is delivered");
   expect(all().equals(bytes)).toBe(true);
-  expect(asked).toEqual(["pause", "resume"]);
+  expect(calls).toEqual(["pause", "resume"]);
 });
 
 test("the peer's EOF is reported after its data", async () => {
@@ -109,39 +109,39 @@ test("no data is delivered after either side has closed the connection", async (
 
 interface Written {
   readonly connection: Connection;
-  readonly asked: string[];
+  readonly calls: string[];
   readonly room: { bytes: number };
 }
 
 function open(room = { bytes: Infinity }): Written {
-  const { raw, asked } = fakeSocket(room);
+  const { raw, calls } = fakeSocket(room);
   const connection = new Connection(raw);
-  return { connection, asked, room };
+  return { connection, calls, room };
 }
 
 test("a closing connection tolerates up to 1 MB of further input", () => {
-  const { connection, asked } = open();
+  const { connection, calls } = open();
   connection.send(bytes.subarray(0, 10));
   connection.finish();
-  expect(asked).toEqual(["write 0", "shutdown"]);
+  expect(calls).toEqual(["write 0", "shutdown"]);
   const chunk = new Uint8Array(100_000);
   for (let i = 0; i < 10; i++) connection.onData(chunk);
   expect(connection.isClosed).toBe(false);
   connection.onData(chunk);
   expect(connection.isClosed).toBe(true);
-  expect(asked.at(-1)).toBe("end");
+  expect(calls.at(-1)).toBe("end");
 });
 
 test("a closing connection does not read until its queued replies are sent", () => {
-  const { connection, asked, room } = open({ bytes: 0 });
+  const { connection, calls, room } = open({ bytes: 0 });
   connection.send(bytes);
   connection.finish();
-  expect(asked.at(-1)).toBe("pause");
+  expect(calls.at(-1)).toBe("pause");
   room.bytes = 150_000;
   connection.onDrain();
   expect(connection.queuedBytes).toBe(50_000);
   connection.onDrain();
-  expect(asked.slice(-2)).toEqual(["shutdown", "resume"]);
+  expect(calls.slice(-2)).toEqual(["shutdown", "resume"]);
   connection.onEnd();
   expect(connection.isClosed).toBe(true);
 });
@@ -260,11 +260,11 @@ test("the send queue copies a Buffer, and never writes into the sender's memory"
 });
 
 test("a handler that is attached late receives the earlier data and the close", async () => {
-  const { raw, asked } = fakeSocket();
+  const { raw, calls } = fakeSocket();
   const connection = new Connection(raw);
   connection.onData(bytes.subarray(0, 10));
   connection.onEnd();
-  expect(asked).toEqual(["pause"]);
+  expect(calls).toEqual(["pause"]);
   const events: string[] = [];
   const user = {
     received: (piece: Uint8Array) => void events.push(`${piece.length} bytes`),

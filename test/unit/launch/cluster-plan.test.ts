@@ -41,8 +41,8 @@ describe("flags", () => {
   test("a configuration file is shared by all nodes", () => {
     const file = join(tempDir(scope), "redis.conf");
     writeFileSync(file, "maxmemory 1gb\n");
-    const { directives, ...asked } = plan(`${file} --masters 4 --hz 20`);
-    expect(asked.file).toBe(file);
+    const { directives, ...planned } = plan(`${file} --masters 4 --hz 20`);
+    expect(planned.file).toBe(file);
     expect(directives[0]).toBe("--hz 20");
   });
 
@@ -59,9 +59,9 @@ describe("flags", () => {
   });
 
   test("requirepass also sets masterauth, unless masterauth is given", () => {
-    const asked = plan("--requirepass secret");
-    expect(asked.password).toEqual(Buffer.from("secret"));
-    expect(asked.directives.join(" ")).toContain("--masterauth secret");
+    const planned = plan("--requirepass secret");
+    expect(planned.password).toEqual(Buffer.from("secret"));
+    expect(planned.directives.join(" ")).toContain("--masterauth secret");
     expect(plan("--requirepass secret --masterauth other").directives.join(" ")).not.toContain(
       "--masterauth secret",
     );
@@ -111,10 +111,10 @@ test("the last bus port may be 65535", () => {
 
 describe("--sentinels", () => {
   test("plans a master, a replica and sentinels 20000 ports higher, with cluster mode off", () => {
-    const asked = plan("--sentinels 3");
-    expect(asked).toMatchObject({ masters: 1, replicas: 1, ports: [6379, 6380] });
-    expect(asked.sentinelPorts).toEqual([26_379, 26_380, 26_381]);
-    expect(asked.directives).toContain("--cluster-enabled no");
+    const planned = plan("--sentinels 3");
+    expect(planned).toMatchObject({ masters: 1, replicas: 1, ports: [6379, 6380] });
+    expect(planned.sentinelPorts).toEqual([26_379, 26_380, 26_381]);
+    expect(planned.directives).toContain("--cluster-enabled no");
     expect(plan("--sentinels 1 --port 8001 --sentinel-port 9000").sentinelPorts).toEqual([9000]);
     expect(plan("").sentinelPorts).toEqual([]);
   });

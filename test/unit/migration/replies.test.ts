@@ -7,7 +7,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
  * Returns a parser that expects replies to `preludes` AUTH or SELECT requests and `restores` RESTORE
  * requests.
  */
-function asked(preludes: number, restores: number): RestoreReplies {
+function expecting(preludes: number, restores: number): RestoreReplies {
   const replies = new RestoreReplies();
   replies.expect(preludes, restores);
   return replies;
@@ -70,7 +70,7 @@ const cases: readonly Case[] = [
 for (const { about, preludes, restores, input, acknowledged, error, isWhole = true } of cases) {
   for (const pieces of [[input], [...input]]) {
     test(`${about}, in ${pieces.length === 1 ? "one piece" : "single bytes"}`, () => {
-      const replies = asked(preludes, restores);
+      const replies = expecting(preludes, restores);
       for (const piece of pieces) expect(replies.feed(bytes(piece))).toBe(true);
       expect(replies.acknowledged).toEqual([...acknowledged]);
       expect(replies.error).toBe(error);
@@ -80,7 +80,7 @@ for (const { about, preludes, restores, input, acknowledged, error, isWhole = tr
 }
 
 test("extra bytes after the expected replies are accepted and flagged as surplus", () => {
-  const replies = asked(0, 1);
+  const replies = expecting(0, 1);
   expect(replies.feed(bytes("+OK\r\n"))).toBe(true);
   expect([replies.isComplete, replies.hasSurplus]).toEqual([true, false]);
   expect(replies.feed(bytes("+"))).toBe(true);
@@ -89,22 +89,22 @@ test("extra bytes after the expected replies are accepted and flagged as surplus
 
 test("an empty line is invalid, but a line with only CR is valid", () => {
   for (const preludes of [0, 1]) {
-    expect(asked(preludes, 1).feed(bytes("\n"))).toBe(false);
-    const replies = asked(preludes, 2);
+    expect(expecting(preludes, 1).feed(bytes("\n"))).toBe(false);
+    const replies = expecting(preludes, 2);
     expect(replies.feed(bytes("+OK\r\n"))).toBe(true);
     expect(replies.feed(bytes("\n+OK\r\n"))).toBe(false);
-    expect(asked(preludes, 1).feed(bytes("\r\n"))).toBe(true);
+    expect(expecting(preludes, 1).feed(bytes("\r\n"))).toBe(true);
   }
 });
 
 test("an unterminated line longer than 64 KiB is invalid", () => {
-  const replies = asked(0, 1);
+  const replies = expecting(0, 1);
   expect(replies.feed(new Uint8Array(65_536).fill(43))).toBe(true);
   expect(replies.feed(Uint8Array.of(43))).toBe(false);
 });
 
 test("an error's bytes are preserved", () => {
-  const replies = asked(0, 1);
+  const replies = expecting(0, 1);
   expect(replies.feed(Uint8Array.from([45, 69, 0x80, 0x9f, 0xc3, 0xff, 13, 10]))).toBe(true);
   expect(Array.from(replies.error!, (character) => character.charCodeAt(0))).toEqual([
     69, 0x80, 0x9f, 0xc3, 0xff,

@@ -52,14 +52,14 @@ class Bench {
     return words(this.machine.step({ type: "tick" }, this.nowMs));
   }
   /** Runs the handshake up to PSYNC. */
-  ask(): string[] {
+  handshake(): string[] {
     this.replicate();
     this.connected();
     this.receive("+PONG\r\n");
     return this.receive("+OK\r\n+OK\r\n");
   }
   online(): void {
-    this.ask();
+    this.handshake();
     this.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
     this.around.replId = ID;
     this.around.offset = 10;
@@ -118,7 +118,7 @@ describe("a replica", () => {
 
   test("loads an RDB with an EOF marker and acknowledges at once", () => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     const effects = bench.receive(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
     expect(effects).toEqual([`rdbStart ${ID} 0 undefined`, "rdbData body", "rdbEnd"]);
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 0"]);
@@ -150,7 +150,7 @@ describe("a replica", () => {
     const bench = new Bench();
     bench.around.replId = ID;
     bench.around.offset = 500;
-    expect(bench.ask()).toEqual([`send PSYNC ${ID} 501`]);
+    expect(bench.handshake()).toEqual([`send PSYNC ${ID} 501`]);
     const next = "d".repeat(40);
     expect(bench.receive(`+CONTINUE ${next}\r\n*1\r\n`)).toEqual([
       `partialResync ${next}`,
@@ -171,7 +171,7 @@ describe("a replica", () => {
     "-NOAUTH x",
   ])("retries later after %s", (line) => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     expect(bench.tickAfter(99)).toEqual([]);
     expect(bench.tickAfter(1)).toEqual(["connect 10.0.0.1:7000"]);
@@ -192,7 +192,7 @@ describe("a replica", () => {
     "$5",
   ])("disconnects from a master that replies %s", (line) => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     expect(bench.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
   });
@@ -202,14 +202,14 @@ describe("a replica", () => {
     (line) => {
       const bench = new Bench();
       bench.around.replId = ID;
-      bench.ask();
+      bench.handshake();
       expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     },
   );
 
   test("falls back to SYNC when PSYNC is unknown", () => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     expect(bench.receive("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
     expect(bench.receive("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
   });
@@ -231,8 +231,8 @@ describe("a replica", () => {
       (bench) => bench.replicate(),
       (bench) => [bench.replicate(), bench.connected()],
       (bench) => [bench.replicate(), bench.connected(), bench.receive("+PONG\r\n")],
-      (bench) => bench.ask(),
-      (bench) => [bench.ask(), bench.receive(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
+      (bench) => bench.handshake(),
+      (bench) => [bench.handshake(), bench.receive(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
       (bench) => bench.online(),
     ];
     for (const reach of phases) {
@@ -246,7 +246,7 @@ describe("a replica", () => {
 
   test("sends keepalives while loading, however long that takes", () => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     bench.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nx`);
     expect(bench.tickAfter(100_000)).toEqual(["send "]);
     expect(bench.machine.state).toBe("sync");
@@ -300,7 +300,7 @@ describe("a replica", () => {
 describe("if the master dies while the replica loads the RDB", () => {
   test("the replica keeps the RDB and applies the buffered stream", () => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!SET`);
     expect(bench.closed()).toEqual([]);
     expect(bench.machine.state).toBe("sync");
@@ -313,7 +313,7 @@ describe("if the master dies while the replica loads the RDB", () => {
 
   test("a new REPLICAOF takes effect without waiting for the load", () => {
     const bench = new Bench();
-    bench.ask();
+    bench.handshake();
     bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
     bench.closed();
     expect(bench.replicate()).toEqual(["disconnect", "connect 10.0.0.1:7000"]);
@@ -323,7 +323,7 @@ describe("if the master dies while the replica loads the RDB", () => {
 
 test("a complete RDB is loaded, without an ACK, before the replica switches to the promoted master", () => {
   const bench = new Bench();
-  bench.ask();
+  bench.handshake();
   bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
   const replicate = { type: "replicate", host: "b", port: 2, sharesHistory: true } as const;
   expect(bench.machine.step(replicate, bench.nowMs)).toEqual([]);
@@ -332,7 +332,7 @@ test("a complete RDB is loaded, without an ACK, before the replica switches to t
 
 test("if the stream buffer overflows during loading, the replica applies the buffered part and reconnects for the rest", () => {
   const bench = new Bench();
-  bench.ask();
+  bench.handshake();
   const piece = "x".repeat(BUFFER_LIMIT / 8);
   bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
   for (let i = 0; i < 9; i++) expect(bench.receive(piece)).toEqual([]);

@@ -41,16 +41,16 @@ const imported: SlotMigrationJob = { ...exported, operation: "import", source: B
 const active = { phase: "copying", endedAtMs: undefined } as const;
 
 class NotedMigrations implements SlotMigrations {
-  readonly asked: unknown[] = [];
+  readonly calls: unknown[] = [];
 
   constructor(readonly jobs: readonly SlotMigrationJob[] = []) {}
 
   migrate(...[, moves]: Parameters<SlotMigrations["migrate"]>): void {
-    this.asked.push(moves);
+    this.calls.push(moves);
   }
 
   import(...[, ranges]: Parameters<SlotMigrations["import"]>): void {
-    this.asked.push(ranges);
+    this.calls.push(ranges);
   }
 
   cancelExports(): number {
@@ -62,7 +62,7 @@ class NotedMigrations implements SlotMigrations {
   }
 
   sync(...[, words]: Parameters<SlotMigrations["sync"]>): void {
-    this.asked.push(words);
+    this.calls.push(words);
   }
 
   get #active(): readonly SlotMigrationJob[] {
@@ -118,7 +118,7 @@ describe("Valkey's commands", () => {
       { start: 0, end: 9 },
       { start: 20, end: 29 },
     ];
-    expect(migrations.asked).toEqual([
+    expect(migrations.calls).toEqual([
       [
         { ranges: first, node: B },
         { ranges: [{ start: 10, end: 19 }], node: C },
@@ -158,7 +158,7 @@ describe("Valkey's commands", () => {
   ])("%s is rejected and starts no migration", (line, text) => {
     const migrations = new NotedMigrations();
     expect(ask(line, { migrations })).toBe(`-ERR ${text}\r\n`);
-    expect(migrations.asked).toEqual([]);
+    expect(migrations.calls).toEqual([]);
   });
 
   test("MIGRATESLOTS checks the cluster state before it parses its arguments", () => {
@@ -239,7 +239,7 @@ describe("Redis's commands", () => {
   test("MIGRATION IMPORT sorts the ranges and merges adjacent ones", () => {
     const migrations = new NotedMigrations();
     expect(ask("migration import 7050 7051 7010 7049 7000 7005", { migrations })).toBe("");
-    expect(migrations.asked).toEqual([
+    expect(migrations.calls).toEqual([
       [
         { start: 7000, end: 7005 },
         { start: 7010, end: 7051 },
@@ -272,7 +272,7 @@ describe("Redis's commands", () => {
   ])("%s is rejected and starts no migration", (line, text) => {
     const migrations = new NotedMigrations();
     expect(ask(line, { migrations })).toBe(`-ERR ${text}\r\n`);
-    expect(migrations.asked).toEqual([]);
+    expect(migrations.calls).toEqual([]);
   });
 
   test("MIGRATION IMPORT checks the cluster state after it parses its slots", () => {
@@ -358,5 +358,5 @@ test.each(MOVES)("%s is rejected inside a transaction, where a client cannot blo
   expect(ask(line, { migrations, cannotBlock: true })).toMatch(
     /^-ERR CLUSTER [A-Z ]+ waits for another server/,
   );
-  expect(migrations.asked).toEqual([]);
+  expect(migrations.calls).toEqual([]);
 });

@@ -47,13 +47,16 @@ function filled(megabytes: number, directives: Readonly<Record<string, string>> 
   return node;
 }
 
-interface Asked {
+interface ReplicaOptions {
   readonly reads?: boolean;
   readonly capabilities?: readonly string[];
   readonly request?: readonly (string | number)[];
 }
 
-function replica(node: Node, { reads = true, capabilities = ["eof", "psync2"], request }: Asked = {}): Peer {
+function replica(
+  node: Node,
+  { reads = true, capabilities = ["eof", "psync2"], request }: ReplicaOptions = {},
+): Peer {
   const peer = new Peer(node);
   for (const name of capabilities) peer.ask("REPLCONF", "capa", name);
   peer.reads = reads;
@@ -115,7 +118,7 @@ function read(node: Node, sent: string): { line: string; keys: number; rest: str
 
 test("twenty replicas that do not read cost one buffer window, and output per iteration stays bounded", async () => {
   const node = filled(60);
-  const asked: Asked[] = [{ request: ["SYNC"] }, {}, { capabilities: ["eof"] }];
+  const asked: ReplicaOptions[] = [{ request: ["SYNC"] }, {}, { capabilities: ["eof"] }];
   const peers = Array.from({ length: 20 }, (_, i) => replica(node, { ...asked[i % 3], reads: false }));
   const most = await quiet(node, peers);
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
