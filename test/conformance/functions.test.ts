@@ -247,9 +247,9 @@ test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and
   const results: string[][] = [];
   for (const server of [judgeServer, subjectServer]) {
     const caller = await server.connect();
-    const looker = await server.connect();
+    const observer = await server.connect();
     const text = async (...request: string[]): Promise<string> =>
-      (await looker.reply(...request)).raw.toString();
+      (await observer.reply(...request)).raw.toString();
     const ended = caller.reply("FCALL", "F", 1, "key", "a b");
     await eventually(async () => (await text("GET", "a")).startsWith("-BUSY"), 10_000);
     const stats = await text("FUNCTION", "STATS");

@@ -111,21 +111,21 @@ function expiring(random: Random, mode: Mode): Probe {
     ["SET", name, "v", "EXAT", 1],
     ["SET", name, "v", "PXAT", 1],
   ]);
-  const looks: readonly (readonly Argument[])[] = [
+  const accesses: readonly (readonly Argument[])[] = [
     ["TTL", name], ["PTTL", name], ["TYPE", name], ["EXISTS", name, name], ["STRLEN", name], ["MGET", name], ["TOUCH", name],
     ["OBJECT", "ENCODING", name], ["GETEX", name, "PERSIST"], ["PERSIST", name], ["EXPIRE", name, 100000], ["DEL", name],
     ["RENAME", name, `${name}2`], ["COPY", name, `${name}2`], ["GETDEL", name], ["KEYS", name], ["SCAN", 0, "MATCH", name, "COUNT", 10_000],
     ["SETNX", name, "w"], ["APPEND", name, "w"], ["INCR", name], ["GETSET", name, "w"], ["SET", name, "w", "XX"], ["SET", name, "w", "KEEPTTL"],
     ...(mode === "alone" ? [["MOVE", name, 1]] : []),
   ]; // prettier-ignore
-  const look = random.pick(looks);
+  const access = random.pick(accesses);
   return {
-    name: `${born.join(" ")}, then ${look.join(" ")}`,
+    name: `${born.join(" ")}, then ${access.join(" ")}`,
     find: async (client) => {
       await client.ok(...born);
       // Wait without accessing the key, so that the command under test is the first to find it expired.
       const watched = await gone(client, name);
-      const after = await client.reply(...look);
+      const after = await client.reply(...access);
       const ttl = await client.reply("TTL", name);
       await client.reply("DEL", name, `${name}2`);
       return `${watched} ${after.raw.toString("latin1")} ${ttl.raw.toString("latin1")}`;
@@ -159,7 +159,7 @@ function moveStep(random: Random, mode: Mode): Draw {
   ]); // prettier-ignore
 }
 
-function lookStep(random: Random, mode: Mode): Draw {
+function lookupStep(random: Random, mode: Mode): Draw {
   return random.weighted<Draw>([
     [4, () => [["EXISTS", ...keys(random, random.between(1, 5), mode)]]],
     [3, () => [["TOUCH", ...keys(random, random.between(1, 5), mode)]]],
@@ -188,7 +188,7 @@ export function genericStep(random: Random, mode: Mode): Step {
     [4, () => [["DEL", ...keys(random, random.between(1, 3), mode)]]],
     [4, () => [["UNLINK", ...keys(random, random.between(1, 3), mode)]]],
     [25, () => moveStep(random, mode)],
-    [25, () => lookStep(random, mode)],
+    [25, () => lookupStep(random, mode)],
     [3, () => wholeScan(random)],
     [3, () => refusedScan(random)],
     [3, () => expiring(random, mode)],

@@ -9,13 +9,13 @@ import { startRedis, startSubject } from "../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = { "cluster-enabled": "no", "busy-reply-threshold": 20 };
-const pairs: { runs: Client; looks: Client; witness(): Promise<Client> }[] = [];
+const pairs: { runs: Client; observer: Client; witness(): Promise<Client> }[] = [];
 
 beforeAll(async () => {
   for (const server of [await startRedis(scope, FLAGS), await startSubject(scope, FLAGS)])
     pairs.push({
       runs: await server.connect(),
-      looks: await server.connect(),
+      observer: await server.connect(),
       witness: () => server.connect(),
     });
 }, 60_000);
@@ -43,10 +43,10 @@ async function repliesWhileBusy(
   release = (_server: number): void => {},
 ): Promise<string[][]> {
   const all: string[][] = [];
-  for (const [i, { runs, looks }] of pairs.entries()) {
+  for (const [i, { runs, observer }] of pairs.entries()) {
     const answer = runs.reply("EVAL", script, 0);
     const text = async (line: string): Promise<string> =>
-      (await looks.reply(...line.split(" "))).raw.toString();
+      (await observer.reply(...line.split(" "))).raw.toString();
     await eventually(
       async () => (await text("GET a")).startsWith("-BUSY"),
       10_000,
@@ -73,8 +73,8 @@ test.each([
 
 test("SCRIPT KILL does not stop a script that has written, and the script runs to completion", async () => {
   const witnesses = await Promise.all(
-    pairs.map(async ({ looks, witness }) => {
-      await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"); // lets the script call CLIENT LIST
+    pairs.map(async ({ observer, witness }) => {
+      await observer.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1"); // lets the script call CLIENT LIST
       const client = await witness();
       await client.ok("CLIENT", "SETNAME", "witness");
       return client;
@@ -87,21 +87,21 @@ test("SCRIPT KILL does not stop a script that has written, and the script runs t
 });
 
 test("a script continues after its client disconnects, and its result is discarded", async () => {
-  for (const { looks, witness } of pairs) {
-    await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1");
+  for (const { observer, witness } of pairs) {
+    await observer.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1");
     const [sender, other] = [await witness(), await witness()];
     await other.ok("CLIENT", "SETNAME", "other");
     const script =
       "while redis.call('client', 'list'):find('name=other') do for i = 1, 100000 do end end redis.call('set', 'left', 1) return 'old'";
     sender.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
-      (await looks.reply("GET", "left")).raw.toString().startsWith("-BUSY");
+      (await observer.reply("GET", "left")).raw.toString().startsWith("-BUSY");
     await eventually(isBusy, 10_000, "the server replies BUSY");
     sender.close();
     other.close();
     await eventually(async () => !(await isBusy()), 10_000, "the script has ended");
-    expect(await looks.text("GET", "left")).toBe("1");
-    expect(await looks.text("EVAL", "return 'new'", 0)).toBe("new");
+    expect(await observer.text("GET", "left")).toBe("1");
+    expect(await observer.text("EVAL", "return 'new'", 0)).toBe("new");
   }
 });
 
@@ -112,10 +112,10 @@ test.each([
   const [theirs, ours] = await Promise.all(
     [startRedis, startSubject].map(async (start) => {
       const server = await start(scope, FLAGS);
-      const [runs, looks] = [await server.connect(), await server.connect()];
+      const [runs, observer] = [await server.connect(), await server.connect()];
       runs.write(encodeRequest(["EVAL", script, 0]));
       const text = async (line: string): Promise<string> =>
-        (await looks.reply(...line.split(" "))).raw.toString();
+        (await observer.reply(...line.split(" "))).raw.toString();
       await eventually(
         async () => (await text("GET a")).startsWith("-BUSY"),
         10_000,
@@ -124,8 +124,8 @@ test.each([
       const results: unknown[] = [];
       for (const words of ["", " SAVE", " NOW", " FORCE", " ABORT", " NOSAVE x"])
         results.push(await text(`SHUTDOWN${words}`));
-      looks.write(encodeRequest(["SHUTDOWN", "NOSAVE"]));
-      for (const client of [looks, runs]) results.push((await client.untilClosed()).toString());
+      observer.write(encodeRequest(["SHUTDOWN", "NOSAVE"]));
+      for (const client of [observer, runs]) results.push((await client.untilClosed()).toString());
       results.push((await server.child.exited).code);
       return results;
     }),
@@ -137,14 +137,18 @@ test("SIGTERM waits for a script that has written to finish, and all its writes 
   const flags = { ...FLAGS, save: "3600 1" };
   for (const start of [startRedis, startSubject]) {
     const server = await start(scope, flags);
-    const [runs, looks, witness] = [await server.connect(), await server.connect(), await server.connect()];
-    await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1");
+    const [runs, observer, witness] = [
+      await server.connect(),
+      await server.connect(),
+      await server.connect(),
+    ];
+    await observer.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", "1");
     await witness.ok("CLIENT", "SETNAME", "witness");
     const script =
       "redis.call('set', 'a', 1) while redis.call('client', 'list'):find('name=witness') do for i = 1, 100000 do end end redis.call('set', 'b', 2)";
     runs.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
-      (await looks.reply("GET", "a")).raw.toString().startsWith("-BUSY");
+      (await observer.reply("GET", "a")).raw.toString().startsWith("-BUSY");
     await eventually(isBusy, 10_000, "the server replies BUSY");
     server.child.kill("SIGTERM");
     for (let i = 0; i < 20; i++) expect(await isBusy()).toBe(true);
@@ -162,11 +166,11 @@ test.each([
 ] as const)(
   "a script that times out where it cannot be suspended is aborted: %s",
   async (_, script, isQueued) => {
-    const { looks } = pairs[1]!;
-    if (isQueued) await looks.ok("MULTI");
-    const reply = await looks.reply("EVAL", script, 0);
-    const ended = isQueued ? await looks.reply("EXEC") : reply;
+    const { observer } = pairs[1]!;
+    if (isQueued) await observer.ok("MULTI");
+    const reply = await observer.reply("EVAL", script, 0);
+    const ended = isQueued ? await observer.reply("EXEC") : reply;
     expect(ended.raw.toString()).toContain("-ERR Script timed out at a point where it cannot be suspended");
-    expect(await looks.text("EVAL", "return 'well'", 0)).toBe("well");
+    expect(await observer.text("EVAL", "return 'well'", 0)).toBe("well");
   },
 );

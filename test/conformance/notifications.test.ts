@@ -136,7 +136,7 @@ describe("keyspace notifications", () => {
   test("keys that expire on access emit the same events", () =>
     sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
       for (const who of ["listener", "writer"]) await party.send(who, ["PSUBSCRIBE", "__key*__:*"]);
-      const looks = [
+      const accesses = [
         "GET k",
         "EXISTS a k",
         "SET k v",
@@ -146,10 +146,10 @@ describe("keyspace notifications", () => {
         "INCR k",
         "RENAME a k",
       ];
-      for (const look of looks) {
+      for (const access of accesses) {
         await party.send("writer", ["SET", "a", "1"], ["SET", "k", "v", "PX", "20"]);
         await party.outlasts(20);
-        await party.send("writer", look.split(" "), ["FLUSHALL"]);
+        await party.send("writer", access.split(" "), ["FLUSHALL"]);
       }
     }));
 

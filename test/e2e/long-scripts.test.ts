@@ -37,10 +37,10 @@ beforeAll(async () => {
  * @returns the script's reply
  */
 async function whileItRuns(master: NodeLine, meanwhile: () => Promise<unknown>): Promise<number> {
-  const [runs, looks, witness] = [await connect(master), await connect(master), await connect(master)];
+  const [runs, prober, witness] = [await connect(master), await connect(master), await connect(master)];
   await witness.ok("CLIENT", "SETNAME", "witness");
   const reply = runs.ask("EVAL", SCRIPT, 2, "{key}count", "{key}last");
-  const isBusy = async (): Promise<boolean> => String(await looks.ask("GET", "{key}")).startsWith("-BUSY");
+  const isBusy = async (): Promise<boolean> => String(await prober.ask("GET", "{key}")).startsWith("-BUSY");
   await eventually(isBusy, 10_000, "the master replies with -BUSY");
   await meanwhile();
   expect(await isBusy()).toBe(true);

@@ -141,9 +141,9 @@ describe("rebalance", () => {
 
   test("Ctrl-C leaves the current migration running, and a second run waits for it", async () => {
     const cluster = await FakeCluster.start(scope, 2);
-    let looks = 0;
+    let polls = 0;
     cluster.onPoll = (job) => {
-      job.keysSent = Math.min(5000, ++looks * 1000);
+      job.keysSent = Math.min(5000, ++polls * 1000);
     };
     const weighted = ["rebalance", "--weight", `${cluster.ports[1]}=3`];
     const child = begin(cluster, ...weighted, "--yes");

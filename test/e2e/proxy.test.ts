@@ -439,20 +439,20 @@ test("several workers share the port, and a killed worker is replaced", async ()
   const statsPort = await freePort();
   const proxy = await startProxy(scope, { workers: 2, stats_port: statsPort, servers: serverLines(shards) });
   const pids = new Set<number>();
-  let looks = 0;
-  const look = async (): Promise<void> => {
+  let connections = 0;
+  const probe = async (): Promise<void> => {
     const client = await Client.open(proxy.port);
-    looks++;
+    connections++;
     pids.add(Number(/^process_id:(\d+)/m.exec(await client.text("INFO"))?.[1]));
     client.close();
   };
   const haveSeen = (count: number) => async (): Promise<boolean> => {
-    await look();
+    await probe();
     return pids.size === count;
   };
   await eventually(haveSeen(2), 20_000, "two workers have replied");
   const numbers = await fetch(`http://127.0.0.1:${statsPort}`);
-  expect(await numbers.json()).toMatchObject({ total_connections: looks, pool: { client_err: 0 } });
+  expect(await numbers.json()).toMatchObject({ total_connections: connections, pool: { client_err: 0 } });
   const worker = [...pids].find((pid) => pid !== proxy.child.pid)!;
   process.kill(worker, "SIGKILL");
   await eventually(haveSeen(3), 20_000, "a new worker has replied");

@@ -311,14 +311,14 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
   const rdb = Buffer.from(`REDIS0010\xfe\0\0\x03new\x01n\xff`, "latin1");
   const whole = Buffer.concat([rdb, Buffer.alloc(8)]);
   const damaged = Buffer.concat([rdb, Buffer.alloc(8, 1)]);
-  const hasLooked = Promise.withResolvers<void>();
+  const oldDataChecked = Promise.withResolvers<void>();
   const master = await startFakeMaster(scope, (socket, attempt) => {
     socket.write(`+FULLRESYNC ${id} 100\r\n$${whole.length}\r\n`);
     if (attempt === 0) socket.end(whole.subarray(0, 15));
     else if (attempt === 1) socket.write(damaged);
     // The third RDB is valid. One complete and one partial command follow in the same write.
     else
-      void hasLooked.promise.then(() =>
+      void oldDataChecked.promise.then(() =>
         socket.write(
           Buffer.concat([whole, Buffer.from("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n*3\r\n$3\r\nSE")]),
         ),
@@ -330,7 +330,7 @@ test("a replica keeps its data if an RDB transfer is truncated or corrupt", asyn
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);
   await eventually(() => master.psyncRequests.length >= 2, 10_000, "the replica reconnects");
   expect(await replica.ask("GET", "old")).toBe("o");
-  hasLooked.resolve();
+  oldDataChecked.resolve();
   await eventually(
     async () => (await replica.ask("GET", "k")) === "v",
     10_000,

@@ -48,18 +48,18 @@ function restart(server: Server, make: Implementation): Promise<Server> {
  * Polls `check` until it returns true. Each attempt opens a new connection, because a sentinel disconnects a
  * server's clients whenever it reconfigures the server.
  */
-async function untilSo(server: Server, look: (client: Client) => Promise<boolean>): Promise<void> {
+async function untilSo(server: Server, check: (client: Client) => Promise<boolean>): Promise<void> {
   await eventually(
     async () => {
       const client = await Client.open(server.port);
       try {
-        return await look(client);
+        return await check(client);
       } finally {
         client.close();
       }
     },
     SENTINEL_TIMEOUT_MS,
-    `${server.name}: ${look.toString()}`,
+    `${server.name}: ${check.toString()}`,
   );
 }
 

@@ -244,8 +244,12 @@ describe("with an attached replica", () => {
     ["briefly", false],
     ["for longer than cluster-node-timeout", true],
   ])("a long script gets no reply if the replica has been disconnected %s", async (_, isLong) => {
-    const [runs, looks, witness] = [await master.connect(), await master.connect(), await master.connect()];
-    await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
+    const [runs, observer, witness] = [
+      await master.connect(),
+      await master.connect(),
+      await master.connect(),
+    ];
+    await observer.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
     await witness.ok("CLIENT", "SETNAME", "witness");
     const script = `
       local function isThere(text) return redis.call('client', 'list'):find(text) end
@@ -255,7 +259,7 @@ describe("with an attached replica", () => {
       repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
     const answer = runs.ask("EVAL", script, 1, "y", isLong ? 3 : 0).catch((error: unknown) => String(error));
     await eventually(
-      async () => String(await looks.ask("PING")).startsWith("-BUSY"),
+      async () => String(await observer.ask("PING")).startsWith("-BUSY"),
       LIMIT_MS,
       "the script is running",
     );
@@ -265,11 +269,11 @@ describe("with an attached replica", () => {
   });
 
   test("a long script gets no reply if its master is failed over", async () => {
-    const [runs, looks] = [await master.connect(), await master.connect()];
+    const [runs, observer] = [await master.connect(), await master.connect()];
     const script = `redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do ${SPIN} end`;
     const answer = runs.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
     await eventually(
-      async () => String(await looks.ask("PING")).startsWith("-BUSY"),
+      async () => String(await observer.ask("PING")).startsWith("-BUSY"),
       LIMIT_MS,
       "the script is running",
     );

@@ -87,7 +87,7 @@ export const hashes: Walk = {
     hincrby: (random, scene) => ["HINCRBY", scene.key, known(random, scene), integer(random)],
     hincrbyfloat: (random, scene) => ["HINCRBYFLOAT", scene.key, known(random, scene), numeric(random)],
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ["HLEN", scene.key],
     ["HGET", scene.key, known(random, scene)],
     ["HSTRLEN", scene.key, known(random, scene)],

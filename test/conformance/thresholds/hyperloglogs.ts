@@ -24,7 +24,7 @@ export const hyperLogLogs: Walk = {
     pfmerge: (random, scene) => ["PFMERGE", ...two(random, scene)],
     pfdebug: (random, scene) => ["PFDEBUG", random.pick(["TODENSE", "GETREG"]), scene.key],
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ...(random.chance(0.5) ? [["PFCOUNT", scene.key]] : []),
     ["PFDEBUG", "ENCODING", scene.key],
     ["PFCOUNT", scene.key, scene.other],

@@ -58,5 +58,5 @@ export const keys: Walk = {
     flushall: (random) => ["FLUSHALL", random.pick(["SYNC", "ASYNC"])],
     sort: (random, scene) => ["SORT", scene.key, "ALPHA", ...random.pick<Args>([[], ["DESC"], ["LIMIT", 0, 60]]), "STORE", random.pick([scene.key, scene.other])],
   },
-  looks: (_, scene) => [["TYPE", scene.key], ["EXISTS", scene.key, scene.other], ["EXPIRETIME", "none"]],
+  reads: (_, scene) => [["TYPE", scene.key], ["EXISTS", scene.key, scene.other], ["EXPIRETIME", "none"]],
 }; // prettier-ignore

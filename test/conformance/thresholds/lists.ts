@@ -126,7 +126,7 @@ export const lists: Walk = {
     blpop: (random, scene) => ["BLPOP", ...two(random, scene), 1],
     brpop: (random, scene) => ["BRPOP", ...two(random, scene), 1],
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ["LLEN", scene.key],
     ["LINDEX", scene.key, random.between(-3, 3)],
     ...(random.chance(0.2) ? [["LPOS", scene.key, known(random, scene), "RANK", random.pick([1, -1])]] : []),

@@ -30,7 +30,7 @@ export interface Scene {
 export interface Drawn {
   readonly args: Args;
   readonly compare: Compare;
-  readonly looks: readonly Args[];
+  readonly reads: readonly Args[];
 }
 
 export type CommandWalk = (random: Random, scene: Scene) => Args | Drawn;
@@ -46,7 +46,7 @@ export interface Walk {
   /** Request generators by lower-case command name. */
   readonly commands: Readonly<Record<string, CommandWalk>>;
   /** Returns requests that read the value. Their replies must have a defined order. */
-  readonly looks: (random: Random, scene: Scene) => readonly Args[];
+  readonly reads: (random: Random, scene: Scene) => readonly Args[];
 }
 
 export interface Script {
@@ -91,10 +91,10 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
     const drawn = walk.commands[name]!(random, scene);
     if ("args" in drawn) {
       requests.push(drawn);
-      push(...drawn.looks);
+      push(...drawn.reads);
       return false;
     }
-    push(drawn, ...looksAt(random, walk, scene));
+    push(drawn, ...readsOf(random, walk, scene));
     return true;
   };
   push(...neighbours(random, scene), ...scene.build);
@@ -106,7 +106,7 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
     if (Object.keys(changed).length > 0 && random.chance(CHANGES)) push(configSet(changed));
   };
   change();
-  push(...looksAt(random, walk, scene));
+  push(...readsOf(random, walk, scene));
   let isSettled = run(command);
   const others = Object.keys(walk.commands).filter((name) => !isBlocking(name));
   for (let more = random.pick([0, 0, 1, 2, 3]); more > 0; more--) {
@@ -121,11 +121,11 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
   return { name: `${walk.name} of ${size}: ${command}`, settings, requests, dumped };
 }
 
-function looksAt(random: Random, walk: Walk, scene: Scene): readonly Args[] {
+function readsOf(random: Random, walk: Walk, scene: Scene): readonly Args[] {
   return [
     ["OBJECT", "ENCODING", scene.key],
     ["DEBUG", "DIGEST-VALUE", scene.key],
-    ...walk.looks(random, scene),
+    ...walk.reads(random, scene),
   ];
 }
 

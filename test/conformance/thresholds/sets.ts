@@ -67,7 +67,7 @@ const store = (name: string) => (random: Random, scene: Scene): Args => [name, r
 /** Returns an SPOP. The remaining members are random, and so is the resulting encoding. */
 function pop(random: Random, { key, size }: Scene): Drawn {
   const count = random.pick([[], [1], [size - 1], [size >> 1], [size], [size + 100], [6], [2]]);
-  return { args: ["SPOP", key, ...count], compare: sameShape, looks: [["SCARD", key]] };
+  return { args: ["SPOP", key, ...count], compare: sameShape, reads: [["SCARD", key]] };
 }
 
 export const sets: Walk = {
@@ -89,7 +89,7 @@ export const sets: Walk = {
     sunionstore: store("SUNIONSTORE"),
     sdiffstore: store("SDIFFSTORE"),
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ["SCARD", scene.key],
     ["SISMEMBER", scene.key, known(random, scene)],
     ["SMISMEMBER", scene.key, ...several(random, scene)],

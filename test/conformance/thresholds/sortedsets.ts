@@ -146,7 +146,7 @@ export const sortedSets: Walk = {
     georadiusbymember: (random, scene) => ["GEORADIUSBYMEMBER", scene.key, known(random, scene), radius(random), "KM", "STORE", target(random, scene)],
     geosearchstore: (random, scene) => ["GEOSEARCHSTORE", target(random, scene), scene.key, "FROMLONLAT", -180, -85, "BYRADIUS", radius(random), "KM"],
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ["ZCARD", scene.key],
     ["ZRANK", scene.key, known(random, scene)],
     ["ZSCORE", scene.key, known(random, scene)],

@@ -43,7 +43,7 @@ export const streams: Walk = {
     xclaim: (random, scene) => ["XCLAIM", scene.key, "g", "bob", 0, ...ids(random, scene), ...random.pick([[], ["FORCE"], ["JUSTID"]])],
     xautoclaim: (random, scene) => ["XAUTOCLAIM", scene.key, "g", "bob", 0, id(random, scene), "COUNT", random.pick([1, 10, 1000])],
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ["XLEN", scene.key],
     ["XPENDING", scene.key, "g"],
     [random.pick(["XRANGE", "XREVRANGE"]), scene.key, ...random.pick([["-", "+"], [id(random, scene), id(random, scene)]]), "COUNT", 5],

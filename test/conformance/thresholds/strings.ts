@@ -84,7 +84,7 @@ export const strings: Walk = {
     decrby: (random, scene) => ["DECRBY", scene.key, integer(random)],
     incrbyfloat: (random, scene) => ["INCRBYFLOAT", scene.key, random.chance(0.5) ? integer(random) : random.pick(["0.5", "1e17", "-1.25", "1e-10"])],
   },
-  looks: (random, scene) => [
+  reads: (random, scene) => [
     ["STRLEN", scene.key],
     ["GETRANGE", scene.key, random.pick([0, -3, scene.size >> 1]), random.pick([-1, 3, scene.size])],
     ...(scene.size < 5000 ? [["GET", scene.key]] : []),

@@ -59,7 +59,7 @@ class Model {
     this.#expect(`:${gone}\r\n`, "xtrim", ...option);
   }
 
-  look(): void {
+  checkRange(): void {
     const { random } = this;
     const [from, to, count] = [random.below(this.#next), random.below(this.#next), random.between(1, 50)];
     const inside = this.#entries.filter((entry) => entry >= from && entry <= to);
@@ -68,7 +68,7 @@ class Model {
     this.#expect(entries(last), "xrevrange", idOf(to), idOf(from), "COUNT", String(count));
   }
 
-  lookAtAll(): void {
+  checkAll(): void {
     this.#expect(entries(this.#entries), "xrange", "-", "+");
     this.#expect(entries(this.#entries.toReversed()), "xrevrange", "+", "-");
   }
@@ -98,17 +98,17 @@ for (const perListpack of [1, 2, 7, 100])
         while (model.length < most) {
           for (let i = random.below(100); i > 0; i--) model.add();
           model.delete(30);
-          model.look();
+          model.checkRange();
           if (random.chance(0.02)) model.trim(500);
         }
-        model.lookAtAll();
+        model.checkAll();
         while (model.length > most / 2) {
           for (let i = random.below(10); i > 0; i--) model.add();
           model.delete(300);
-          model.look();
+          model.checkRange();
           if (random.chance(0.2)) model.trim(1000);
         }
-        model.lookAtAll();
+        model.checkAll();
       }
       expect(model.emptied() - before).toBeLessThan(100_000);
     });

@@ -25,10 +25,10 @@ function counted<T extends Uint8Array | Uint32Array>(array: T, note: (count: num
 }
 
 /** Returns the memory accesses per request byte when the request arrives in chunks of `chunkBytes`. */
-function looksPerByte(request: Uint8Array, chunkBytes: number, outcome: Decoded = REQUEST): number {
+function accessesPerByte(request: Uint8Array, chunkBytes: number, outcome: Decoded = REQUEST): number {
   const words = new Uint32Array(20_000);
-  let looks = 0;
-  const note = (count: number): void => void (looks += count);
+  let accesses = 0;
+  const note = (count: number): void => void (accesses += count);
   const bytes = new Uint8Array(request.length);
   const memory: RequestMemory = {
     bytes: counted(bytes, note),
@@ -47,15 +47,15 @@ function looksPerByte(request: Uint8Array, chunkBytes: number, outcome: Decoded 
     decoder.suspend(memory);
   }
   expect(found).toBe(outcome);
-  return looks / request.length;
+  return accesses / request.length;
 }
 
 test("decoding cost is proportional to the request's length, however many chunks it arrives in", () => {
   const many = encodeRequest(Array.from({ length: 4000 }, () => "x"));
-  const one = looksPerByte(many, many.length);
-  expect(looksPerByte(many, 40)).toBeLessThan(one * 3);
+  const one = accessesPerByte(many, many.length);
+  expect(accessesPerByte(many, 40)).toBeLessThan(one * 3);
   const line = Buffer.from(`ECHO ${"x".repeat(16_000)}\r\n`);
-  expect(looksPerByte(line, 40)).toBeLessThan(looksPerByte(line, line.length) * 3);
+  expect(accessesPerByte(line, 40)).toBeLessThan(accessesPerByte(line, line.length) * 3);
   const length = Buffer.from(`*1\r\n$${" ".repeat(16_000)}`);
-  expect(looksPerByte(length, 40, INCOMPLETE)).toBeLessThan(3);
+  expect(accessesPerByte(length, 40, INCOMPLETE)).toBeLessThan(3);
 });

@@ -72,8 +72,8 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
   const { replication } = node;
   replication.replicateFrom("127.0.0.1", master.port);
   await new Promise<void>((resolve) => {
-    const look = (): unknown => (replication.isLoading ? resolve() : setImmediate(look));
-    look();
+    const poll = (): unknown => (replication.isLoading ? resolve() : setImmediate(poll));
+    poll();
   });
   replication.replicateFrom("127.0.0.1", 1);
   expect(node.keys.total()).toBe(0);

@@ -68,10 +68,10 @@ test("after an event-loop stall, the cluster state is updated before the next re
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const client = new Peer(node);
   client.ask("PING");
-  const looks = spyOn(node.cluster!, "reportReplication");
+  const reportSpy = spyOn(node.cluster!, "reportReplication");
   client.ask("PING");
-  expect(looks).toHaveBeenCalledTimes(0);
+  expect(reportSpy).toHaveBeenCalledTimes(0);
   node.memory.nowMs -= 5000;
   client.ask("PING");
-  expect(looks).toHaveBeenCalledTimes(1);
+  expect(reportSpy).toHaveBeenCalledTimes(1);
 });
