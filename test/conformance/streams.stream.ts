@@ -273,13 +273,13 @@ function timeDependentStep(random: Random): Step {
  */
 function resized(random: Random): Probe {
   const bytes = random.pick([1, 60, 200, 4096, 4096, 0]);
-  const roomOf = (limit: number): number => (limit === 0 ? 4096 : limit);
+  const preallocatedBytes = (limit: number): number => (limit === 0 ? 4096 : limit);
   return {
     name: `CONFIG SET stream-node-max-bytes ${bytes}`,
     find: async (client) => {
       const { raw } = await client.reply("CONFIG", "GET", "stream-node-max-bytes");
       const before = Number(/(\d+)\r\n$/.exec(raw.toString())?.[1]);
-      if (roomOf(bytes) < roomOf(before)) await client.ok("FLUSHALL");
+      if (preallocatedBytes(bytes) < preallocatedBytes(before)) await client.ok("FLUSHALL");
       return String(await client.ask("CONFIG", "SET", "stream-node-max-bytes", bytes));
     },
   };

@@ -16,20 +16,20 @@ const MOST = 300;
 
 /** Returns elements whose listpack is as close to `bytes` in size as element lengths allow. */
 function elementsOf(random: Random, bytes: number): string[] {
-  const room = bytes - LISTPACK_EMPTY;
+  const availableBytes = bytes - LISTPACK_EMPTY;
   const style = random.below(5);
   const elements: string[] = [];
   let used = 0;
   for (let left = style === 0 ? 0 : MOST; left > 0; left--) {
     const element = elementOf(random, style);
     const taken = listpackBytes(element.length);
-    if (used + taken > room - 2) break;
+    if (used + taken > availableBytes - 2) break;
     elements.push(element);
     used += taken; // an integer needs less space, which leaves the size just below the target
     if (style === 4 && elements.length >= 4) break;
   }
-  if (room - used < 2) return elements;
-  const filler = textOf(random, textWithin(room - used));
+  if (availableBytes - used < 2) return elements;
+  const filler = textOf(random, textWithin(availableBytes - used));
   elements.splice(random.pick([0, elements.length >> 1, elements.length, elements.length]), 0, filler);
   return elements;
 }

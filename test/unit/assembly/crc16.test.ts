@@ -4,7 +4,7 @@ import { bytesOf } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
 const memory = new Memory({ seed: [1, 2, 3, 4] });
-const room = memory.alloc(4096);
+const buffer = memory.alloc(4096);
 
 /** Computes CRC16 bit by bit, following its definition. */
 function reference(bytes: Uint8Array): number {
@@ -16,14 +16,14 @@ function reference(bytes: Uint8Array): number {
   return crc;
 }
 
-function crc16(bytes: Uint8Array, at = room): number {
+function crc16(bytes: Uint8Array, at = buffer): number {
   memory.bytes.set(bytes, at);
   return memory.wasm.crc16(at, bytes.length);
 }
 
 function slot(key: string): number {
-  memory.bytes.set(bytesOf(key), room);
-  return memory.slotOf({ ptr: room, length: key.length });
+  memory.bytes.set(bytesOf(key), buffer);
+  return memory.slotOf({ ptr: buffer, length: key.length });
 }
 
 test("CRC16 returns the published check value", () => {
@@ -36,7 +36,7 @@ test("CRC16 matches the reference for every length and alignment", async () => {
   await seeded((random) => {
     for (let length = 0; length < 200; length++) {
       const bytes = random.bytes(length);
-      expect(crc16(bytes, room + (length % 8))).toBe(reference(bytes));
+      expect(crc16(bytes, buffer + (length % 8))).toBe(reference(bytes));
     }
   });
 });

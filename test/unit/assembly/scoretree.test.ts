@@ -222,7 +222,7 @@ test("members with equal scores can be searched lexicographically", () =>
 
 test("a cell takes under 16 bytes with random insertion and under 13.5 bytes with sequential insertion", () =>
   seeded((random) => {
-    const room = (scores: () => number): number => {
+    const bytesPerCell = (scores: () => number): number => {
       const tree = parts.call("alloc", 8) >>> 0;
       parts.call("initTree", tree);
       const items = Array.from({ length: 50_000 }, () => parts.call("createItem", TEXT, 0, 8) >>> 0);
@@ -237,9 +237,9 @@ test("a cell takes under 16 bytes with random insertion and under 13.5 bytes wit
       return bytes;
     };
     let next = 0;
-    expect(room(() => random.unit())).toBeLessThan(16);
-    expect(room(() => next++)).toBeLessThan(13.5);
-    expect(room(() => next--)).toBeLessThan(13.5);
+    expect(bytesPerCell(() => random.unit())).toBeLessThan(16);
+    expect(bytesPerCell(() => next++)).toBeLessThan(13.5);
+    expect(bytesPerCell(() => next--)).toBeLessThan(13.5);
   }));
 
 test("an insertion that runs out of memory fails and leaves the tree unchanged", () =>

@@ -60,13 +60,15 @@ describe("the engine's CRC-64", () => {
 
   test("matches the reference implementation, incrementally, for bytes inside and outside engine memory", () => {
     const { rdb, memory } = new Bench();
-    const room = memory.alloc(4096);
+    const buffer = memory.alloc(4096);
     const check = (data: Uint8Array, cut: number, shift: number): void => {
       const expected = plainCrc64(0n, data);
       const at = Math.min(cut, data.length);
       expect(rdb.crc64(rdb.crc64(0n, data.subarray(0, at)), data.subarray(at))).toBe(expected);
-      memory.bytes.set(data, room + shift);
-      expect(rdb.crc64(0n, memory.bytes.subarray(room + shift, room + shift + data.length))).toBe(expected);
+      memory.bytes.set(data, buffer + shift);
+      expect(rdb.crc64(0n, memory.bytes.subarray(buffer + shift, buffer + shift + data.length))).toBe(
+        expected,
+      );
     };
     fc.assert(fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), fc.nat(9), check));
   });

@@ -8,7 +8,7 @@ import { eventually } from "../../support/eventually.ts";
 type RawSocket = ConstructorParameters<typeof Connection>[0];
 
 /** Returns a socket that records the calls made to it, and accepts at most `capacity.bytes` per write. */
-function fakeSocket(room = { bytes: Infinity }): { raw: RawSocket; calls: string[] } {
+function fakeSocket(capacity = { bytes: Infinity }): { raw: RawSocket; calls: string[] } {
   const calls: string[] = [];
   const note =
     (what: string): (() => void) =>
@@ -20,7 +20,7 @@ function fakeSocket(room = { bytes: Infinity }): { raw: RawSocket; calls: string
     localPort: 1,
     write: (all: Uint8Array, from = 0, length = all.length) => {
       calls.push(`write ${from}`);
-      return Math.min(length, room.bytes);
+      return Math.min(length, capacity.bytes);
     },
     pause: note("pause"),
     resume: note("resume"),
@@ -110,13 +110,13 @@ test("no data is delivered after either side has closed the connection", async (
 interface Written {
   readonly connection: Connection;
   readonly calls: string[];
-  readonly room: { bytes: number };
+  readonly capacity: { bytes: number };
 }
 
-function open(room = { bytes: Infinity }): Written {
-  const { raw, calls } = fakeSocket(room);
+function open(capacity = { bytes: Infinity }): Written {
+  const { raw, calls } = fakeSocket(capacity);
   const connection = new Connection(raw);
-  return { connection, calls, room };
+  return { connection, calls, capacity };
 }
 
 test("a closing connection tolerates up to 1 MB of further input", () => {
@@ -133,11 +133,11 @@ test("a closing connection tolerates up to 1 MB of further input", () => {
 });
 
 test("a closing connection does not read until its queued replies are sent", () => {
-  const { connection, calls, room } = open({ bytes: 0 });
+  const { connection, calls, capacity } = open({ bytes: 0 });
   connection.send(bytes);
   connection.finish();
   expect(calls.at(-1)).toBe("pause");
-  room.bytes = 150_000;
+  capacity.bytes = 150_000;
   connection.onDrain();
   expect(connection.queuedBytes).toBe(50_000);
   connection.onDrain();
@@ -212,14 +212,14 @@ test("a connection that is established after its fault domain has failed is clos
 });
 
 test("queued output is sent in order, and small queued replies are coalesced", () => {
-  const room = { bytes: 0 };
-  const { raw } = fakeSocket(room);
+  const capacity = { bytes: 0 };
+  const { raw } = fakeSocket(capacity);
   const written: Uint8Array[] = [];
   let writes = 0;
   const socket = {
     ...(raw as unknown as object),
     write: (all: Uint8Array, from = 0, length = all.length - from) => {
-      const taken = Math.min(length, room.bytes);
+      const taken = Math.min(length, capacity.bytes);
       written.push(all.slice(from, from + taken));
       writes++;
       return taken;
@@ -234,19 +234,19 @@ test("queued output is sent in order, and small queued replies are coalesced", (
   }
   expect(connection.queuedBytes).toBe(sent.reduce((sum, { length }) => sum + length, 0));
   writes = 0;
-  room.bytes = 10_007; // forces partial writes
+  capacity.bytes = 10_007; // forces partial writes
   while (connection.queuedBytes > 0) connection.onDrain();
   expect(writes).toBeLessThan(150);
   expect(Buffer.concat(written).equals(Buffer.concat(sent))).toBe(true);
 });
 
 test("the send queue copies a Buffer, and never writes into the sender's memory", () => {
-  const room = { bytes: 0 };
-  const { raw } = fakeSocket(room);
+  const capacity = { bytes: 0 };
+  const { raw } = fakeSocket(capacity);
   const written: Uint8Array[] = [];
   raw.write = (all, from, length) => {
-    if (room.bytes > 0) written.push(Buffer.from(all.subarray(from, from + length)));
-    return Math.min(length, room.bytes);
+    if (capacity.bytes > 0) written.push(Buffer.from(all.subarray(from, from + length)));
+    return Math.min(length, capacity.bytes);
   };
   const connection = new Connection(raw);
   const source = Buffer.alloc(40_000, "a");
@@ -254,7 +254,7 @@ test("the send queue copies a Buffer, and never writes into the sender's memory"
   connection.write(Buffer.from("tail"), 0, 4);
   expect(source.indexOf("tail")).toBe(-1);
   source.fill("b");
-  room.bytes = Infinity;
+  capacity.bytes = Infinity;
   connection.onDrain();
   expect(Buffer.concat(written).equals(Buffer.from(`${"a".repeat(20_000)}tail`))).toBe(true);
 });

@@ -18,17 +18,17 @@ class PlainMemory implements RequestMemory {
   readonly bytes = BYTES;
   u32 = new Uint32Array(8);
   argv = 3;
-  #room = 2;
+  #capacity = 2;
 
   reserveArgv(count: number): boolean {
-    if (count <= this.#room) return true;
+    if (count <= this.#capacity) return true;
     const argv = this.argv + 5;
     const words = new Uint32Array(argv + count * 2);
-    words.set(this.u32.subarray(this.argv, this.argv + this.#room * 2), argv);
+    words.set(this.u32.subarray(this.argv, this.argv + this.#capacity * 2), argv);
     this.u32.fill(0xffffffff);
     this.u32 = words;
     this.argv = argv;
-    this.#room = count;
+    this.#capacity = count;
     return true;
   }
 
