@@ -48,8 +48,8 @@ function normal(text: string): string {
     .trim()
     .split("\n")
     .map((line) => {
-      const [id, place, flags, master, , , epoch, link, ...slots] = line.split(" ");
-      return [id, place, flags?.replace("myself,", ""), master, epoch, link, ...slots].join(" ");
+      const [id, address, flags, master, , , epoch, link, ...slots] = line.split(" ");
+      return [id, address, flags?.replace("myself,", ""), master, epoch, link, ...slots].join(" ");
     })
     .toSorted()
     .join("\n");

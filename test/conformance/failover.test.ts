@@ -43,7 +43,7 @@ async function until(client: Client, state: string): Promise<void> {
  * Checks that the roles are swapped: the former replica accepts writes and replicates them to the former
  * master.
  */
-async function expectChangedPlaces({ master, replica }: Pair): Promise<void> {
+async function expectRolesSwapped({ master, replica }: Pair): Promise<void> {
   await untilLinked(master);
   expect((await replicationInfo(replica)).get("role")).toBe("master");
   await replica.ok("SET", "after", "1");
@@ -98,7 +98,7 @@ describe.each([
     await servers.master.ok("FAILOVER", "TO", "127.0.0.1", servers.servers[1].port, "TIMEOUT", 20_000);
     expect(await load).toStartWith("-READONLY");
     await until(servers.master, "no-failover");
-    await expectChangedPlaces(servers);
+    await expectRolesSwapped(servers);
     expect(await servers.replica.ask("GET", "count")).toBe(String(acknowledged));
     // The former master continued with a partial resync.
     expect(await servers.replica.text("INFO", "stats")).toContain("sync_partial_ok:1\r\n");
@@ -118,6 +118,6 @@ describe.each([
     expect((await replicationInfo(servers.master)).get("role")).toBe("slave");
     child.kill("SIGCONT");
     await until(servers.master, "no-failover");
-    await expectChangedPlaces(servers);
+    await expectRolesSwapped(servers);
   });
 });

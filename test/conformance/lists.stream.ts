@@ -52,7 +52,7 @@ function fill(random: Random): Argument[] {
 const elements = (random: Random): Argument[] =>
   Array.from({ length: random.pick([1, 1, 1, 2, 3, 10]) }, () => element(random));
 
-const place = (random: Random): Argument =>
+const index = (random: Random): Argument =>
   random.weighted<Argument>([
     [12, () => String(random.between(-12, 12))],
     [3, () => String(random.between(-60, 60))],
@@ -70,7 +70,7 @@ const count = (random: Random): Argument =>
 const side = (random: Random): Argument =>
   random.chance(0.96) ? mixCase(random, random.pick(["left", "right"])) : random.pick(["", "LEF", "up"]);
 
-function findPlace(random: Random): Argument[] {
+function lposRequest(random: Random): Argument[] {
   const args: Argument[] = ["LPOS", key(random), element(random)];
   for (let options = random.below(4); options > 0; options--) {
     args.push(
@@ -119,15 +119,15 @@ export function listStep(random: Random, mode: Mode): Step {
     [8, () => [random.pick(["LPOP", "RPOP"]), key(random)]],
     [5, () => [random.pick(["LPOP", "RPOP"]), key(random), count(random)]],
     [5, () => ["LLEN", key(random)]],
-    [8, () => ["LINDEX", key(random), place(random)]],
-    [10, () => ["LRANGE", key(random), place(random), place(random)]],
+    [8, () => ["LINDEX", key(random), index(random)]],
+    [10, () => ["LRANGE", key(random), index(random), index(random)]],
     [3, () => ["LRANGE", key(random), "0", "-1"]],
-    [8, () => ["LSET", key(random), place(random), element(random)]],
+    [8, () => ["LSET", key(random), index(random), element(random)]],
     [12, () => ["LINSERT", key(random), random.chance(0.95) ? mixCase(random, random.pick(["before", "after"])) : "BEFOR", element(random), element(random)]],
-    [6, () => ["LREM", key(random), place(random), element(random)]],
+    [6, () => ["LREM", key(random), index(random), element(random)]],
     [3, () => ["LTRIM", key(random), random.below(4), random.between(-4, -1)].map(String)],
-    [1, () => ["LTRIM", key(random), place(random), place(random)]],
-    [10, () => findPlace(random)],
+    [1, () => ["LTRIM", key(random), index(random), index(random)]],
+    [10, () => lposRequest(random)],
     [8, () => ["LMOVE", ...two(random), side(random), side(random)]],
     [4, () => ["RPOPLPUSH", ...two(random)]],
     [6, () => popSeveral(random, mode)],

@@ -9,7 +9,7 @@ import { isProbe, type Mode, type Request, type Step } from "./harness/step.ts";
 import { hashStep } from "./hashes.stream.ts";
 import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
 import { listStep } from "./lists.stream.ts";
-import { placeStep } from "./places.stream.ts";
+import { geoStep } from "./places.stream.ts";
 import { setStep } from "./sets.stream.ts";
 import { sortedSetStep } from "./sortedsets.stream.ts";
 import { streamStep } from "./streams.stream.ts";
@@ -25,10 +25,10 @@ const shared = (n: number): string => `{m}${n % SHARED_KEYS}`;
  * Generates a geospatial step without STOREDIST. A stored distance can differ from Redis's in the last digit,
  * and later sorted set commands would expose that difference.
  */
-export function placeWithoutDistance(random: Random, mode: Mode): Step {
-  const step = placeStep(random, mode);
+export function geoStepWithoutStoreDist(random: Random, mode: Mode): Step {
+  const step = geoStep(random, mode);
   const isStored = !isProbe(step) && step.args.some((arg) => /^storedist$/i.test(String(arg)));
-  return isStored ? placeWithoutDistance(random, mode) : step;
+  return isStored ? geoStepWithoutStoreDist(random, mode) : step;
 }
 
 function draw(random: Random, mode: Mode): Step {
@@ -41,7 +41,7 @@ function draw(random: Random, mode: Mode): Step {
     [2, () => stringStep(random, mode)],
     [2, () => bitmapStep(random, mode)],
     [1, () => hyperLogLogStep(random, mode)],
-    [1, () => placeWithoutDistance(random, mode)],
+    [1, () => geoStepWithoutStoreDist(random, mode)],
     [1, () => genericStep(random, mode)],
     [2, () => ({ args: [random.pick(["DEL", "UNLINK"]), shared(random.below(SHARED_KEYS))] })],
     [1, () => ({ args: ["TYPE", shared(random.below(SHARED_KEYS))] })],

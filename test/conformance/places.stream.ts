@@ -25,7 +25,7 @@ const member = (random: Random): string =>
  * Returns a longitude and latitude: within one town, on a 10-degree grid, anywhere, at the limits, or
  * occasionally invalid.
  */
-function place(random: Random): [string, string] {
+function position(random: Random): [string, string] {
   return random.weighted<[string, string]>([
     [8, () => [(13.361 + random.unit() / 10).toFixed(6), (38.115 + random.unit() / 10).toFixed(6)]],
     [3, () => [String(random.between(-18, 18) * 10), String(random.between(-8, 8) * 10)]],
@@ -57,7 +57,7 @@ function order(random: Random): string[] {
 }
 
 const from = (random: Random): string[] =>
-  random.chance(0.5) ? ["FROMLONLAT", ...place(random)] : ["FROMMEMBER", member(random)];
+  random.chance(0.5) ? ["FROMLONLAT", ...position(random)] : ["FROMMEMBER", member(random)];
 const by = (random: Random): string[] =>
   random.chance(0.6)
     ? ["BYRADIUS", size(random), unit(random)]
@@ -98,9 +98,9 @@ export const nearScores: Compare = (theirs, ours) => {
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-export function placeStep(random: Random, _mode: Mode): Step {
+export function geoStep(random: Random, _mode: Mode): Step {
   const triples = (count: number): string[] =>
-    Array.from({ length: count }, () => [...place(random), member(random)]).flat();
+    Array.from({ length: count }, () => [...position(random), member(random)]).flat();
   const options = (): string[] =>
     random.pick([[], [], [], ["NX"], ["XX"], ["CH"], ["nx", "ch"], ["NX", "XX"]]);
   const [args, compare] = random.weighted<Draw>([
@@ -110,9 +110,9 @@ export function placeStep(random: Random, _mode: Mode): Step {
     [8, () => [["GEOPOS", key(random), member(random), member(random)]]],
     [24, () => [["GEOSEARCH", key(random), ...search(random), ...shown(random)]]],
     [8, () => [["GEOSEARCHSTORE", key(random), key(random), ...search(random), ...random.pick([[], [], ["STOREDIST"], random.chance(0.1) ? ["WITHDIST"] : []])]]],
-    [6, () => [["GEORADIUS", key(random), ...place(random), size(random), unit(random), ...shown(random), ...order(random)]]],
-    [4, () => [["GEORADIUS", key(random), ...place(random), size(random), unit(random), ...order(random), ...stored(random)]]],
-    [4, () => [["GEORADIUS_RO", key(random), ...place(random), size(random), unit(random), ...shown(random), ...order(random)]]],
+    [6, () => [["GEORADIUS", key(random), ...position(random), size(random), unit(random), ...shown(random), ...order(random)]]],
+    [4, () => [["GEORADIUS", key(random), ...position(random), size(random), unit(random), ...order(random), ...stored(random)]]],
+    [4, () => [["GEORADIUS_RO", key(random), ...position(random), size(random), unit(random), ...shown(random), ...order(random)]]],
     [6, () => [["GEORADIUSBYMEMBER", key(random), member(random), size(random), unit(random), ...shown(random), ...order(random)]]],
     [3, () => [["GEORADIUSBYMEMBER", key(random), member(random), size(random), unit(random), ...order(random), ...stored(random)]]],
     [3, () => [["GEORADIUSBYMEMBER_RO", key(random), member(random), size(random), unit(random), ...order(random)]]],

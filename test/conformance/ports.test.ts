@@ -175,12 +175,16 @@ test("changing the port in cluster mode keeps the bus port, and peers learn the 
   await eventually(async () => (await lineThere()).includes(" connected"), 15_000, "the handshake completes");
   const port = await freePort();
   await here.ok("CONFIG", "SET", "port", port);
-  const place = `${id} 127.0.0.1:${port}@${node.port + 10_000}`;
-  await eventually(async () => (await lineThere()).startsWith(place), 15_000, "the peer lists the new port");
+  const idAndAddress = `${id} 127.0.0.1:${port}@${node.port + 10_000}`;
+  await eventually(
+    async () => (await lineThere()).startsWith(idAndAddress),
+    15_000,
+    "the peer lists the new port",
+  );
   await eventually(
     async () => (await lineThere()).includes(" connected"),
     15_000,
     "the peer's bus link is connected",
   );
-  expect(await here.text("CLUSTER", "NODES")).toContain(place);
+  expect(await here.text("CLUSTER", "NODES")).toContain(idAndAddress);
 });

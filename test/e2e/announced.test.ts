@@ -14,7 +14,7 @@ const scope = fileScope();
  * Returns a node's address as reported by CLUSTER NODES, CLUSTER SLOTS and CLUSTER SHARDS on `client`'s
  * server.
  */
-async function places(client: Client, id: string): Promise<string[]> {
+async function reportedAddresses(client: Client, id: string): Promise<string[]> {
   const nodes = await client.text("CLUSTER", "NODES");
   const line = nodes.split("\n").find((each) => each.startsWith(id)) ?? "";
   const slots = JSON.stringify(await client.ask("CLUSTER", "SLOTS"));
@@ -49,7 +49,7 @@ test.each([
       eventually(
         async () => {
           const wanted = [`${ip}:${port}@${busPort}${name}`, `${ip}:${port}`, `${ip}:${port}`];
-          const reported = [await places(client, id), await places(peer, id)];
+          const reported = [await reportedAddresses(client, id), await reportedAddresses(peer, id)];
           return reported.every((each) => JSON.stringify(each) === JSON.stringify(wanted));
         },
         20_000,
@@ -83,15 +83,15 @@ test("a restart without cluster-announce-ip drops the announced address", async 
   await ownAllSlots(first);
   const before = await first.connect();
   const id = await before.text("CLUSTER", "MYID");
-  expect((await places(before, id))[1]).toBe(`203.0.113.9:${first.port}`);
+  expect((await reportedAddresses(before, id))[1]).toBe(`203.0.113.9:${first.port}`);
   await first.stop("SIGTERM");
   const second = await startSlotmesh(scope, {}, { dir: first.dir, port: first.port });
   const client = await second.connect();
-  expect((await places(client, id))[1]).toBe(`:${second.port}`); // the IP is unknown until a peer connects
+  expect((await reportedAddresses(client, id))[1]).toBe(`:${second.port}`); // the IP is unknown until a peer connects
   const peer = await (await startSlotmesh(scope)).connect();
   await meet(second, peer);
   const hasLearnedAddress = async (): Promise<boolean> =>
-    (await places(client, id)).every((each) => each.startsWith(`127.0.0.1:${second.port}`));
+    (await reportedAddresses(client, id)).every((each) => each.startsWith(`127.0.0.1:${second.port}`));
   await eventually(hasLearnedAddress, 15_000, "the node has learned its address from the peer");
 });
 

@@ -35,19 +35,19 @@ beforeAll(async () => {
   if (code !== 0) throw new Error(output);
 });
 
-interface Place {
+interface DaemonDir {
   readonly dir: string;
   readonly port: number;
 }
 
 /** Creates a directory with a redis.conf that has a free port, `daemonize yes` and the given lines. */
-async function place(...lines: readonly string[]): Promise<Place> {
+async function createDaemonDir(...lines: readonly string[]): Promise<DaemonDir> {
   const [dir, port] = [tempDir(scope), await freePort()];
   writeFileSync(join(dir, "redis.conf"), [`port ${port}`, "daemonize yes", ...lines, ""].join("\n"));
   return { dir, port };
 }
 
-const start = ({ dir }: Place, ...args: readonly string[]): Promise<ExitResult> =>
+const start = ({ dir }: DaemonDir, ...args: readonly string[]): Promise<ExitResult> =>
   run([program, "server", "redis.conf", ...args], { cwd: dir, env });
 
 /** Returns the parent PID and the title of a process. */
@@ -98,7 +98,7 @@ describe("a shell script that runs redis-server in six directories", () => {
 
 test("under each runtime, the daemon is serving when the command exits, and keeps running", async () => {
   const serves = async (runtime: Runtime): Promise<void> => {
-    const { dir, port } = await place("logfile node.log", "proc-title-template {title}:{port}");
+    const { dir, port } = await createDaemonDir("logfile node.log", "proc-title-template {title}:{port}");
     const command = [...slotmesh(runtime), "server", "redis.conf"];
     expect(await run(command, { cwd: dir, env })).toMatchObject({ code: 0, output: "" });
     const { process_id: pid, config_file: file, runtime: reportedRuntime } = await info(port, "server");
@@ -117,7 +117,7 @@ test("under each runtime, the daemon is serving when the command exits, and keep
 
 test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentinel", async () => {
   const begin = async (name: string, ...args: readonly string[]): Promise<void> => {
-    const { dir, port } = await place("sentinel monitor shop 127.0.0.1 1 1");
+    const { dir, port } = await createDaemonDir("sentinel monitor shop 127.0.0.1 1 1");
     symlinkSync(program, join(dir, name));
     expect(await run([`./${name}`, "redis.conf", ...args], { cwd: dir, env })).toMatchObject({
       code: 0,
@@ -130,7 +130,7 @@ test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentin
 });
 
 test("the daemon receives configuration from standard input, non-UTF-8 bytes and relative includes", async () => {
-  const { dir, port } = await place("include more.conf");
+  const { dir, port } = await createDaemonDir("include more.conf");
   writeFileSync(join(dir, "more.conf"), "maxclients 77");
   const input = Buffer.from('# \xe9\0\nrequirepass "\xff two"\nmaxmemory 5mb', "latin1");
   const command = [program, "server", "redis.conf", "--maxmemory", "6mb", "--save", "", "-"];
@@ -152,7 +152,7 @@ describe("a daemon that cannot start", () => {
       "/dev/stdin --daemonize yes":
         "a daemon cannot read /dev/stdin again: use a regular file, or - for standard input",
     };
-    const { dir } = await place();
+    const { dir } = await createDaemonDir();
     for (const [args, reason] of Object.entries(reasons)) {
       const ended = await run([program, "server", ...args.split(" ")], { cwd: dir, env });
       expect(ended).toMatchObject({ code: 1, output: `slotmesh: ${reason}\n` });
@@ -160,7 +160,7 @@ describe("a daemon that cannot start", () => {
   });
 
   test("does not disturb the daemon that already uses the port", async () => {
-    const where = await place("cluster-enabled no");
+    const where = await createDaemonDir("cluster-enabled no");
     const both = await Promise.all([start(where), start(where)]);
     expect(both.map(({ code }) => code).toSorted()).toEqual([0, 1]);
     expect(both.find(({ code }) => code === 1)?.output).toMatch(/^slotmesh: .*in use\n$/);
@@ -174,8 +174,8 @@ describe("during daemon startup", () => {
    * Starts a daemon whose configuration includes a FIFO. Returns while the daemon is blocked reading the
    * FIFO; `feed` writes to it.
    */
-  async function begin(): Promise<Place & { child: Child; feed(text: string): void }> {
-    const where = await place("include more.conf");
+  async function begin(): Promise<DaemonDir & { child: Child; feed(text: string): void }> {
+    const where = await createDaemonDir("include more.conf");
     const fifo = join(where.dir, "more.conf");
     await run(["mkfifo", fifo]);
     const child = spawn(scope, [program, "server", "redis.conf"], { cwd: where.dir, env });
@@ -210,7 +210,7 @@ describe("during daemon startup", () => {
 });
 
 test("a daemon that crashes writes the bug report to its log", async () => {
-  const { dir, port } = await place("logfile node.log", "enable-debug-command yes");
+  const { dir, port } = await createDaemonDir("logfile node.log", "enable-debug-command yes");
   expect((await start({ dir, port })).code).toBe(0);
   await redisCli(["-p", port, "debug", "panic"], { mayFail: true });
   const pidFile = join(dir, "slotmesh.pid");
@@ -222,7 +222,7 @@ describe("supervised", () => {
   test.each(["@", ""])(
     "systemd is notified of loading, readiness and shutdown, with socket prefix %p",
     async (mark) => {
-      const where = await place();
+      const where = await createDaemonDir();
       const socket = new NotifySocket(scope, `${mark}${where.dir}/notify`);
       const environment = { ...env, NOTIFY_SOCKET: socket.name };
       const command = [program, "server", "redis.conf", "--supervised", "systemd"];
@@ -238,7 +238,7 @@ describe("supervised", () => {
   );
 
   test("under Node, startup fails because systemd cannot be notified", async () => {
-    const { dir } = await place();
+    const { dir } = await createDaemonDir();
     const command = [...slotmesh("node"), "server", "redis.conf", "--supervised", "auto"];
     const ended = await run(command, { cwd: dir, env: { ...env, NOTIFY_SOCKET: "@nobody" } });
     expect([ended.code, ended.output]).toEqual([
@@ -248,7 +248,7 @@ describe("supervised", () => {
   });
 
   test("under upstart, the server stops itself with SIGSTOP and continues on SIGCONT", async () => {
-    const { dir, port } = await place();
+    const { dir, port } = await createDaemonDir();
     const command = [program, "server", "redis.conf", "--supervised", "auto"];
     const child = spawn(scope, command, { cwd: dir, env: { ...env, UPSTART_JOB: "slotmesh" } });
     const state = (): string => readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]![0]!;
@@ -258,7 +258,7 @@ describe("supervised", () => {
   });
 
   test("a missing service manager is logged", async () => {
-    const where = await place("logfile node.log", "supervised systemd");
+    const where = await createDaemonDir("logfile node.log", "supervised systemd");
     expect((await start(where)).code).toBe(0);
     const log = (): string => readFileSync(join(where.dir, "node.log"), "utf8");
     await eventually(() => log().includes("Ready to accept"), 5000, "the server has logged that it is ready");

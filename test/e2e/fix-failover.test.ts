@@ -176,8 +176,8 @@ describe("fix repairs a half-migrated slot as in Redis", () => {
   test.each(ENDS)("after the %s (%s) is replaced through %s", async (_, end, how) => {
     // Avoid the lowest slots: redis-cli takes those first, and the reshard tests below move them.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
-    const place = ENDS.findIndex((each) => each[1] === end && each[2] === how);
-    const ends = await retryOnGossipRace(late.slice(place * ATTEMPTS), (tag) =>
+    const caseIndex = ENDS.findIndex((each) => each[1] === end && each[2] === how);
+    const ends = await retryOnGossipRace(late.slice(caseIndex * ATTEMPTS), (tag) =>
       Promise.all(stages.map((stage) => endOf(stage, end, how, tag))),
     );
     const [theirs, ours] = ends.map((each) => each.end);

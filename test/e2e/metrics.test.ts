@@ -71,10 +71,10 @@ test("replication metrics are labelled with the address of the master or replica
   const link = `\\{slave_ip="127.0.0.1",slave_port="${replica!.port}",slave_state="\\w+"\\} \\d+\n`;
   expect(ofMaster).toMatch(new RegExp(`\nredis_connected_slave_offset_bytes${link}`));
   expect(ofMaster).toMatch(new RegExp(`\nredis_connected_slave_lag_seconds${link}`));
-  const place = `{master_host="127.0.0.1",master_port="${master!.port}"}`;
-  expect(ofReplica).toContain(`\nredis_master_link_up${place} 1\n`);
-  expect(ofReplica).toContain(`\nredis_master_sync_in_progress${place} 0\n`);
-  expect(ofReplica).toContain(`\nredis_slave_repl_offset${place} `);
+  const masterLabels = `{master_host="127.0.0.1",master_port="${master!.port}"}`;
+  expect(ofReplica).toContain(`\nredis_master_link_up${masterLabels} 1\n`);
+  expect(ofReplica).toContain(`\nredis_master_sync_in_progress${masterLabels} 0\n`);
+  expect(ofReplica).toContain(`\nredis_slave_repl_offset${masterLabels} `);
 });
 
 test("a query string, HEAD and a half-closed client are served", async () => {

@@ -7,7 +7,7 @@ import { genericStep } from "../conformance/generic.stream.ts";
 import { hashStep } from "../conformance/hashes.stream.ts";
 import { hyperLogLogStep } from "../conformance/hyperloglogs.stream.ts";
 import { listStep } from "../conformance/lists.stream.ts";
-import { placeWithoutDistance } from "../conformance/mixed.stream.ts";
+import { geoStepWithoutStoreDist } from "../conformance/mixed.stream.ts";
 import { setStep } from "../conformance/sets.stream.ts";
 import { sortedSetStep } from "../conformance/sortedsets.stream.ts";
 import { streamStep } from "../conformance/streams.stream.ts";
@@ -32,7 +32,7 @@ const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   streamStep,
   bitmapStep,
   hyperLogLogWithin,
-  placeWithoutDistance,
+  geoStepWithoutStoreDist,
 ];
 /** Encoding limits, low enough that values change their encoding. */
 const LIMITS = [

@@ -21,7 +21,7 @@ const KEYS = Number(process.env["SLOTMESH_KEYS"] ?? 4000);
  * Variants of the `servers` setting: with and without names (including non-ASCII ones), on TCP ports and Unix
  * sockets, and with small and large weights.
  */
-const SERVERS: readonly ((places: readonly string[]) => readonly string[])[] = [
+const SERVERS: readonly ((addresses: readonly string[]) => readonly string[])[] = [
   ([a, b, c]) => [`${a}:1`, `${b}:1`, `${c}:1`],
   ([a, b, c, d]) => [`${a}:1 b`, `${b}:2 long-name`, `${c}:5 a`, `${d}:1 c0`],
   ([a, b, c, d]) => [`${a}:1 \u00fc\u00fc`, `${b}:1 zzz`, `${c}:1 \uffe6`, `${d}:1 ${"x".repeat(200)}`],
@@ -32,11 +32,11 @@ test.skipIf(!hasNutcracker).each(HASH_NAMES)(
   "the %s hash maps keys to the same shards as Twemproxy",
   async (hash) => {
     const ports = await freePorts(3);
-    const places = [...ports.map((port) => `127.0.0.1:${port}`), join(tempDir(scope), "shard.sock")];
-    for (const [i, place] of places.entries()) await startShard(scope, ports[i] ?? place, i);
+    const addresses = [...ports.map((port) => `127.0.0.1:${port}`), join(tempDir(scope), "shard.sock")];
+    for (const [i, address] of addresses.entries()) await startShard(scope, ports[i] ?? address, i);
     const settings = ["ketama", "modula"].flatMap((distribution) =>
       SERVERS.flatMap((linesOf) => {
-        const pool = { hash, distribution, servers: linesOf(places) };
+        const pool = { hash, distribution, servers: linesOf(addresses) };
         return [pool, { ...pool, hash_tag: "{}" }];
       }),
     );

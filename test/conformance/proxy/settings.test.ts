@@ -79,15 +79,15 @@ test.each(["ketama", "modula"])(
     const proxies = await both(settings);
     const { port: patient } = await startProxy(scope, { ...settings, server_retry_timeout: 3_600_000 });
     const keys = KEYS.map((key) => Buffer.from(key));
-    const places = (): Promise<number[][]> =>
+    const shardsPerProxy = (): Promise<number[][]> =>
       Promise.all([patient, ...proxies].map((port) => shardsOf(port, keys)));
-    const [before = [], ...others] = await places();
+    const [before = [], ...others] = await shardsPerProxy();
     expect(new Set(before)).toEqual(new Set([0, 1, 2]));
     for (const other of others) expect(other).toEqual(before);
     stops[2]!();
     const without = await eventually(
       async () => {
-        const [ours, ...same] = await places();
+        const [ours, ...same] = await shardsPerProxy();
         return same.every((other) => Bun.deepEquals(other, ours)) && !ours!.some(Number.isNaN) && ours;
       },
       10_000,
@@ -96,7 +96,7 @@ test.each(["ketama", "modula"])(
     expect(new Set(without)).toEqual(new Set([0, 1]));
     await startShard(scope, ports[2]!, 2);
     const areBack = async (): Promise<boolean> =>
-      (await places()).slice(1).every((other) => Bun.deepEquals(other, before));
+      (await shardsPerProxy()).slice(1).every((other) => Bun.deepEquals(other, before));
     await eventually(areBack, 10_000, "the keys are routed to the restarted shard again");
     expect(await shardsOf(patient, keys)).toEqual(without);
   },

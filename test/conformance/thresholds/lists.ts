@@ -76,7 +76,7 @@ const operand = (random: Random, { parts }: Scene): string =>
 const known = (random: Random, { parts }: Scene): string =>
   parts.length === 0 || random.chance(0.2) ? random.pick(["same", "none"]) : random.pick(parts);
 
-const place = (random: Random, { parts }: Scene): number =>
+const randomIndex = (random: Random, { parts }: Scene): number =>
   random.pick([0, -1, parts.length >> 1, parts.length - 1, parts.length, random.between(-5, 5)]);
 
 const operands = (random: Random, scene: Scene): string[] =>
@@ -113,7 +113,7 @@ export const lists: Walk = {
     lpushx: push("LPUSHX"),
     lpop: pop("LPOP"),
     rpop: pop("RPOP"),
-    lset: (random, scene) => ["LSET", scene.key, place(random, scene), operand(random, scene)],
+    lset: (random, scene) => ["LSET", scene.key, randomIndex(random, scene), operand(random, scene)],
     linsert: (random, scene) => ["LINSERT", scene.key, random.pick(["BEFORE", "AFTER"]), known(random, scene), operand(random, scene)],
     lrem: (random, scene) => ["LREM", scene.key, random.pick([0, 1, -1, 2, -2, 30]), known(random, scene)],
     ltrim: (random, scene) => ["LTRIM", scene.key, random.pick([0, 0, 1, 2, scene.parts.length >> 1]), random.pick([-1, -1, -2, -3, scene.parts.length >> 1])],

@@ -6,14 +6,14 @@ import Redlock from "redlock";
 import { fileScope } from "../../support/cleanup.ts";
 import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/deployments.ts";
 
-describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
   const scope = fileScope();
-  let place: Deployment;
+  let deployment: Deployment;
   let client: Redis | Cluster;
 
   beforeAll(async () => {
-    place = await start(scope);
-    client = ioredis(scope, place);
+    deployment = await start(scope);
+    client = ioredis(scope, deployment);
     await client.ping();
   });
 
@@ -39,7 +39,7 @@ describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
   });
 
   test("rate-limiter-flexible works over node-redis with a second limit for bursts", async () => {
-    const storeClient = await nodeRedis(scope, place);
+    const storeClient = await nodeRedis(scope, deployment);
     const limits = (keyPrefix: string, points: number) =>
       new RateLimiterRedis({ storeClient, useRedisPackage: true, keyPrefix, points, duration: 1000 });
     const limiter = new BurstyRateLimiter(limits("steady", 2), limits("burst", 3));

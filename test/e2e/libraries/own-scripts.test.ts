@@ -40,18 +40,18 @@ const withNumbers = {
 };
 const SCRIPT = defineScript({ ...withNumbers, SCRIPT: ADD_UP_TO });
 
-describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
   const scope = fileScope();
-  let place: Deployment;
+  let deployment: Deployment;
   let client: WithScript;
 
   beforeAll(async () => {
-    place = await start(scope);
-    client = withAddUpTo(ioredis(scope, place));
+    deployment = await start(scope);
+    client = withAddUpTo(ioredis(scope, deployment));
   });
 
   const everywhere = async (...command: string[]): Promise<void> => {
-    for (const port of place.ports) {
+    for (const port of deployment.ports) {
       const node = await Client.open(port);
       const reply = await node.ask(...command);
       node.close();
@@ -78,8 +78,8 @@ redis.register_function('add_up_to', function(KEYS, ARGV) ${ADD_UP_TO} end)`;
       scripts: { addUpTo: SCRIPT },
       functions: { limits: { add_up_to: withNumbers } },
     };
-    const urls = place.ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
-    const redis = place.isCluster
+    const urls = deployment.ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
+    const redis = deployment.isCluster
       ? createCluster({ rootNodes: urls, ...options })
       : createClient({ ...urls[0], ...options });
     redis.on("error", () => {});
@@ -99,11 +99,11 @@ describe("on a cluster", () => {
   const scope = fileScope();
 
   test("ioredis defineCommand works on newly promoted masters", async () => {
-    const place = await startThreeMasters(scope);
-    const client = withAddUpTo(ioredis(scope, place));
+    const deployment = await startThreeMasters(scope);
+    const client = withAddUpTo(ioredis(scope, deployment));
     const keys = Array.from({ length: 20 }, (_, n) => `key:${n}`);
     expect(await Promise.all(keys.map((key) => client.addUpTo(key, 1, 5)))).toEqual(keys.map(() => 1));
-    await failOverAll(place);
+    await failOverAll(deployment);
     expect(await Promise.all(keys.map((key) => client.addUpTo(key, 1, 5)))).toEqual(keys.map(() => 2));
   });
 });

@@ -10,14 +10,14 @@ import { Queues, results } from "../../support/queues.ts";
 
 const HANGING = fileURLToPath(new URL("../../support/hanging-worker.ts", import.meta.url));
 
-describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("BullMQ on %s", (_name, start) => {
   const scope = fileScope();
-  let place: Deployment;
+  let deployment: Deployment;
   let queues: Queues;
 
   beforeAll(async () => {
-    place = await start(scope);
-    queues = new Queues(scope, place);
+    deployment = await start(scope);
+    queues = new Queues(scope, deployment);
   });
   afterEach(() => queues.close());
 
@@ -101,7 +101,7 @@ describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
     const queue = queues.open("stalled");
     const events = await queues.listen("stalled");
     const job = await queue.add("heavy", {});
-    const hanging = spawn(scope, [process.execPath, HANGING, JSON.stringify(place), "stalled"]);
+    const hanging = spawn(scope, [process.execPath, HANGING, JSON.stringify(deployment), "stalled"]);
     await hanging.waitForOutput("took heavy");
     await hanging.stop("SIGKILL");
     expect(await job.getState()).toBe("active");
@@ -117,15 +117,15 @@ describe("BullMQ on a cluster that fails over", () => {
   const scope = fileScope();
 
   test("all jobs added before and after the failover complete", async () => {
-    const place = await startThreeMasters(scope);
-    const queues = new Queues(scope, place);
+    const deployment = await startThreeMasters(scope);
+    const queues = new Queues(scope, deployment);
     const queue = queues.open("moving");
     const worker = queues.work("moving", async () => "done", { concurrency: 5 });
     worker.on("error", () => {}); // the master on which the worker was blocked becomes a replica
     const add = (from: number) =>
       queue.addBulk(Array.from({ length: 50 }, (_, n) => ({ name: "job", data: { n: from + n } })));
     await add(0);
-    await failOverAll(place);
+    await failOverAll(deployment);
     await add(50);
     await eventually(
       async () => (await queue.getCompletedCount()) === 100,

@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { DEPLOYMENTS } from "../../support/deployments.ts";
 import { Queues, results } from "../../support/queues.ts";
 
-describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("BullMQ on %s", (_name, start) => {
   const scope = fileScope();
   let queues: Queues;
 

@@ -11,7 +11,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { nodeRedis, DEPLOYMENTS } from "../../support/deployments.ts";
 
-describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
   const scope = fileScope();
   let client: Awaited<ReturnType<typeof nodeRedis>>;
 

@@ -11,19 +11,20 @@ import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/
 
 type Adapter = NonNullable<NonNullable<ConstructorParameters<typeof Server>[1]>["adapter"]>;
 
-const ADAPTERS: Readonly<Record<string, (scope: Scope, place: Deployment) => Promise<Adapter>>> = {
-  "Pub/Sub": async (scope, place) => createAdapter(ioredis(scope, place), ioredis(scope, place)),
-  "sharded Pub/Sub": async (scope, place) =>
-    createShardedAdapter(await nodeRedis(scope, place), await nodeRedis(scope, place)),
-  streams: async (scope, place) => createStreams(await nodeRedis(scope, place)),
+const ADAPTERS: Readonly<Record<string, (scope: Scope, deployment: Deployment) => Promise<Adapter>>> = {
+  "Pub/Sub": async (scope, deployment) =>
+    createAdapter(ioredis(scope, deployment), ioredis(scope, deployment)),
+  "sharded Pub/Sub": async (scope, deployment) =>
+    createShardedAdapter(await nodeRedis(scope, deployment), await nodeRedis(scope, deployment)),
+  streams: async (scope, deployment) => createStreams(await nodeRedis(scope, deployment)),
 };
 
-describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("Socket.IO on %s", (_name, start) => {
   const scope = fileScope();
-  let place: Deployment;
+  let deployment: Deployment;
 
   beforeAll(async () => {
-    place = await start(scope);
+    deployment = await start(scope);
   });
 
   test.each(Object.entries(ADAPTERS))(
@@ -32,7 +33,7 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
       const inner = new Scope();
       try {
         const servers = await Promise.all(
-          [1, 2].map(async () => new Server(0, { adapter: await adapterOf(inner, place) })),
+          [1, 2].map(async () => new Server(0, { adapter: await adapterOf(inner, deployment) })),
         );
         for (const server of servers) {
           server.on("connection", (socket) => {

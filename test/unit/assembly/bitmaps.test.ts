@@ -31,8 +31,8 @@ test("BITCOUNT and BITPOS match the model for random bit ranges", async () => {
         expect(space.run("bitcount", "k", ...range)).toBe(`:${sum}\r\n`);
         for (const bit of [0, 1]) {
           const found = part.indexOf(bit);
-          const place = found < 0 ? -1 : found + from;
-          expect(space.run("bitpos", "k", String(bit), ...range)).toBe(`:${place}\r\n`);
+          const position = found < 0 ? -1 : found + from;
+          expect(space.run("bitpos", "k", String(bit), ...range)).toBe(`:${position}\r\n`);
         }
       }
     }

@@ -83,12 +83,12 @@ function check(model: readonly Buffer[]): void {
   const found: Buffer[] = [];
   const end = part.end(LISTPACK);
   let at = LISTPACK + 6;
-  const places = [at];
-  for (; at < end; at += part.elementBytes(at), places.push(at)) found.push(read(at));
+  const positions = [at];
+  for (; at < end; at += part.elementBytes(at), positions.push(at)) found.push(read(at));
   expect(Buffer.concat(found).equals(Buffer.concat(model))).toBe(true);
   expect(found.length).toBe(model.length);
   expect(at).toBe(end);
-  places.toReversed().forEach((place, back) => expect(part.fromEnd(LISTPACK, back)).toBe(place));
+  positions.toReversed().forEach((position, back) => expect(part.fromEnd(LISTPACK, back)).toBe(position));
   expect(part.listpackCount(LISTPACK)).toBe(model.length);
   expect(part.isListpack(LISTPACK, part.bytes(LISTPACK))).toBe(true);
 }
@@ -156,10 +156,12 @@ test("validation of a corrupt listpack never reads out of bounds, and accepts on
       if (!accepted) continue;
       // An accepted listpack can be iterated in both directions.
       let here = at + 6;
-      const places: number[] = [];
-      for (; view[here] !== 255; here += part.elementBytes(here)) places.push(here);
+      const positions: number[] = [];
+      for (; view[here] !== 255; here += part.elementBytes(here)) positions.push(here);
       expect(here).toBe(at + bytes - 1);
-      places.toReversed().forEach((place, before) => expect(part.fromEnd(at, before + 1)).toBe(place));
+      positions
+        .toReversed()
+        .forEach((position, before) => expect(part.fromEnd(at, before + 1)).toBe(position));
     }
   });
 });

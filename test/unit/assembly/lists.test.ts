@@ -35,7 +35,7 @@ function cut(start: number, stop: number, length: number): [from: number, to: nu
   return from > to ? [0, 0] : [from, to + 1];
 }
 
-function place(random: Random, length: number): number {
+function randomIndex(random: Random, length: number): number {
   return random.chance(0.9)
     ? random.between(-length, length)
     : random.between(-length * 2 - 3, length * 2 + 3);
@@ -48,13 +48,13 @@ function draw(random: Random, list: string[], grows: boolean): Outcome {
   return random.weighted<Outcome>([
     [grows ? 40 : 5, () => push(random, list)],
     [grows ? 4 : 30, () => pop(random, list)],
-    [6, () => lrange(list, place(random, length), place(random, length))],
-    [6, () => lindex(list, place(random, length))],
-    [5, () => lset(list, place(random, length), someElement(random))],
+    [6, () => lrange(list, randomIndex(random, length), randomIndex(random, length))],
+    [6, () => lindex(list, randomIndex(random, length))],
+    [5, () => lset(list, randomIndex(random, length), someElement(random))],
     [6, () => linsert(list, random.chance(0.5), element, someElement(random))],
     [2, () => lrem(list, random.between(-2, 2), element)],
     [grows ? 0.1 : 1, () => ltrim(list, random.below(5), random.between(-4, -1))],
-    [0.05, () => ltrim(list, place(random, length), place(random, length))],
+    [0.05, () => ltrim(list, randomIndex(random, length), randomIndex(random, length))],
     [4, () => lpos(random, list, element)],
     [4, () => rotate(random, list)],
     [1, () => ["llen", ["k"], `:${length}\r\n`]],
@@ -111,8 +111,8 @@ function linsert(list: string[], after: boolean, pivot: string, element: string)
 }
 
 function lrem(list: string[], count: number, element: string): Outcome {
-  const places = list.flatMap((one, i) => (one === element ? [i] : []));
-  const gone = count === 0 ? places : count > 0 ? places.slice(0, count) : places.slice(count);
+  const indexes = list.flatMap((one, i) => (one === element ? [i] : []));
+  const gone = count === 0 ? indexes : count > 0 ? indexes.slice(0, count) : indexes.slice(count);
   for (const i of gone.toReversed()) list.splice(i, 1);
   return ["lrem", ["k", count, element], `:${gone.length}\r\n`];
 }

@@ -39,7 +39,7 @@ class Model {
     parts.call("initTree", this.tree);
   }
 
-  #place(cell: Cell): number {
+  #insertionIndex(cell: Cell): number {
     let low = 0;
     let high = this.cells.length;
     while (low < high) {
@@ -67,7 +67,7 @@ class Model {
     const item = parts.call("createItem", TEXT, write(member), 8) >>> 0;
     expect(parts.call("insertCell", this.tree, score, item)).toBe(1);
     const cell = { score, member, item };
-    this.cells.splice(this.#place(cell), 0, cell);
+    this.cells.splice(this.#insertionIndex(cell), 0, cell);
   }
 
   remove(index: number): void {
@@ -89,7 +89,7 @@ class Model {
     expect(parts.call("moveCell", this.tree, cell.score, score, cell.item)).toBe(1);
     this.cells.splice(index, 1);
     const moved = { ...cell, score };
-    this.cells.splice(this.#place(moved), 0, moved);
+    this.cells.splice(this.#insertionIndex(moved), 0, moved);
   }
 
   /**

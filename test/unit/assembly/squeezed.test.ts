@@ -64,7 +64,7 @@ function word(random: Random): string {
 function largeRequest(random: Random): Argument[] {
   const from = key(random);
   const to = key(random);
-  const place = (): string => String(random.between(-300, 300));
+  const randomIndex = (): string => String(random.between(-300, 300));
   const some = String(random.below(random.pick([3, 50, 300])));
   return random.weighted<Argument[]>([
     [3, () => ["SADD", to, ...list(random, () => String(random.below(2000)))]],
@@ -76,14 +76,14 @@ function largeRequest(random: Random): Argument[] {
     [2, () => [random.pick(["SREM", "HDEL", "ZREM"]), to, ...list(random, () => word(random))]],
     [3, () => [random.pick(["SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"]), to, from, key(random)]],
     [3, () => [random.pick(["ZINTERSTORE", "ZUNIONSTORE", "ZDIFFSTORE"]), to, "2", from, key(random)]],
-    [2, () => ["ZRANGESTORE", to, from, place(), place()]],
+    [2, () => ["ZRANGESTORE", to, from, randomIndex(), randomIndex()]],
     [2, () => [random.pick(["SPOP", "ZPOPMIN", "ZPOPMAX", "LPOP", "RPOP"]), to, some]],
     [2, () => [random.pick(["ZINCRBY", "HINCRBYFLOAT"]), to, ...random.shuffle(["7", word(random)])]],
     [3, () => ["LMOVE", from, to, random.pick(["LEFT", "RIGHT"]), random.pick(["LEFT", "RIGHT"])]],
     [2, () => ["SMOVE", from, to, word(random)]],
     [2, () => ["LINSERT", to, "BEFORE", word(random), word(random)]],
-    [2, () => ["LSET", to, place(), word(random)]],
-    [2, () => ["LTRIM", to, place(), place()]],
+    [2, () => ["LSET", to, randomIndex(), word(random)]],
+    [2, () => ["LTRIM", to, randomIndex(), randomIndex()]],
     [4, () => [random.pick(["RENAME", "RENAMENX", "COPY"]), from, to]],
     [3, () => ["COPY", from, to, "REPLACE"]],
     [3, () => ["SORT", from, "ALPHA", "STORE", to]],

@@ -17,7 +17,7 @@ function configure(node: OneNode, options: Partial<ClusterOptions>): void {
   node.effects.push(...node.machine.step({ type: "configured", options: all }, node.nowMs));
 }
 
-const place = (node: OneNode): string => describeNode(node.state, node.state.myself).split(" ")[1] ?? "";
+const addressOf = (node: OneNode): string => describeNode(node.state, node.state.myself).split(" ")[1] ?? "";
 
 /** Returns this node's `host:port` entries in CLUSTER SLOTS and CLUSTER SHARDS. */
 function listedEndpoints(node: OneNode): string[] {
@@ -35,13 +35,13 @@ test("removing the announced address restores the real one, in nodes.conf too", 
   const step = (event: Parameters<OneNode["machine"]["step"]>[0]) => node.machine.step(event, node.nowMs);
   step({ type: "accepted", link: -1, localIp: "10.0.0.1", remoteIp: "10.0.0.2" });
   configure(node, ANNOUNCED);
-  expect(place(node)).toBe("203.0.113.9:9001@9101,nine.example");
+  expect(addressOf(node)).toBe("203.0.113.9:9001@9101,nine.example");
   expect(listedEndpoints(node)).toEqual(["203.0.113.9:9001", "203.0.113.9:9001"]);
   node.wait(200);
   node.effects = [];
 
   configure(node, {});
-  expect(place(node)).toBe("10.0.0.1:7001@17001");
+  expect(addressOf(node)).toBe("10.0.0.1:7001@17001");
   expect(listedEndpoints(node)).toEqual(["10.0.0.1:7001", "10.0.0.1:7001"]);
   expect(formatNodesConf(node.state)).toContain(`${A} 10.0.0.1:7001@17001 myself,master `);
   expect(formatNodesConf(node.state)).not.toMatch(/203\.0\.113|nine/);
@@ -51,13 +51,13 @@ test("removing the announced address restores the real one, in nodes.conf too", 
 
 test("removing the announced IP leaves the address unknown if no peer has connected yet", () => {
   const node = new OneNode(THREE_MASTERS, ANNOUNCED);
-  expect(place(node)).toBe("203.0.113.9:9001@9101,nine.example");
+  expect(addressOf(node)).toBe("203.0.113.9:9001@9101,nine.example");
   configure(node, {});
-  expect(place(node)).toBe(":7001@17001");
+  expect(addressOf(node)).toBe(":7001@17001");
 });
 
 test("a learned address is kept when another directive changes", () => {
   const node = new OneNode(THREE_MASTERS);
   configure(node, { hostname: "one.example" });
-  expect(place(node)).toBe("10.0.0.1:7001@17001,one.example");
+  expect(addressOf(node)).toBe("10.0.0.1:7001@17001,one.example");
 });

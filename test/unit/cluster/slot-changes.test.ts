@@ -15,10 +15,12 @@ import { A, B, C, OneNode, THREE_MASTERS } from "./one-node.ts";
 
 const SLOTS = 16_384;
 /** Slots that are picked more often: the first, the last, and those at byte, word and shard boundaries. */
-const PLACES = [0, 1, 7, 8, 31, 32, 63, 64, 5460, 5461, 10_922, 10_923, 16_351, 16_352, 16_375, 16_383];
+const BOUNDARY_SLOTS = [
+  0, 1, 7, 8, 31, 32, 63, 64, 5460, 5461, 10_922, 10_923, 16_351, 16_352, 16_375, 16_383,
+];
 
 const anySlot = (random: Random): number =>
-  random.below(2) === 0 ? PLACES[random.below(PLACES.length)]! : random.below(SLOTS);
+  random.below(2) === 0 ? BOUNDARY_SLOTS[random.below(BOUNDARY_SLOTS.length)]! : random.below(SLOTS);
 
 /** Computes a node's slot ranges from the owner of each slot. */
 function runsOf(state: ClusterState, node: ClusterNode): string[] {
@@ -81,7 +83,7 @@ test("the cached slot text and the routing table match the current state after a
     fresh.refresh(state);
     expect(Buffer.compare(routes.serveHere, fresh.serveHere)).toBe(0);
     const { slots, solo, ok, myself } = state;
-    for (const place of [...PLACES, slot]) {
+    for (const place of [...BOUNDARY_SLOTS, slot]) {
       const isOurs = isMaster(myself) && slots.owner(place) === myself;
       const isServed = ok && isOurs && !slots.migrating.has(place);
       expect(routes.serveHere[place]).toBe(solo || isServed ? 1 : 0);

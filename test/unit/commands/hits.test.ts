@@ -14,7 +14,7 @@ import { hashStep } from "../../conformance/hashes.stream.ts";
 import { type Generator, isProbe } from "../../conformance/harness/step.ts";
 import { hyperLogLogStep } from "../../conformance/hyperloglogs.stream.ts";
 import { listStep } from "../../conformance/lists.stream.ts";
-import { placeStep } from "../../conformance/places.stream.ts";
+import { geoStep } from "../../conformance/places.stream.ts";
 import { setStep } from "../../conformance/sets.stream.ts";
 import { sortedSetStep } from "../../conformance/sortedsets.stream.ts";
 import { streamStep } from "../../conformance/streams.stream.ts";
@@ -86,7 +86,7 @@ test.each([
   ["strings, keys and hashes", [stringStep, genericStep, hashStep]],
   ["lists, sets and sorted sets", [listStep, setStep, sortedSetStep]],
   ["streams", [streamStep]],
-  ["bitmaps, HyperLogLogs and geospatial indexes", [bitmapStep, hyperLogLogStep, placeStep]],
+  ["bitmaps, HyperLogLogs and geospatial indexes", [bitmapStep, hyperLogLogStep, geoStep]],
 ])(
   "the counters match redis-server for %s",
   async (_, families) => {

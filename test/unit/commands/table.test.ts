@@ -123,7 +123,7 @@ test("duplicate command names are rejected", () => {
   );
 });
 
-const requests: readonly (readonly [request: string, places: readonly number[] | undefined])[] = [
+const requests: readonly (readonly [request: string, positions: readonly number[] | undefined])[] = [
   ["get k", [1]],
   ["ping", []],
   ["mset a 1 b 2", [1, 3]],
@@ -143,13 +143,13 @@ const requests: readonly (readonly [request: string, places: readonly number[] |
   ["spublish a b", [1]],
 ];
 
-test.each(requests)("finds the keys of: %s", (request, places) => {
+test.each(requests)("finds the keys of: %s", (request, positions) => {
   const words = new TextArgs(request.split(" "));
   const found = new KeyPositions();
   found.add(9, ["RO"]);
   const isWellFormed = findKeys(table, id(words.text(0)), words, found);
-  expect(isWellFormed).toBe(places !== undefined);
-  expect(Array.from({ length: found.count }, (_, n) => found.position(n))).toEqual([...(places ?? [])]);
+  expect(isWellFormed).toBe(positions !== undefined);
+  expect(Array.from({ length: found.count }, (_, n) => found.position(n))).toEqual([...(positions ?? [])]);
 });
 
 test("findKeys handles a request with 1000 keys", () => {

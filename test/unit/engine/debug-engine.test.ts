@@ -41,7 +41,7 @@ function filled(): Keyspace {
  * Returns the address of the last occurrence of the bytes in engine memory, which skips the copy in the
  * request.
  */
-function placeOf(space: Keyspace, text: string | Uint8Array): number {
+function addressOf(space: Keyspace, text: string | Uint8Array): number {
   const { bytes } = space.memory;
   const sought = typeof text === "string" ? bytesOf(text) : text;
   const at = Buffer.from(bytes.buffer).lastIndexOf(sought);
@@ -108,25 +108,25 @@ const damages: readonly (readonly [
   [
     "an unsorted intset",
     "integers",
-    (space) => (space.memory.bytes[placeOf(space, Buffer.from([0xe8, 3, 0xd0, 7, 0xb8, 0xb])) + 1] = 0x7f),
+    (space) => (space.memory.bytes[addressOf(space, Buffer.from([0xe8, 3, 0xd0, 7, 0xb8, 0xb])) + 1] = 0x7f),
     "an intset is not in order",
   ],
   [
     "a listpack element with a wrong length",
     "list",
-    (space) => space.memory.bytes[placeOf(space, "\x86listed\x07")]!++,
+    (space) => space.memory.bytes[addressOf(space, "\x86listed\x07")]!++,
     "a listpack is damaged",
   ],
   [
     "a set member that was modified in place",
     "set",
-    (space) => (space.memory.bytes[placeOf(space, "\x06member") + 1] = 0x6e),
+    (space) => (space.memory.bytes[addressOf(space, "\x06member") + 1] = 0x6e),
     "tag does not match its hash",
   ],
   [
     "a sorted set with scores out of order",
     "zset",
-    (space) => (space.memory.bytes[placeOf(space, "\x86marked\x07\x01\x01") + 8] = 9),
+    (space) => (space.memory.bytes[addressOf(space, "\x86marked\x07\x01\x01") + 8] = 9),
     "not in order of scores",
   ],
 ];

@@ -147,10 +147,10 @@ describe("a snapshot", () => {
       const swap = (a: number, b: number): void => {
         bench.keys.swap(a, b);
         bench.snapshot?.onSwapped(a, b);
-        const places = new Map([[a, b], [b, a]]); // prettier-ignore
+        const swapped = new Map([[a, b], [b, a]]); // prettier-ignore
         const entries = Array.from(model, ([name, value]) => {
           const [database, key] = name.split("/");
-          return [`${places.get(Number(database)) ?? database}/${key}`, value] as const;
+          return [`${swapped.get(Number(database)) ?? database}/${key}`, value] as const;
         });
         model.clear();
         for (const [name, value] of entries) model.set(name, value);

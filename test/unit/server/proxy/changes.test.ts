@@ -57,9 +57,9 @@ test("an unauthenticated client is served once the password is removed", async (
 test("known master addresses survive a reload while no sentinel is reachable", async () => {
   const [port = 0, sentinel = 0, master = 0] = await freePorts(3);
   await startShard(scope, master, 7);
-  const place = `*2\r\n$9\r\n127.0.0.1\r\n$${String(master).length}\r\n${master}\r\n`;
+  const addressReply = `*2\r\n$9\r\n127.0.0.1\r\n$${String(master).length}\r\n${master}\r\n`;
   const data = (socket: Socket, chunk: Buffer): void => {
-    if (chunk.includes("get-master-addr-by-name")) socket.write(place);
+    if (chunk.includes("get-master-addr-by-name")) socket.write(addressReply);
   };
   const server = Bun.listen({ hostname: "127.0.0.1", port: sentinel, socket: { data } });
   const proxy = new Proxy(log());
@@ -97,11 +97,11 @@ test("an ejected shard gets its keys back as soon as Sentinel has replaced its m
   const shards = new FixedShards(settings!, log(), () => {});
   scope.defer(() => shards.stop());
   const keys = Array.from({ length: 100 }, (_, i) => new TextEncoder().encode(`key${i}`));
-  const places = (): number[] => keys.map((key) => shards.partitionOf(key, 0, key.length));
-  const before = places();
+  const partitions = (): number[] => keys.map((key) => shards.partitionOf(key, 0, key.length));
+  const before = partitions();
   expect(new Set(before)).toEqual(new Set([0, 1]));
   for (let i = 0; i < settings!.failureLimit; i++) shards.shards[0]!.onFailure();
-  expect(new Set(places())).toEqual(new Set([1]));
+  expect(new Set(partitions())).toEqual(new Set([1]));
   shards.shards[0]!.switchMaster({ host: "127.0.0.1", port: 2 });
-  expect(places()).toEqual(before);
+  expect(partitions()).toEqual(before);
 });

@@ -36,8 +36,8 @@ test.each([
   ["closes the connection", "", "master"],
 ])("a read succeeds with a replica that %s", async (_, replicaReply, expected) => {
   const [port = 0, master = 0, replica = 0] = await freePorts(3);
-  const place = (node: number): string => `*2\r\n$9\r\n127.0.0.1\r\n:${node}\r\n`;
-  const slots = `*1\r\n*4\r\n:0\r\n:16383\r\n${place(master)}${place(replica)}`;
+  const encodeAddress = (node: number): string => `*2\r\n$9\r\n127.0.0.1\r\n:${node}\r\n`;
+  const slots = `*1\r\n*4\r\n:0\r\n:16383\r\n${encodeAddress(master)}${encodeAddress(replica)}`;
   const writes: string[] = [];
   startNode(master, (name) => {
     if (name === "SET") writes.push(name);
