@@ -219,14 +219,14 @@ describe("slotmesh cluster", () => {
   test("stops restarting a node that crashes repeatedly", async () => {
     const { child, ports } = await start(1, 0);
     const [port = 0] = ports;
-    const isGivenUp = async (): Promise<boolean> => {
+    const crashUntilSupervisorExits = async (): Promise<boolean> => {
       if (!child.isRunning) return true;
       const client = await Client.open(port);
       await client.ask("DEBUG", "PANIC").catch(() => {});
       client.close();
       return false;
     };
-    await eventually(isGivenUp, 40_000, "the supervisor exits"); // each poll crashes the node as soon as it is up
+    await eventually(crashUntilSupervisorExits, 40_000, "the supervisor exits"); // each poll crashes the node as soon as it is up
     const { code, output } = await child.exited;
     expect(output.match(/crashed because of an internal error/g)?.length).toBeGreaterThan(3);
     expect(output).toContain("(exit code 70), more than 3 times in 10 s. All nodes have exited.");

@@ -49,7 +49,7 @@ test("a node that is killed right after its reply restarts with the slot change"
   const migrating = (slots: readonly number[]): string[] => slots.map((slot) => `[${slot}->-${other}]`);
   const importing = range(6000, 6099).map((slot) => `[${slot}-<-${other}]`);
   const whole = ["0-5460"];
-  const given = ["0-99", "200-5460"];
+  const remainingSlots = ["0-99", "200-5460"];
   const steps: readonly SlotChange[] = [
     {
       what: "MIGRATING",
@@ -65,12 +65,12 @@ test("a node that is killed right after its reply restarts with the slot change"
       owned: whole,
       open: migrating(range(100, 199)),
     },
-    { what: "NODE", slots: range(100, 199), words: set("NODE", other), owned: given, open: [] },
+    { what: "NODE", slots: range(100, 199), words: set("NODE", other), owned: remainingSlots, open: [] },
     {
       what: "IMPORTING",
       slots: range(6000, 6099),
       words: set("IMPORTING", other),
-      owned: given,
+      owned: remainingSlots,
       open: importing,
     },
     {

@@ -71,7 +71,7 @@ class Blocks {
  * Takes the idle pages as the host does to return them to the OS, and overwrites them because their contents
  * become undefined.
  */
-function giveIdle(heap: Memory, limit: number): void {
+function releaseIdlePages(heap: Memory, limit: number): void {
   for (let run = heap.takeIdle(limit); run !== undefined; run = heap.takeIdle(limit)) {
     heap.bytes.fill(0xaa, run.ptr, run.ptr + run.length);
   }
@@ -84,7 +84,7 @@ test("blocks never overlap under random allocation, resizing and freeing", async
     const blocks = new Blocks(heap);
     for (let i = 0; i < 40_000; i++) {
       const n = blocks.all.length;
-      if (random.chance(0.01)) giveIdle(heap, random.below(3 * MIB));
+      if (random.chance(0.01)) releaseIdlePages(heap, random.below(3 * MIB));
       if (random.chance(0.001)) heap.wasm.beginQuarantine();
       if (random.chance(0.001)) heap.wasm.endQuarantine();
       const wantsMore = random.below(3000) > n;
@@ -95,7 +95,7 @@ test("blocks never overlap under random allocation, resizing and freeing", async
     blocks.all.forEach((_, i) => blocks.check(i));
     while (blocks.all.length > 0) blocks.remove(blocks.all.length - 1);
     expect(heap.usedBytes).toBe(before);
-    giveIdle(heap, 2 ** 30);
+    releaseIdlePages(heap, 2 ** 30);
     expect(heap.idleBytes).toBe(0);
   });
 });
@@ -117,7 +117,7 @@ test("freed pages count as idle until they are returned to the OS", () => {
   expect(heap.idleBytes).toBe(4 * MIB);
   expect(heap.resize(b, MIB, MIB / 2)).toBe(b);
   expect(heap.idleBytes).toBe(4.5 * MIB);
-  giveIdle(heap, 2 ** 30);
+  releaseIdlePages(heap, 2 ** 30);
   expect(heap.idleBytes).toBe(0);
   expect(heap.takeIdle(MIB)).toBeUndefined();
 });

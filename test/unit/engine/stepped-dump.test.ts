@@ -173,7 +173,7 @@ describe("an incremental DUMP", () => {
         while (bench.keys.release(1000)) continue;
         return memory.usedBytes;
       };
-      const giveUp = (): number => {
+      const abortDumps = (): number => {
         for (let steps = 0; steps < 40; steps++) {
           put();
           const dump = bench.begin("key")!;
@@ -182,8 +182,8 @@ describe("an incremental DUMP", () => {
         }
         return used();
       };
-      const before = giveUp(); // the baseline includes the output buffer
-      expect(giveUp()).toBe(before);
+      const before = abortDumps(); // the baseline includes the output buffer
+      expect(abortDumps()).toBe(before);
     });
   });
 
