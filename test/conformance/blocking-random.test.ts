@@ -113,7 +113,7 @@ class Side {
    * Runs a step. Returns the replies that each connection received during the step, and the clients that are
    * now blocked.
    */
-  async take({ who, wait, changes, unblocks }: Step): Promise<unknown> {
+  async runStep({ who, wait, changes, unblocks }: Step): Promise<unknown> {
     const writerReplies: string[] = [];
     if (wait !== undefined && !this.#waiting.has(who)) {
       this.#requestCounts[who]!++;
@@ -179,7 +179,7 @@ for (const protocol of [2, 3] as const)
       const ours = await Side.of(pair.servers.ours, protocol);
       for (let i = 0; i < STEPS; i++) {
         const step = stepOf(random);
-        const [expected, found] = await Promise.all([theirs.take(step), ours.take(step)]);
+        const [expected, found] = await Promise.all([theirs.runStep(step), ours.runStep(step)]);
         expect({ i, step, ...(found as object) }).toEqual({ i, step, ...(expected as object) });
       }
       theirs.close();

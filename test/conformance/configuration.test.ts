@@ -340,9 +340,9 @@ test.each(["SIGHUP", "SIGALRM", "SIGPIPE", "SIGCONT", "SIGWINCH"] as const)(
       const client = await server.connect();
       for (let i = 0; i < 3; i++) server.child.kill(signal);
       // The signals have been delivered once /proc shows no pending signals for the process.
-      const isTaken = (): boolean =>
+      const isDelivered = (): boolean =>
         /^ShdPnd:\s*0+$/m.test(readFileSync(`/proc/${server.child.pid}/status`, "utf8"));
-      await eventually(isTaken, 5000, "the signal was delivered");
+      await eventually(isDelivered, 5000, "the signal was delivered");
       return [
         await client.ask("SET", "k", "v"),
         await (await server.connect()).ask("GET", "k"),

@@ -78,7 +78,7 @@ function wholeSet(random: Random): Probe {
 const isInteger = (text: string): boolean =>
   /^-?\d{1,19}$/.test(text) && String(BigInt.asIntN(64, BigInt(text))) === text;
 
-const TAKEN = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "9223372036854775807"] as const;
+const POP_COUNTS = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "9223372036854775807"] as const;
 
 /**
  * Returns a probe for SPOP. The popped members are random, so the probe checks only that they were in the
@@ -86,7 +86,7 @@ const TAKEN = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "922337203
  */
 function pop(random: Random): Probe {
   const name = `{s}${random.below(5)}`;
-  const count = random.chance(0.25) ? [] : [random.pick(TAKEN)];
+  const count = random.chance(0.25) ? [] : [random.pick(POP_COUNTS)];
   return {
     name: `SPOP ${name} ${count.join(" ")}`,
     find: async (client) => {
@@ -109,7 +109,7 @@ function pop(random: Random): Probe {
   };
 }
 
-const DRAWN = [...TAKEN, "-1", "-2", "-7", "-40"] as const;
+const DRAWN = [...POP_COUNTS, "-1", "-2", "-7", "-40"] as const;
 
 function draw(random: Random): Probe {
   const name = `{s}${random.below(5)}`;
@@ -216,7 +216,7 @@ export function setStep(random: Random, mode: Mode): Step {
     [6, () => [["SUNIONSTORE", target(), ...someKeys(random, mode)]]],
     [6, () => [["SDIFFSTORE", target(), ...someKeys(random, mode)]]],
     [6, () => [intersectCard(random, mode)]],
-    [3, () => [["SPOP", random.pick(["{s}nothing", "{s}text"]), random.pick([...TAKEN, ...BAD_COUNTS]), ...(random.chance(0.2) ? ["x"] : [])]]],
+    [3, () => [["SPOP", random.pick(["{s}nothing", "{s}text"]), random.pick([...POP_COUNTS, ...BAD_COUNTS]), ...(random.chance(0.2) ? ["x"] : [])]]],
     [3, () => [["SRANDMEMBER", key(random), random.pick([...DRAWN, ...BAD_COUNTS])], sameShape]],
     [2, () => [["SRANDMEMBER", key(random)], sameShape]],
     [4, () => [scanOnce(random), sameOutcome]],

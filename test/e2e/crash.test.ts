@@ -187,7 +187,7 @@ describe("slotmesh cluster", () => {
     const { child, ports } = await start(1, 0);
     const [port = 0] = ports;
     const squatter = createServer();
-    const taken = (): Promise<void> =>
+    const takeBusPort = (): Promise<void> =>
       new Promise((resolve, reject) => {
         squatter.once("error", reject);
         squatter.listen(port + 10_000, "127.0.0.1", resolve);
@@ -196,7 +196,7 @@ describe("slotmesh cluster", () => {
     await crash(port);
     await eventually(
       async () =>
-        await taken().then(
+        await takeBusPort().then(
           () => true,
           () => false,
         ),

@@ -52,7 +52,7 @@ beforeAll(async () => {
   const kinds = ["redis", "ours"] as const;
   stages = await Promise.all(kinds.map((kind) => FixtureCluster.start(scope, roles(kind), NODE_TIMEOUT_MS)));
   for (const { nodes } of stages)
-    for (const node of nodes) if (node.role.replicaOf !== undefined) await letTakeOver(node, false);
+    for (const node of nodes) if (node.role.replicaOf !== undefined) await allowFailover(node, false);
   tags = await slotsOfTags(stages[0]!.node("A").client, 20_000);
 }, 120_000);
 
@@ -60,7 +60,7 @@ beforeAll(async () => {
  * Allows or forbids automatic failover of a replica. Only the replica under test is allowed, because healthy
  * masters can time out on a busy machine.
  */
-async function letTakeOver({ client }: FixtureNode, may: boolean): Promise<void> {
+async function allowFailover({ client }: FixtureNode, may: boolean): Promise<void> {
   await client.ok("CONFIG", "SET", "cluster-replica-no-failover", may ? "no" : "yes");
 }
 
@@ -75,7 +75,7 @@ async function pairOf(
 }
 
 /** Returns true if every running node sees `promoted` as a master that owns slots. */
-async function isTakenOver(stage: FixtureCluster, promoted: FixtureNode): Promise<boolean> {
+async function isPromoted(stage: FixtureCluster, promoted: FixtureNode): Promise<boolean> {
   const views = await Promise.all(
     stage.running.map(async ({ port }) => {
       const line = (await nodesOf(port)).find(({ id }) => id === promoted.id);
@@ -91,13 +91,13 @@ type How = "a manual failover" | "a killed master";
 async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promise<FixtureNode> {
   const { master, replica } = await pairOf(stage, name);
   await untilReplicating([replica.port]);
-  await letTakeOver(replica, true);
+  await allowFailover(replica, true);
   if (how === "a manual failover") await replica.client.ok("CLUSTER", "FAILOVER");
   else await master.kill();
-  await eventually(() => isTakenOver(stage, replica), TAKEOVER_MS, `${replica.name} is promoted`);
+  await eventually(() => isPromoted(stage, replica), TAKEOVER_MS, `${replica.name} is promoted`);
   if (master.isRunning) {
     await untilReplicating([master.port]);
-    await letTakeOver(master, false);
+    await allowFailover(master, false);
   }
   return master;
 }
@@ -107,7 +107,7 @@ async function comeBack(stage: FixtureCluster, node: FixtureNode): Promise<void>
   if (node.isRunning) return;
   await node.start();
   await untilReplicating([node.port], TAKEOVER_MS);
-  await letTakeOver(node, false);
+  await allowFailover(node, false);
   await stage.untilHeartbeats();
 }
 

@@ -65,9 +65,9 @@ test("a master that runs a long script is not marked as failed, and a manual fai
     await Bun.sleep(500);
     expect((await info(replica.port, "replication"))["role"]).toBe("slave");
   });
-  const tookOver = async (): Promise<boolean> =>
+  const isPromoted = async (): Promise<boolean> =>
     (await info(replica.port, "replication"))["role"] === "master";
-  await eventually(tookOver, 10_000, "the replica is promoted");
+  await eventually(isPromoted, 10_000, "the replica is promoted");
   expect(count).toBeGreaterThan(0);
   expect(await replicaClient.ask("MGET", "{key}count", "{key}last")).toEqual([String(count), String(count)]);
 }, 60_000);

@@ -106,7 +106,7 @@ export class Ends {
     // takes the slots back.
     await this.#untilSame("epochs", (link) => viewOf(link, { slots: false }));
     const [a, b] = masters;
-    for (const slot of slots) await this.#takeBack(slot);
+    for (const slot of slots) await this.#reclaimSlot(slot);
     for (const slot of slots) await b.ok("CLUSTER", "SETSLOT", slot, "NODE", this.id("a"));
     await this.untilAgreed();
     await this.untilCaughtUp();
@@ -197,7 +197,7 @@ export class Ends {
    * Returns a slot to `a` by starting and finishing an import. Finishing an import gives `a` the greatest
    * config epoch and is broadcast immediately, so the claim wins on nodes that have recorded another owner.
    */
-  async #takeBack(slot: number): Promise<void> {
+  async #reclaimSlot(slot: number): Promise<void> {
     await this.link("a").pipeline([
       ["MULTI"],
       ["CLUSTER", "DELSLOTS", slot],

@@ -46,7 +46,7 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
  * Commands whose arity allows fewer arguments than their documented syntax, as in Redis. They handle such
  * requests.
  */
-const TAKES_LESS: ReadonlySet<string> = new Set(["cluster|migrateslots", "geohash", "geopos", "pfmerge"]);
+const LOOSE_ARITY: ReadonlySet<string> = new Set(["cluster|migrateslots", "geohash", "geopos", "pfmerge"]);
 
 each("%s has a syntax that matches its arity and key specs", (_, row) => {
   const { command } = row;
@@ -54,7 +54,7 @@ each("%s has a syntax that matches its arity and key specs", (_, row) => {
   for (const keySpec of keySpecsIn(parts)) expect(command.keys?.[keySpec]).toBeDefined();
   const least = (row.container === undefined ? 1 : 2) + shortest(parts);
   if (command.arity >= 0) expect(least).toBe(command.arity);
-  else if (command.subcommands === undefined && !TAKES_LESS.has(row.fullName))
+  else if (command.subcommands === undefined && !LOOSE_ARITY.has(row.fullName))
     expect(least).toBeLessThanOrEqual(-command.arity);
 });
 

@@ -9,13 +9,13 @@ test("callbacks postponed by a pause run in order on resume, unless they were ca
   const begin = (): void => {
     soon(() => {
       calls.push("soon");
-      taken.stop();
+      cancelled.stop();
     });
     after(1, () => calls.push("after"));
     every(1, () => calls.push("every"));
   };
   domain.run(begin, undefined, undefined);
-  const taken = domain.within(() => after(2, () => calls.push("cancelled")));
+  const cancelled = domain.within(() => after(2, () => calls.push("cancelled")));
   domain.pause();
   domain.pause();
   domain.run((what) => calls.push(what), "run", undefined);

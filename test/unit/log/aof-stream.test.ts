@@ -6,7 +6,7 @@ import { encodeRequest } from "../../support/resp.ts";
 const SET = encodeRequest(["SET", "k", "v"]);
 const EXEC = encodeRequest(["EXEC"]);
 
-function taken(stream: AofStream): string {
+function drain(stream: AofStream): string {
   const text = Buffer.concat(stream.pieces()).toString();
   stream.markWritten(text.length);
   return text.replaceAll(/[*$]\d+\r\n/g, "").replaceAll("\r\n", " ");
@@ -18,7 +18,7 @@ test("the stream is empty before begin() and after stop()", () => {
   stream.begin();
   stream.append(0, 0, SET);
   expect(stream.length).toBeGreaterThan(SET.length);
-  expect(taken(stream)).toBe("SELECT 0 SET k v ");
+  expect(drain(stream)).toBe("SELECT 0 SET k v ");
   stream.beginUnit(0);
   stream.append(0, 0, SET);
   stream.stop();
@@ -26,7 +26,7 @@ test("the stream is empty before begin() and after stop()", () => {
   expect([stream.wantsRecords, stream.length, stream.pieces()]).toEqual([false, 0, []]);
   stream.begin();
   stream.append(0, 0, SET);
-  expect(taken(stream)).toBe("SELECT 0 SET k v ");
+  expect(drain(stream)).toBe("SELECT 0 SET k v ");
 });
 
 test("unwritten bytes stay buffered, and pieces() returns them all even if they span several blocks", () => {
@@ -52,5 +52,5 @@ test("a timestamp annotation precedes the first record of each second", () => {
   stream.append(3, 0, SET);
   stream.write(EXEC);
   stream.append(3, 0, SET);
-  expect(taken(stream)).toBe("#TS:5 SELECT 3 MULTI SET k v #TS:6 SET k v EXEC SET k v ");
+  expect(drain(stream)).toBe("#TS:5 SELECT 3 MULTI SET k v #TS:6 SET k v EXEC SET k v ");
 });
