@@ -39,7 +39,7 @@ const MEANWHILE = [
  */
 async function repliesWhileBusy(
   script: string,
-  ends: readonly string[],
+  finalRequests: readonly string[],
   release = (_server: number): void => {},
 ): Promise<string[][]> {
   const all: string[][] = [];
@@ -53,7 +53,7 @@ async function repliesWhileBusy(
       "the server replies BUSY",
     );
     const lines: string[] = [];
-    for (const line of [...MEANWHILE, ...ends]) lines.push(`${line}: ${await text(line)}`);
+    for (const line of [...MEANWHILE, ...finalRequests]) lines.push(`${line}: ${await text(line)}`);
     release(i);
     lines.push((await answer).raw.toString(), await text("SCRIPT KILL"), await text("GET a"));
     all.push(lines);

@@ -248,13 +248,13 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     const path = join(dir, "dump.rdb");
     const before = readFileSync(path);
     const flags = ["--port", String(await freePort()), "--cluster-enabled", "no"];
-    const ended = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
-    expect(ended.code).toBe(1);
+    const result = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
+    expect(result.code).toBe(1);
     expect(readFileSync(path).equals(before)).toBe(true);
-    const complaint = ended.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
+    const complaint = result.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
     expect(complaint.length).toBe(1);
     expect(complaint[0]).toContain(path);
-    expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
+    expect(result.output).not.toMatch(/\bat .*\.ts:\d+/);
     return complaint[0]!;
   }
 
@@ -288,9 +288,9 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     await client.ok("SET", "a", "b");
     await server.stop();
     const port = String(await freePort());
-    const ended = await run([process.execPath, MAIN, "server", "--port", port], { cwd: server.dir });
-    expect(ended.code).toBe(1);
-    expect(ended.output).toContain("database 3 is out of range: this server has 1 (");
+    const result = await run([process.execPath, MAIN, "server", "--port", port], { cwd: server.dir });
+    expect(result.code).toBe(1);
+    expect(result.output).toContain("database 3 is out of range: this server has 1 (");
   });
 });
 

@@ -109,8 +109,8 @@ describe("a Unix socket", () => {
     const first = await startSlotmesh(scope, { "cluster-enabled": "no", unixsocket: "s" });
     const path = join(first.dir, "s");
     const flags = ["--cluster-enabled", "no", "--port", "0", "--unixsocket", path];
-    const ended = await run([process.execPath, MAIN, "server", ...flags], { cwd: tempDir(scope) });
-    expect(ended).toMatchObject({
+    const result = await run([process.execPath, MAIN, "server", ...flags], { cwd: tempDir(scope) });
+    expect(result).toMatchObject({
       code: 1,
       output: `slotmesh: Failed opening Unix socket ${path}: the socket is in use by another process\n`,
     });

@@ -121,7 +121,7 @@ const withScores = (random: Random): Argument[] =>
   random.chance(0.5) ? [mixCase(random, "withscores")] : [];
 
 /** Returns the two bounds of a range by rank, by score or by member, according to `kind`. */
-function ends(random: Random, kind: string): Argument[] {
+function rangeBounds(random: Random, kind: string): Argument[] {
   const end = kind === "byscore" ? bound : kind === "bylex" ? lexBound : rank;
   return [end(random), end(random)];
 }
@@ -136,7 +136,7 @@ function anyRange(random: Random, isShown: boolean): Argument[] {
   ];
   const limits = kind !== "rank" || random.chance(0.05) ? limit(random) : [];
   const scores = isShown && (kind !== "bylex" || random.chance(0.1)) ? withScores(random) : [];
-  return [name, ...ends(random, kind), ...random.shuffle([options, limits, scores]).flat()];
+  return [name, ...rangeBounds(random, kind), ...random.shuffle([options, limits, scores]).flat()];
 }
 
 const COUNTS = [

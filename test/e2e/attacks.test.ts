@@ -55,18 +55,21 @@ describe("misbehaving clients", () => {
     return self;
   }
 
-  const ENDS: readonly (readonly [what: string, first: string, expectedReply: string])[] = [
+  const CLOSING_REQUESTS: readonly (readonly [what: string, first: string, expectedReply: string])[] = [
     ["a protocol error", "*1\r\nfoo\r\n", "-ERR Protocol error: expected '$', got 'f'\r\n"],
     ["QUIT", "QUIT\r\n", "+OK\r\n"],
   ];
 
-  test.each(ENDS)("a client that keeps sending after %s is disconnected", async (_, first, expectedReply) => {
-    server = await startSubject(scope);
-    const self = flood(server.port, first, new Uint8Array(65_536));
-    await eventually(() => self.isOver, 10_000, "the connection is closed");
-    expect(self.received).toBe(expectedReply);
-    expect(self.sentBytes).toBeLessThan(BORNE_BYTES);
-  });
+  test.each(CLOSING_REQUESTS)(
+    "a client that keeps sending after %s is disconnected",
+    async (_, first, expectedReply) => {
+      server = await startSubject(scope);
+      const self = flood(server.port, first, new Uint8Array(65_536));
+      await eventually(() => self.isOver, 10_000, "the connection is closed");
+      expect(self.received).toBe(expectedReply);
+      expect(self.sentBytes).toBeLessThan(BORNE_BYTES);
+    },
+  );
 
   test("CLIENT KILL disconnects a client that keeps sending", async () => {
     server = await startSubject(scope);

@@ -111,7 +111,7 @@ async function comeBack(stage: FixtureCluster, node: FixtureNode): Promise<void>
   await stage.untilHeartbeats();
 }
 
-interface End {
+interface ScenarioResult {
   /** Result of a plain `fix` while the former master is down. Undefined if no node is down. */
   readonly refused: CliSummary | undefined;
   readonly mended: Outcome;
@@ -120,12 +120,12 @@ interface End {
   readonly slot: SlotViews;
 }
 
-async function endOf(
+async function runScenario(
   stage: FixtureCluster,
   end: "A" | "B",
   how: How,
   { tag, slot }: Tag,
-): Promise<{ end: End; hadGossipRace: boolean }> {
+): Promise<{ end: ScenarioResult; hadGossipRace: boolean }> {
   const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
   const scene = new SlotFixture(stage, slot, tag);
   await scene.fill(source.name);
@@ -150,7 +150,7 @@ async function endOf(
  * old master as the owner until the slot is fixed. slotmesh accepts the new owner, so its nodes agree and the
  * cluster is up even before the fix.
  */
-function agreeing(end: End): End {
+function agreeing(end: ScenarioResult): ScenarioResult {
   const agree = ({ code, lines }: CliSummary): CliSummary => ({
     code,
     lines: lines
@@ -165,7 +165,7 @@ function agreeing(end: End): End {
   };
 }
 
-const ENDS = [
+const CASES = [
   ["target", "B", "a manual failover"],
   ["source", "A", "a manual failover"],
   ["target", "B", "a killed master"],
@@ -173,12 +173,12 @@ const ENDS = [
 ] as const;
 
 describe("fix repairs a half-migrated slot as in Redis", () => {
-  test.each(ENDS)("after the %s (%s) is replaced through %s", async (_, end, how) => {
+  test.each(CASES)("after the %s (%s) is replaced through %s", async (_, end, how) => {
     // Avoid the lowest slots: redis-cli takes those first, and the reshard tests below move them.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
-    const caseIndex = ENDS.findIndex((each) => each[1] === end && each[2] === how);
+    const caseIndex = CASES.findIndex((each) => each[1] === end && each[2] === how);
     const ends = await retryOnGossipRace(late.slice(caseIndex * ATTEMPTS), (tag) =>
-      Promise.all(stages.map((stage) => endOf(stage, end, how, tag))),
+      Promise.all(stages.map((stage) => runScenario(stage, end, how, tag))),
     );
     const [theirs, ours] = ends.map((each) => each.end);
     expect(ours!.mended.after.code).toBe(0);
@@ -212,7 +212,7 @@ async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: s
 }
 
 describe("a failover during a reshard under load loses no key", () => {
-  test.each(ENDS)("when the %s (%s) is replaced through %s", async (_, end, how) => {
+  test.each(CASES)("when the %s (%s) is replaced through %s", async (_, end, how) => {
     const stage = stages[1]!;
     const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
     const moving = await firstSlots(source);

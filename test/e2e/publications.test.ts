@@ -53,7 +53,7 @@ beforeAll(async () => {
 }, 60_000);
 
 test("few messages are sent to a node that has no subscriber for them", async () => {
-  const end = publishInVain();
+  const stopLoad = publishInVain();
   const [, listening, idle] = servers as [Server, Server, Server];
   const listener = await listening.connect();
   await listener.ask("SUBSCRIBE", "somebody");
@@ -72,11 +72,11 @@ test("few messages are sent to a node that has no subscriber for them", async ()
     return (await countOf(idle, "publish_received")) - before < 500;
   };
   await eventually(areFew, 20_000, "fewer than 500 messages reach the node without subscribers");
-  await end();
+  await stopLoad();
 }, 60_000);
 
 test("a message published on another node right after the subscription is confirmed is delivered", async () => {
-  const end = publishInVain();
+  const stopLoad = publishInVain();
   const listener = await servers[1]!.connect();
   for (let n = 0; n < 300; n++) {
     const [verb, name] = n % 2 === 0 ? ["SUBSCRIBE", `new:${n}:`] : ["PSUBSCRIBE", `new:${n}:*`];
@@ -84,11 +84,11 @@ test("a message published on another node right after the subscription is confir
     await publisher.ask("PUBLISH", `new:${n}:`, n);
     expect((plain((await listener.read()).value) as string[]).at(-1)).toBe(String(n));
   }
-  await end();
+  await stopLoad();
 }, 60_000);
 
 test("a paused publisher delays a subscription's confirmation by about a second, and delivers to it after resuming", async () => {
-  const end = publishInVain();
+  const stopLoad = publishInVain();
   const [{ child }, , listening] = servers as [Server, Server, Server];
   const waits: number[] = [];
   for (let n = 0; n < 3; n++) {
@@ -110,7 +110,7 @@ test("a paused publisher delays a subscription's confirmation by about a second,
     expect(plain((await listener.read()).value)).toEqual(["pong", ""]);
     expect(plain((await listener.read()).value)).toEqual(["message", `late:${n}`, String(n)]);
   }
-  await end();
+  await stopLoad();
   expect(Math.max(...waits)).toBeGreaterThan(300);
   expect(Math.min(...waits)).toBeLessThan(2500); // use the minimum, because a busy machine may prolong some waits
 }, 60_000);

@@ -58,7 +58,7 @@ async function untilWhole(): Promise<readonly NodeLine[]> {
 
 const isMaster = (node: NodeLine): boolean => node.flags.includes("master");
 
-interface Ends {
+interface Endpoints {
   readonly source: NodeLine;
   readonly target: NodeLine;
   readonly atSource: Client;
@@ -66,7 +66,7 @@ interface Ends {
 }
 
 /** Returns the owner of slot 0 as the source and another master as the target, with a client for each. */
-async function ends(): Promise<Ends> {
+async function endpoints(): Promise<Endpoints> {
   const masters = (await untilWhole()).filter(isMaster);
   const source = masters.find((node) => ownsSlot(node, 0))!;
   const target = masters.find((node) => node !== source)!;
@@ -100,7 +100,7 @@ async function writeMuch(client: Client): Promise<void> {
 }
 
 /** Starts migrating slot 0, pauses the target during the snapshot, runs `work`, and resumes the target. */
-async function halfWay({ source, target, atSource }: Ends, work: () => Promise<void>): Promise<void> {
+async function halfWay({ source, target, atSource }: Endpoints, work: () => Promise<void>): Promise<void> {
   await writeMuch(atSource);
   const { child } = servers.get(target.port)!;
   const isInMiddle = async (): Promise<boolean> => {
@@ -152,7 +152,7 @@ test("clients under load see at most one MOVED per migrated slot, and no errors,
   await untilWorked();
   load.resetCounters();
   for (let i = 0; i < moves; i++) {
-    const { source, target } = await ends();
+    const { source, target } = await endpoints();
     await migrateSlots(source, FIRST_SLOTS, target.id);
     await untilWorked();
   }
@@ -165,7 +165,7 @@ test("clients under load see at most one MOVED per migrated slot, and no errors,
 });
 
 test("values of every type are migrated unchanged, with their expiry times", async () => {
-  const { source, target, atSource, atTarget } = await ends();
+  const { source, target, atSource, atTarget } = await endpoints();
   await fill(source.port, 30);
   const before = await contentsOfMasters();
   await atSource.ok("SET", `{${TAG}}:brief`, "", "PX", 1);
@@ -184,7 +184,7 @@ test("values of every type are migrated unchanged, with their expiry times", asy
 });
 
 test("the source serves clients during the migration, then redirects blocked clients and open transactions", async () => {
-  const both = await ends();
+  const both = await endpoints();
   const { source, target, atSource, atTarget } = both;
   const open = (): Promise<Client> => servers.get(source.port)!.connect();
   const [popper, waiter, watcher, changer, reader] = await Promise.all([
@@ -229,7 +229,7 @@ test("the source serves clients during the migration, then redirects blocked cli
 });
 
 test("WATCH and tracking on a missing key are triggered when the key arrives with an imported slot", async () => {
-  const { source, target, atSource, atTarget } = await ends();
+  const { source, target, atSource, atTarget } = await endpoints();
   const key = `{${TAG}}:made elsewhere`;
   const replica = (await untilWhole()).find(({ master }) => master === source.id)!;
   const asked = [source, replica].map(async ({ port }) => {
@@ -244,7 +244,7 @@ test("WATCH and tracking on a missing key are triggered when the key arrives wit
   const clients = await Promise.all(asked);
   await migrateSlots(source, [0], target.id);
   await atTarget.ok("SET", key, 1);
-  await migrateSlots((await ends()).source, [0], source.id);
+  await migrateSlots((await endpoints()).source, [0], source.id);
   await untilReplicasMatch();
   expect(await atSource.ask("GET", key)).toBe("1");
   for (const { watcher, reader } of clients) {
@@ -255,7 +255,7 @@ test("WATCH and tracking on a missing key are triggered when the key arrives wit
 });
 
 test("every key is visible on exactly one master as soon as the migration ends", async () => {
-  const { source, target, atSource, atTarget } = await ends();
+  const { source, target, atSource, atTarget } = await endpoints();
   const keys = Array.from({ length: 5000 }, (_, i) => ["SET", `{${TAG}}:one:${i}`, i]);
   await atSource.pipeline(keys);
   const sizes = async (): Promise<number> =>
@@ -269,13 +269,13 @@ test("every key is visible on exactly one master as soon as the migration ends",
   const replica = (await untilWhole()).find(({ master }) => master === source.id)!;
   const atReplica = await servers.get(replica.port)!.connect();
   expect(await atReplica.ask("KEYS", `{${TAG}}*`)).toEqual([]);
-  await migrateSlots((await ends()).source, [0], source.id);
+  await migrateSlots((await endpoints()).source, [0], source.id);
   expect(await sizes()).toBe(before);
   await untilReplicasMatch();
 });
 
 test("the source is idle while it waits for the target, and keeps all keys if the migration is cancelled", async () => {
-  const both = await ends();
+  const both = await endpoints();
   const { atSource, atTarget } = both;
   const sizes = async (): Promise<unknown> => [await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")];
   await writeMuch(atSource);
@@ -291,7 +291,7 @@ test("the source is idle while it waits for the target, and keeps all keys if th
 });
 
 test("MIGRATESLOTS replies with an error if the migration is cancelled before the target accepts it", async () => {
-  const { source, target, atSource } = await ends();
+  const { source, target, atSource } = await endpoints();
   const { child } = servers.get(target.port)!;
   child.kill("SIGSTOP");
   try {
@@ -307,7 +307,7 @@ test("MIGRATESLOTS replies with an error if the migration is cancelled before th
 });
 
 test("FLUSHALL on the source fails the migration, and no key reappears", async () => {
-  const both = await ends();
+  const both = await endpoints();
   const { atSource, atTarget } = both;
   const before = await atTarget.ask("DBSIZE");
   await halfWay(both, () => atSource.ok("FLUSHALL"));
@@ -318,7 +318,7 @@ test("FLUSHALL on the source fails the migration, and no key reappears", async (
 });
 
 test("FLUSHALL on the target fails the migration, and FLUSHALL on the source then leaves no keys", async () => {
-  const both = await ends();
+  const both = await endpoints();
   const { atSource, atTarget } = both;
   let flushed: Promise<void> | undefined;
   await halfWay(both, async () => {
@@ -346,7 +346,7 @@ test("no migration connection remains in CLIENT LIST", async () => {
 });
 
 test("CLUSTER MIGRATION IMPORT pulls slots to the target, and both nodes keep their data after a restart", async () => {
-  const { source, target, atSource, atTarget } = await ends();
+  const { source, target, atSource, atTarget } = await endpoints();
   await fill(source.port, 10);
   await atSource.ok("SET", `{${TAG}}:fetched`, 1);
   const before = await contentsOfMasters();
@@ -367,7 +367,7 @@ test("CLUSTER MIGRATION IMPORT pulls slots to the target, and both nodes keep th
 });
 
 test("atomic migration to or from a redis-server is refused, but redis-cli migrates slots key by key", async () => {
-  const { source, atSource } = await ends();
+  const { source, atSource } = await endpoints();
   const redis = await startRedis(scope, { "cluster-enabled": "yes" });
   await redisCli(["--cluster", "add-node", redis.address, `127.0.0.1:${source.port}`]);
   servers.set(redis.port, redis);

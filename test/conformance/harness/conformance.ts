@@ -164,7 +164,7 @@ const LAST_BYTES = 2000;
  * is running.
  */
 async function lastWords({ name, child }: Server): Promise<string> {
-  if (!(await endsSoon(child))) return "";
+  if (!(await exitsSoon(child))) return "";
   const { code, output } = await child.exited;
   return `\n${name} exited with code ${code}:\n${output.slice(-LAST_BYTES)}`;
 }
@@ -173,7 +173,7 @@ async function lastWords({ name, child }: Server): Promise<string> {
  * Returns true if the process exits within `CRASH_MS`. A crashing process closes its connections shortly
  * before it exits.
  */
-function endsSoon(child: Server["child"]): Promise<boolean> {
+function exitsSoon(child: Server["child"]): Promise<boolean> {
   return within(() => !child.isRunning, CRASH_MS, "the server exits").then(
     () => true,
     () => false,

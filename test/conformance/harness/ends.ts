@@ -19,7 +19,7 @@ export type Start = (scope: Scope, flags: Flags) => Promise<Server>;
 const JOIN_MS = 40_000;
 const AGREE_MS = 15_000;
 
-export class Ends {
+export class MigrationCluster {
   /** The config epochs of `a` and `b` after the last `reset`. */
   #epochs: readonly number[] = [];
 
@@ -34,7 +34,7 @@ export class Ends {
     scope: Scope,
     starts: Readonly<Partial<Record<NodeName, Start>>>,
     flags: Flags = {},
-  ): Promise<Ends> {
+  ): Promise<MigrationCluster> {
     const names = (["a", "b", "ra", "rb"] as const).filter((name) => starts[name] !== undefined);
     const all = { "cluster-enabled": "yes", "cluster-node-timeout": 15_000, "repl-diskless-sync-delay": 0 };
     const started = await Promise.all(names.map((name) => starts[name]!(scope, { ...all, ...flags })));
@@ -46,7 +46,7 @@ export class Ends {
       await join(links, { masters: 2, replicas, timeoutMs: JOIN_MS });
       const ids = await Promise.all(links.map((link) => link.text("CLUSTER", "MYID")));
       const clients = await Promise.all(started.map((server) => server.connect()));
-      return new Ends(
+      return new MigrationCluster(
         new Map(names.map((name, i) => [name, started[i]!])),
         new Map(names.map((name, i) => [name, ids[i]!])),
         new Map(names.map((name, i) => [name, clients[i]!])),
@@ -57,12 +57,16 @@ export class Ends {
   }
 
   /** Starts two independent standalone servers instead of a cluster. */
-  static async alone(scope: Scope, starts: readonly [a: Start, b: Start], flags: Flags = {}): Promise<Ends> {
+  static async alone(
+    scope: Scope,
+    starts: readonly [a: Start, b: Start],
+    flags: Flags = {},
+  ): Promise<MigrationCluster> {
     const [a, b] = await Promise.all(
       starts.map((start) => start(scope, { "cluster-enabled": "no", ...flags })),
     );
     const clients = await Promise.all([a!.connect(), b!.connect()]);
-    return new Ends(
+    return new MigrationCluster(
       new Map([
         ["a", a!],
         ["b", b!],
@@ -222,14 +226,14 @@ async function viewOf(link: Client, { slots: withSlots }: { readonly slots: bool
 }
 
 /** Starts two clusters with the same layout: one of redis-server nodes, and one of the server under test. */
-export async function startBothEnds(
+export async function startBothClusters(
   scope: Scope,
   options: { readonly replicas?: boolean; readonly flags?: Flags } = {},
-): Promise<{ readonly theirs: Ends; readonly ours: Ends }> {
+): Promise<{ readonly theirs: MigrationCluster; readonly ours: MigrationCluster }> {
   const [theirs, ours] = await Promise.all(
     [startRedis, startSubject].map((start) => {
       const masters = { a: start, b: start };
-      return Ends.start(
+      return MigrationCluster.start(
         scope,
         options.replicas === true ? { ...masters, ra: start, rb: start } : masters,
         options.flags,

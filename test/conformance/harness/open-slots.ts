@@ -4,10 +4,10 @@
 import { beforeAll, expect, test } from "bun:test";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Flags } from "../../support/servers.ts";
-import { type Ends, startBothEnds } from "./ends.ts";
+import { type MigrationCluster, startBothClusters } from "./ends.ts";
 import { Talk } from "./talk.ts";
 
-export type Scene = string | ((talk: Talk, ends: Ends) => Promise<void>);
+export type Scene = string | ((talk: Talk, clusters: MigrationCluster) => Promise<void>);
 
 export interface OpenSlotOptions {
   readonly replicas?: boolean;
@@ -39,10 +39,10 @@ export interface IntendedHere {
 const SCENE_MS = 60_000;
 
 /** Starts both clusters once per test file. Returns a function that declares a test for a scenario. */
-export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
-  let ends: Awaited<ReturnType<typeof startBothEnds>> | undefined;
+export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {}) {
+  let clusters: Awaited<ReturnType<typeof startBothClusters>> | undefined;
   beforeAll(async () => {
-    ends = await startBothEnds(scope, options);
+    clusters = await startBothClusters(scope, options);
   }, 60_000);
 
   const runScenario = async (
@@ -50,7 +50,7 @@ export function bothEnds(scope: Scope, options: OpenSlotOptions = {}) {
     protocol: 2 | 3,
     scene: Scene,
   ): Promise<readonly string[]> => {
-    const world = ends![which];
+    const world = clusters![which];
     await world.reset(options.slots);
     const talk = new Talk(world, protocol);
     try {

@@ -15,7 +15,7 @@
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest, type Reply } from "../../support/resp.ts";
-import type { Ends, NodeName } from "./ends.ts";
+import type { MigrationCluster, NodeName } from "./ends.ts";
 import { comparableEntries, comparableText } from "./node-text.ts";
 import { sendWaiting } from "./waiting.ts";
 
@@ -33,7 +33,7 @@ export class Talk {
   readonly #values = new Map<string, Argument>();
 
   constructor(
-    readonly ends: Ends,
+    readonly cluster: MigrationCluster,
     private readonly protocol: 2 | 3,
   ) {}
 
@@ -62,7 +62,7 @@ export class Talk {
   async waiting(node: NodeName, count: number): Promise<void> {
     const line = `\nblocked_clients:${count}\r`;
     const isSo = async (): Promise<boolean> =>
-      (await this.ends.link(node).text("INFO", "clients")).includes(line);
+      (await this.cluster.link(node).text("INFO", "clients")).includes(line);
     await eventually(isSo, 10_000, `${count} clients are blocked on ${node}`);
   }
 
@@ -112,7 +112,7 @@ export class Talk {
   }
 
   #wait({ node, client, id }: Speaker, requests: readonly Argument[][]): Promise<void> {
-    return sendWaiting(client, requests, () => this.ends.link(node).text("CLIENT", "LIST", "ID", id));
+    return sendWaiting(client, requests, () => this.cluster.link(node).text("CLIENT", "LIST", "ID", id));
   }
 
   async #flush(name: string, client: Client): Promise<void> {
@@ -127,16 +127,16 @@ export class Talk {
   }
 
   #note(name: string, reply: Reply, inNoOrder = false): void {
-    const { named } = this.ends;
+    const { named } = this.cluster;
     const text = inNoOrder ? comparableEntries(reply, named) : comparableText(reply.raw, named);
-    this.transcript.push(`${name}< ${this.ends.relativeEpochs(text)}`);
+    this.transcript.push(`${name}< ${this.cluster.relativeEpochs(text)}`);
   }
 
   async #speaker(name: string): Promise<Speaker> {
     const known = this.#speakers.get(name);
     if (known !== undefined) return known;
     const node = name.replace(/\d+$/, "") as NodeName;
-    const client = await this.ends.server(node).connect({ protocol: this.protocol });
+    const client = await this.cluster.server(node).connect({ protocol: this.protocol });
     const id = String(await client.ask("CLIENT", "ID"));
     const speaker = { node, client, id };
     this.#speakers.set(name, speaker);
@@ -155,7 +155,7 @@ export class Talk {
         const [, node, isPort] = /^(RA|RB|A|B)(P?)$/.exec(name) ?? [];
         if (node !== undefined) {
           const which = node.toLowerCase() as NodeName;
-          return isPort === "P" ? this.ends.server(which).port : this.ends.id(which);
+          return isPort === "P" ? this.cluster.server(which).port : this.cluster.id(which);
         }
         return this.#values.get(name) ?? word;
       });

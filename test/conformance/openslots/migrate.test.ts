@@ -7,7 +7,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
-import { Ends } from "../harness/ends.ts";
+import { MigrationCluster } from "../harness/ends.ts";
 import { Talk } from "../harness/talk.ts";
 
 const scope = fileScope();
@@ -133,14 +133,18 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
  * Runs a scenario and returns its transcript: the requests and replies of all connections, and the source's
  * counters.
  */
-async function runScenario(ends: Ends, protocol: 2 | 3, scene: string | ((talk: Talk) => Promise<void>)) {
-  await ends.empty();
-  await ends.link("a").ok("CONFIG", "RESETSTAT");
-  const talk = new Talk(ends, protocol);
+async function runScenario(
+  cluster: MigrationCluster,
+  protocol: 2 | 3,
+  scene: string | ((talk: Talk) => Promise<void>),
+) {
+  await cluster.empty();
+  await cluster.link("a").ok("CONFIG", "RESETSTAT");
+  const talk = new Talk(cluster, protocol);
   try {
     if (typeof scene === "string") await talk.play(scene);
     else await scene(talk);
-    talk.note(await counters(ends));
+    talk.note(await counters(cluster));
   } catch (error) {
     throw new Error(`${String(error)}\ntranscript so far:\n${talk.transcript.slice(-30).join("\n")}`, {
       cause: error,
@@ -150,8 +154,8 @@ async function runScenario(ends: Ends, protocol: 2 | 3, scene: string | ((talk: 
 }
 
 /** Returns the source's INFO counters that do not depend on timing or randomness. */
-async function counters(ends: Ends): Promise<string> {
-  const text = await ends.link("a").text("INFO", "everything");
+async function counters(cluster: MigrationCluster): Promise<string> {
+  const text = await cluster.link("a").text("INFO", "everything");
   const counted =
     /^(?:cmdstat_migrate|errorstat_|migrate_cached_sockets|expired_keys|keyspace_(?:hits|misses))/;
   return text
@@ -164,12 +168,12 @@ async function counters(ends: Ends): Promise<string> {
 
 for (const [pair, starts] of Object.entries(PAIRS)) {
   describe(pair, () => {
-    let judge: Ends | undefined;
-    let subject: Ends | undefined;
+    let judge: MigrationCluster | undefined;
+    let subject: MigrationCluster | undefined;
     beforeAll(async () => {
       [judge, subject] = await Promise.all([
-        Ends.alone(scope, [startRedis, startRedis]),
-        Ends.alone(scope, starts),
+        MigrationCluster.alone(scope, [startRedis, startRedis]),
+        MigrationCluster.alone(scope, starts),
       ]);
     }, 60_000);
 

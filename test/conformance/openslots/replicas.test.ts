@@ -2,15 +2,15 @@
 // replicas are `ra` and `rb`. Covers READONLY clients of the replicas, MONITOR on all four nodes, CLUSTER
 // FORGET of the target, and a cluster that is down. A slot is "open" while it is MIGRATING or IMPORTING.
 import { fileScope } from "../../support/cleanup.ts";
-import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
+import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
-const scene = bothEnds(fileScope(), { replicas: true });
+const scene = useMigrationScenarios(fileScope(), { replicas: true });
 
-scene("replicas serve or redirect READONLY clients during and after the migration", async (talk, ends) => {
+scene("replicas serve or redirect READONLY clients during and after the migration", async (talk, cluster) => {
   await talk.play(`a: mset {b}1 x {b}2 y
   ${OPEN}
   a: migrate 127.0.0.1 $BP {b}1 0 5000`);
-  await ends.untilCaughtUp();
+  await cluster.untilCaughtUp();
   const ask = `
   ra: get {b}1 | get {b}2 | readonly | get {b}1 | get {b}2 | mget {b}1 {b}2 | set {b}2 z | asking | get {b}1 | multi | get {b}1 | get {b}2 | exec
   ra: exists {b}1 {b}2 | watch {b}1 | unwatch | multi | get {b}2 | set {b}2 x | exec | readwrite | get {b}2 | asking | get {b}2
@@ -19,12 +19,12 @@ scene("replicas serve or redirect READONLY clients during and after the migratio
   rb: cluster countkeysinslot 3300 | restore-asking {b}1 0 x | asking | set {b}1 x | readonly | asking | exists {b}1 | readwrite`;
   await talk.play(ask);
   await talk.play(`a: migrate 127.0.0.1 $BP {b}2 0 5000 ${CLOSE}`);
-  await ends.untilAgreed();
-  await ends.untilCaughtUp();
+  await cluster.untilAgreed();
+  await cluster.untilCaughtUp();
   await talk.play(ask);
 });
 
-scene("scripts of READONLY clients are routed by their declared flags", async (talk, ends) => {
+scene("scripts of READONLY clients are routed by their declared flags", async (talk, cluster) => {
   talk.set("plain", "return redis.call('get', KEYS[1])");
   talk.set("writer", "#!lua\nreturn redis.call('get', KEYS[1])");
   talk.set("reader", "#!lua flags=no-writes\nreturn redis.call('get', KEYS[1])");
@@ -35,7 +35,7 @@ redis.register_function('writer', function(KEYS) return redis.call('get', KEYS[1
 redis.register_function{function_name='reader', callback=function(KEYS) return redis.call('get', KEYS[1]) end, flags={'no-writes'}}`,
   );
   await talk.play("a: set {b}1 x | function load replace $library");
-  await ends.untilCaughtUp();
+  await cluster.untilCaughtUp();
   await talk.play(`
   ra: eval $plain 1 {b}1 | eval $reader 1 {b}1 | fcall reader 1 {b}1 | readonly | eval $plain 1 {b}1 | eval $writer 1 {b}1 | eval $reader 1 {b}1
   ra: eval_ro $plain 1 {b}1 | eval_ro $writer 1 {b}1 | fcall writer 1 {b}1 | fcall reader 1 {b}1 | fcall_ro reader 1 {b}1 | fcall_ro writer 1 {b}1
@@ -45,7 +45,7 @@ redis.register_function{function_name='reader', callback=function(KEYS) return r
 
 scene(
   "READONLY clients blocked on a stream are redirected only if their own slot is migrated",
-  async (talk, ends) => {
+  async (talk, cluster) => {
     await talk.play(`
   ra1: readonly
   ra1! xread block 0 streams {c}s $
@@ -56,13 +56,13 @@ scene(
   ra2? 1
   a: xadd {c}s 1-1 field value
   ra1? 1`);
-    await ends.untilAgreed();
+    await cluster.untilAgreed();
   },
 );
 
 scene(
   "MONITOR shows the migration on the source, the target and their replicas",
-  async (talk, ends) => {
+  async (talk, cluster) => {
     await talk.play(`a: mset {b}1 x {b}2 y
   ${OPEN}
   a9: monitor
@@ -71,22 +71,22 @@ scene(
   rb9: monitor
   a: get {b}1 | get {b}9 | migrate 127.0.0.1 $BP {b}1 0 5000 replace auth2 user secret | migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}3
   b: asking | get {b}2 | get {b}2`);
-    await ends.untilCaughtUp();
+    await cluster.untilCaughtUp();
   },
   [{ reason: "the test's own INFO polling", leftOut: /^\w+< .*"INFO".*$/g }],
 );
 
-scene("the source forgets the target while the slot is open", async (talk, ends) => {
+scene("the source forgets the target while the slot is open", async (talk, cluster) => {
   await talk.play(`a: set {b}1 x
   ${OPEN}
   a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
   a: cluster setslot 3300 stable | get {b}2`);
   // CLUSTER MEET brings a forgotten node back. Nothing else lifts the one-minute ban early.
-  await ends.link("a").ok("CLUSTER", "MEET", "127.0.0.1", ends.server("b").port);
+  await cluster.link("a").ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("b").port);
   // slotmesh propagates CLUSTER FORGET like Redis 7.2, so every node has forgotten the replica.
   for (const name of ["a", "ra", "b"] as const)
-    await ends.link(name).ok("CLUSTER", "MEET", "127.0.0.1", ends.server("rb").port);
-  await ends.untilAgreed();
+    await cluster.link(name).ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("rb").port);
+  await cluster.untilAgreed();
 });
 
 scene(

@@ -2,9 +2,9 @@
 // is MIGRATING on the source `a` and IMPORTING on the target `b`. Keys with the hash tag {b} are in that
 // slot, 3300.
 import { fileScope } from "../../support/cleanup.ts";
-import { bothEnds, OPEN } from "../harness/open-slots.ts";
+import { useMigrationScenarios, OPEN } from "../harness/open-slots.ts";
 
-const scene = bothEnds(fileScope());
+const scene = useMigrationScenarios(fileScope());
 
 scene(
   "requests are routed by whether all, some or none of their keys exist",

@@ -2,9 +2,9 @@
 // on `b`). The declared keys route the script like any other request. The keys that it accesses are checked
 // on each `redis.call`.
 import { fileScope } from "../../support/cleanup.ts";
-import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
+import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
-const scene = bothEnds(fileScope());
+const scene = useMigrationScenarios(fileScope());
 
 const READ = "redis.pcall('mget', unpack(KEYS))";
 const USE = "redis.pcall(unpack(ARGV))";

@@ -2,9 +2,9 @@
 // slot migration, and on their replicas. Covers the errors and their order, the accepted changes, and the
 // output of CLUSTER NODES, SLOTS, SHARDS and INFO afterwards, including epochs.
 import { fileScope } from "../../support/cleanup.ts";
-import { bothEnds } from "../harness/open-slots.ts";
+import { useMigrationScenarios } from "../harness/open-slots.ts";
 
-const scene = bothEnds(fileScope(), { replicas: true, slots: [3300, 3301, 3302] });
+const scene = useMigrationScenarios(fileScope(), { replicas: true, slots: [3300, 3301, 3302] });
 
 const UNKNOWN_NODE_ID = "0123456789abcdef0123456789abcdef01234567";
 const SHOW = "cluster nodes | cluster slots | cluster shards | cluster info";
@@ -61,19 +61,22 @@ scene(
 `,
 );
 
-scene("the source gives up the slot when it receives SETSLOT NODE before the target", async (talk, ends) => {
-  await ends.open();
-  await talk.play(`
+scene(
+  "the source gives up the slot when it receives SETSLOT NODE before the target",
+  async (talk, cluster) => {
+    await cluster.open();
+    await talk.play(`
   b: asking | set {b}1 x | asking | get {b}1
   a: cluster setslot 3300 node $B | cluster nodes | get {b}1
   b: get {b}1 | asking | get {b}1 | cluster nodes
   b: cluster setslot 3300 node $B | cluster nodes | get {b}1`);
-  await ends.untilAgreed();
-  await talk.play(`
+    await cluster.untilAgreed();
+    await talk.play(`
   a: cluster nodes | cluster info
   ra: cluster nodes
   rb: cluster nodes | readonly | get {b}1`);
-});
+  },
+);
 
 const LEFT_OPEN = {
   reason:
@@ -88,10 +91,10 @@ const KEPT = {
 
 scene(
   "the source learns the new slot owner from the cluster bus",
-  async (talk, ends) => {
-    await ends.open();
+  async (talk, cluster) => {
+    await cluster.open();
     await talk.play(`b: cluster setslot 3300 node $B | cluster nodes`);
-    await ends.untilAgreed();
+    await cluster.untilAgreed();
     await talk.play(`
   a: cluster nodes | get {b}1 | cluster setslot 3300 node $B | cluster nodes
   ra: cluster nodes`);
@@ -101,12 +104,12 @@ scene(
 
 scene(
   "the source learns the new slot owner from the cluster bus while it still has keys",
-  async (talk, ends) => {
+  async (talk, cluster) => {
     await talk.play(`a: set {b}1 x | set {b}2 y`);
-    await ends.open();
+    await cluster.open();
     await talk.play(`b: cluster setslot 3300 node $B`);
-    await ends.untilAgreed();
-    await ends.untilCaughtUp();
+    await cluster.untilAgreed();
+    await cluster.untilCaughtUp();
     await talk.play(`
   a: cluster nodes | get {b}1 | cluster setslot 3300 node $B
   b: dbsize | get {b}1`);
@@ -161,9 +164,9 @@ scene(
 `,
 );
 
-scene("GETKEYSINSLOT returns the requested number of keys in a stable order", async (talk, ends) => {
+scene("GETKEYSINSLOT returns the requested number of keys in a stable order", async (talk, cluster) => {
   await talk.play(`a- mset ${Array.from({ length: 100 }, (_, i) => `{b}${i} x`).join(" ")}`);
-  const link = ends.link("a");
+  const link = cluster.link("a");
   const name = async (count: number): Promise<string[]> =>
     (await link.ask("CLUSTER", "GETKEYSINSLOT", 3300, count)) as string[];
   const all = await name(1000);

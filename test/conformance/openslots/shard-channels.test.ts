@@ -1,9 +1,9 @@
 // Compares sharded Pub/Sub with redis-server while the channel's slot migrates from `a` to `b`: which node
 // accepts SSUBSCRIBE and SPUBLISH, and which subscribers are unsubscribed by the server.
 import { fileScope } from "../../support/cleanup.ts";
-import { bothEnds } from "../harness/open-slots.ts";
+import { useMigrationScenarios } from "../harness/open-slots.ts";
 
-const scene = bothEnds(fileScope());
+const scene = useMigrationScenarios(fileScope());
 
 scene(
   "SSUBSCRIBE and SPUBLISH are routed while the slot is open",

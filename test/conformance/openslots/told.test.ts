@@ -3,27 +3,27 @@
 // either with RESTORE-ASKING and DEL, or with MIGRATE, which does both.
 import { fileScope } from "../../support/cleanup.ts";
 import { listenToStream, type StreamListener } from "../../support/stream-listener.ts";
-import type { Ends, NodeName } from "../harness/ends.ts";
-import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
+import type { MigrationCluster, NodeName } from "../harness/ends.ts";
+import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { Talk } from "../harness/talk.ts";
 
 const scope = fileScope();
 const flags = { "repl-ping-replica-period": 3600 };
-const scene = bothEnds(scope, { flags });
+const scene = useMigrationScenarios(scope, { flags });
 
 /** A fixed expiry time far in the future, so that both clusters propagate the same timestamp. */
 const AT = 4_000_000_000_000;
 
 /** Dumps `key` on the source and makes the payload available to scripts as `$name`. */
-async function dump(talk: Talk, ends: Ends, name: string, key: string): Promise<void> {
-  const { value } = await ends.link("a").reply("DUMP", key);
+async function dump(talk: Talk, cluster: MigrationCluster, name: string, key: string): Promise<void> {
+  const { value } = await cluster.link("a").reply("DUMP", key);
   if (value.kind !== "bulk") throw new Error(`${key} does not exist`);
   talk.set(name, value.bytes);
 }
 
-scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (talk, ends) => {
+scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (talk, cluster) => {
   await talk.play(`a: set {b}1 x`);
-  await dump(talk, ends, "p", "{b}1");
+  await dump(talk, cluster, "p", "{b}1");
   await talk.play(`
   a2: watch {b}1
   ${OPEN}
@@ -61,7 +61,7 @@ scene("MIGRATE aborts transactions that watch the key", async (talk) => {
   a5: multi | ping | exec`);
 });
 
-scene("the source and the target send invalidations to tracking clients", async (talk, ends) => {
+scene("the source and the target send invalidations to tracking clients", async (talk, cluster) => {
   await talk.play(`
   a- hello 3
   b- hello 3
@@ -72,7 +72,7 @@ scene("the source and the target send invalidations to tracking clients", async 
   a2: client tracking on | mget {b}1 {b}2
   b2: client tracking on | asking | get {b}1
   b3: client tracking on bcast`);
-  await dump(talk, ends, "p", "{b}1");
+  await dump(talk, cluster, "p", "{b}1");
   await talk.play(`${OPEN}
   b2: asking | get {b}1
   b: restore-asking {b}1 0 $p
@@ -91,14 +91,14 @@ scene("the source and the target send invalidations to tracking clients", async 
   b2? 1`);
 });
 
-scene("the source and the target publish keyspace notifications", async (talk, ends) => {
+scene("the source and the target publish keyspace notifications", async (talk, cluster) => {
   await talk.play(`
   a: config set notify-keyspace-events KEA
   b: config set notify-keyspace-events KEA
   a: mset {b}1 x {b}2 y {b}3 z {b}4 v {b}5 w | pexpireat {b}3 ${AT}
   a2: psubscribe __key*
   b2: psubscribe __key*`);
-  await dump(talk, ends, "p", "{b}1");
+  await dump(talk, cluster, "p", "{b}1");
   await talk.play(`${OPEN}
   b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 0 $p replace | restore-asking {b}1 1 $p absttl replace
   a: del {b}1
@@ -111,9 +111,9 @@ scene("the source and the target publish keyspace notifications", async (talk, e
   b: config set notify-keyspace-events ''`);
 });
 
-async function listenToBoth(ends: Ends): Promise<Readonly<Record<"a" | "b", StreamListener>>> {
+async function listenToBoth(cluster: MigrationCluster): Promise<Readonly<Record<"a" | "b", StreamListener>>> {
   const listen = (name: NodeName, key: string): Promise<StreamListener> =>
-    listenToStream(scope, ends.server(name), key);
+    listenToStream(scope, cluster.server(name), key);
   return { a: await listen("a", "{c}mark"), b: await listen("b", "{a}mark") };
 }
 
@@ -131,12 +131,12 @@ async function noteStreams(talk: Talk, { a, b }: Awaited<ReturnType<typeof liste
   }
 }
 
-scene("the source and the target propagate the migration to their replicas", async (talk, ends) => {
+scene("the source and the target propagate the migration to their replicas", async (talk, cluster) => {
   await talk.play(
     `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${AT} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
   );
-  await dump(talk, ends, "p", "{b}1");
-  const streams = await listenToBoth(ends);
+  await dump(talk, cluster, "p", "{b}1");
+  const streams = await listenToBoth(cluster);
   const recordStreams = (): Promise<void> => noteStreams(talk, streams);
   await talk.play(OPEN);
   await recordStreams();
@@ -162,13 +162,13 @@ scene("the source and the target propagate the migration to their replicas", asy
   await recordStreams();
 });
 
-scene("keys expire while the slot is open", async (talk, ends) => {
+scene("keys expire while the slot is open", async (talk, cluster) => {
   await talk.play(`
   a: debug set-active-expire 0 | mset {b}1 x {b}2 y {b}3 z
   b: debug set-active-expire 0
   ${OPEN}
   a: pexpire {b}1 1 | pexpire {b}2 1 | debug sleep 0.01`);
-  const streams = await listenToBoth(ends);
+  const streams = await listenToBoth(cluster);
   const recordStreams = (): Promise<void> => noteStreams(talk, streams);
   await talk.play(`
   a: dbsize | cluster countkeysinslot 3300 | watch {b}1 | exists {b}1 | get {b}1 | unwatch | cluster countkeysinslot 3300 | mget {b}2 {b}3`);

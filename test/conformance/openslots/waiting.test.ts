@@ -1,10 +1,10 @@
 // Compares blocking commands with redis-server while their slot is opened for migration, assigned to the
 // target or deleted. Clients block on the source `a` or on the target `b`.
 import { fileScope } from "../../support/cleanup.ts";
-import { bothEnds, CLOSE, OPEN } from "../harness/open-slots.ts";
+import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { Talk } from "../harness/talk.ts";
 
-const scene = bothEnds(fileScope());
+const scene = useMigrationScenarios(fileScope());
 
 const WAITING = `
   a1! blpop {b}l 0
@@ -52,9 +52,9 @@ scene("the source rejects blocking commands on missing keys of an open slot", as
 
 scene(
   "a client blocked on the target after ASKING is served when its key is restored",
-  async (talk: Talk, ends) => {
+  async (talk: Talk, cluster) => {
     await talk.play(`a: rpush {b}l moved`);
-    const payload = await ends.link("a").reply("DUMP", "{b}l");
+    const payload = await cluster.link("a").reply("DUMP", "{b}l");
     if (payload.value.kind !== "bulk") throw new Error("DUMP returned no payload");
     talk.set("payload", payload.value.bytes);
     await talk.play(`${OPEN}
@@ -103,7 +103,7 @@ scene("a client blocked on the source times out while the slot is open", async (
   a1: blpop {b}l 0.01`);
 });
 
-scene("CLIENT UNBLOCK unblocks a client of an open slot", async (talk: Talk, ends) => {
+scene("CLIENT UNBLOCK unblocks a client of an open slot", async (talk: Talk, cluster) => {
   const client = await talk.client("a1");
   talk.set("waiting", String(await client.ask("CLIENT", "ID")));
   await talk.play(`
@@ -112,7 +112,7 @@ scene("CLIENT UNBLOCK unblocks a client of an open slot", async (talk: Talk, end
   a: client unblock $waiting error
   a1? 1
   a1: blpop {b}l 0`);
-  await ends.untilAgreed();
+  await cluster.untilAgreed();
 });
 
 scene("blocking commands inside a transaction do not block on an open slot", async (talk: Talk) => {

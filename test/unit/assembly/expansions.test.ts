@@ -41,7 +41,7 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
     end();
     return rest();
   };
-  const ends: Readonly<Record<string, () => void>> = {
+  const removals: Readonly<Record<string, () => void>> = {
     deleted: () => engine.run("DEL", "k"),
     trimmed: () => engine.run("LTRIM", "k", 0, 2),
     "overwritten with short elements": () => {
@@ -49,7 +49,7 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
     },
   };
   const atFirst = used(100, () => {});
-  for (const [name, end] of Object.entries(ends))
+  for (const [name, end] of Object.entries(removals))
     for (const length of [200, 1000, 5000, 40_000])
       expect([name, length, used(length, end)]).toEqual([name, length, atFirst]);
 });

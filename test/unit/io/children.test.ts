@@ -15,27 +15,27 @@ function script(text: string): string {
   return path;
 }
 
-const ending = (command: readonly string[]): Promise<unknown> =>
+const exitOf = (command: readonly string[]): Promise<unknown> =>
   new Promise((resolve) => void startScript(command, resolve));
 
 test("a script's exit code and signal are reported", async () => {
-  expect(await ending([script('#!/bin/sh\nexit "$1"\n'), "3"])).toEqual({ code: 3, signal: 0 });
-  expect(await ending([script("#!/bin/sh\nkill -9 $$\n")])).toEqual({ code: 0, signal: 9 });
+  expect(await exitOf([script('#!/bin/sh\nexit "$1"\n'), "3"])).toEqual({ code: 3, signal: 0 });
+  expect(await exitOf([script("#!/bin/sh\nkill -9 $$\n")])).toEqual({ code: 0, signal: 9 });
 });
 
 test("a script that cannot be started reports exit code 2, whatever the reason", async () => {
   const unstarted = { code: 2, signal: 0 };
-  expect(await ending(["/nosuch"])).toEqual(unstarted);
-  expect(await ending([script("echo no first line that names a shell\n")])).toEqual(unstarted);
-  expect(await ending([script("")])).toEqual(unstarted);
-  expect(await ending(["/bin/true", "a\0b"])).toEqual(unstarted);
-  expect(await ending(["/bin/true", "a".repeat(200_000)])).toEqual(unstarted);
+  expect(await exitOf(["/nosuch"])).toEqual(unstarted);
+  expect(await exitOf([script("echo no first line that names a shell\n")])).toEqual(unstarted);
+  expect(await exitOf([script("")])).toEqual(unstarted);
+  expect(await exitOf(["/bin/true", "a\0b"])).toEqual(unstarted);
+  expect(await exitOf(["/bin/true", "a".repeat(200_000)])).toEqual(unstarted);
 });
 
 test("a script does not inherit SLOTMESH_TETHERED, which would make a slotmesh that it starts exit with stdin", async () => {
   process.env["SLOTMESH_TETHERED"] = "1"; // as in a sentinel started by `slotmesh cluster`
   try {
-    expect(await ending([script('#!/bin/sh\nexit "${SLOTMESH_TETHERED:-0}"\n')])).toEqual({
+    expect(await exitOf([script('#!/bin/sh\nexit "${SLOTMESH_TETHERED:-0}"\n')])).toEqual({
       code: 0,
       signal: 0,
     });

@@ -55,7 +55,7 @@ const heartbeat = (type: "ping" | "pong" | "meet", gossip: readonly GossipEntry[
 });
 
 /** The codecs at both ends of a link. `caller` opened the connection. */
-class Ends {
+class LinkPair {
   readonly caller: LinkCodec;
   readonly called: LinkCodec;
 
@@ -98,7 +98,7 @@ test("any sequence of messages survives encoding and decoding in both directions
   const sent = fc.array(fc.tuple(fc.boolean(), message), { minLength: 1, maxLength: 12 });
   fc.assert(
     fc.property(sent, (messages) => {
-      const ends = new Ends().greet();
+      const ends = new LinkPair().greet();
       for (const [isCaller, one] of messages) ends.send(isCaller ? ends.caller : ends.called, one);
     }),
     { numRuns: 200 },
@@ -115,16 +115,16 @@ test("subscription messages round-trip, are not resent in full, and never go to 
     { type: "interestAdded", number: 4, key: Buffer.from("new") },
     { type: "interestAck", number: 4 },
   ];
-  const ends = new Ends().greet();
+  const ends = new LinkPair().greet();
   const lengths = bodies.map((body) => ends.send(ends.called, { header: HEADER, body }).length);
   expect(lengths[1]).toBeGreaterThan(64);
   expect(lengths[2]).toBeLessThan(16);
-  const unsupported = new Ends(true, false);
+  const unsupported = new LinkPair(true, false);
   for (const body of bodies) expect(unsupported.called.encode({ header: HEADER, body }, true).length).toBe(0);
 });
 
 test("overlong strings are truncated as in Redis's format, and the link stays open", () => {
-  const ends = new Ends().greet();
+  const ends = new LinkPair().greet();
   const long = "x".repeat(300);
   const [entry] = gossipOf(1);
   const sent: BusMessage = {
@@ -144,7 +144,7 @@ describe("format negotiation", () => {
   const isCompact = (frame: Uint8Array): boolean => frame[0] === COMPACT;
 
   test("two nodes that support compact frames use them from the first PONG on", () => {
-    const ends = new Ends();
+    const ends = new LinkPair();
     expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(false);
     expect(isCompact(ends.send(ends.called, heartbeat("pong")))).toBe(true);
     expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(true);
@@ -157,7 +157,7 @@ describe("format negotiation", () => {
   ])(
     "Redis's format is used if the caller's support is %p and the peer's is %p",
     (callerSpeaks, calledSpeaks) => {
-      const ends = new Ends(callerSpeaks, calledSpeaks);
+      const ends = new LinkPair(callerSpeaks, calledSpeaks);
       for (let n = 0; n < 3; n++) {
         expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(false);
         expect(isCompact(ends.send(ends.called, heartbeat("pong")))).toBe(false);
@@ -166,20 +166,20 @@ describe("format negotiation", () => {
   );
 
   test("a redis-server gets only one offer per link, because it logs each unknown extension", () => {
-    const ends = new Ends(true, false);
+    const ends = new LinkPair(true, false);
     const lengths = [1, 2, 3].map(() => ends.send(ends.caller, heartbeat("ping")).length);
     expect(lengths).toEqual([2264, 2256, 2256]);
   });
 
   test("an unknown peer gets replies in Redis's format until it is known", () => {
-    const ends = new Ends();
+    const ends = new LinkPair();
     ends.send(ends.caller, heartbeat("meet"), false);
     expect(isCompact(ends.send(ends.called, heartbeat("pong"), false))).toBe(false);
     expect(isCompact(ends.send(ends.called, heartbeat("pong"), true))).toBe(true);
   });
 
   test("a compact frame without prior negotiation is malformed", () => {
-    const ends = new Ends().greet();
+    const ends = new LinkPair().greet();
     const frame = ends.caller.encode(heartbeat("ping"), true);
     const unnegotiated = new LinkCodec(new SharedCodec(true), false);
     expect(feed(unnegotiated.frames, frame).malformed).toBe(
@@ -189,17 +189,17 @@ describe("format negotiation", () => {
 });
 
 describe("unchanged data is not resent", () => {
-  const bytesOf = (ends: Ends, sent: BusMessage): number => ends.send(ends.caller, sent).length;
+  const bytesOf = (ends: LinkPair, sent: BusMessage): number => ends.send(ends.caller, sent).length;
 
   test("in a repeated heartbeat with ten gossip entries", () => {
-    const ends = new Ends().greet();
+    const ends = new LinkPair().greet();
     const gossip = gossipOf(10);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeGreaterThan(400);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeLessThan(40);
   });
 
   test("when only one node's flags have changed", () => {
-    const ends = new Ends().greet();
+    const ends = new LinkPair().greet();
     const gossip = gossipOf(10);
     bytesOf(ends, heartbeat("ping", gossip));
     const changed = gossip.with(3, { ...gossip[3]!, flags: 5 });
@@ -207,7 +207,7 @@ describe("unchanged data is not resent", () => {
   });
 
   test("in a Pub/Sub message, whose frame is shared by all links", () => {
-    const [some, others] = [new Ends().greet(), new Ends().greet()];
+    const [some, others] = [new LinkPair().greet(), new LinkPair().greet()];
     for (const ends of [some, others]) bytesOf(ends, heartbeat("ping"));
     const publication: BusMessage = {
       header: { ...HEADER, offset: 99_999 },
@@ -276,7 +276,7 @@ test("a brief heartbeat with arbitrary content is either decoded or reported as 
     .map((nodes) => nodes.flatMap(([a, b, c, rest]) => [a, b, c, ...rest]));
   fc.assert(
     fc.property(fc.nat(127), fc.oneof(bytes, fc.array(fc.nat(255), { maxLength: 60 })), (first, rest) => {
-      const ends = new Ends().greet();
+      const ends = new LinkPair().greet();
       ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
       const head = [COMPACT, 0, 0, 0, rest.length + 1, first];
       const { messages, malformed } = feed(ends.called.frames, Uint8Array.from([...head, ...rest]));
@@ -299,7 +299,7 @@ test("an array with arbitrary values is either decoded or reported as malformed"
   const types: Body["type"][] = [];
   fc.assert(
     fc.property(fc.nat(11), fc.nat(127), fc.array(value, { maxLength: 14 }), (type, marks, rest) => {
-      const ends = new Ends().greet();
+      const ends = new LinkPair().greet();
       ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
       const array = pack([type, marks, ...rest]);
       const head = Uint8Array.of(COMPACT, 0, 0, array.length >> 8, array.length & 255);

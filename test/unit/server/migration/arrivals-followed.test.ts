@@ -20,7 +20,7 @@ const ALL = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
  * Creates a source and a target node, with all slots migrating. `follow` applies the source's new writes to
  * the target's staging database.
  */
-function ends(): { readonly source: Node; readonly target: Node; readonly follow: () => void } {
+function sourceAndTarget(): { readonly source: Node; readonly target: Node; readonly follow: () => void } {
   const [source, target] = [0, 1].map(() => bareNode(scope, { "cluster-enabled": "yes" })) as [Node, Node];
   const stream = streamTo(target);
   const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, onFlushed: () => {} });
@@ -37,7 +37,7 @@ function ends(): { readonly source: Node; readonly target: Node; readonly follow
 
 test("every write to a migrating slot is applied on the target", async () => {
   await seeded((random) => {
-    const { source, target, follow } = ends();
+    const { source, target, follow } = sourceAndTarget();
     let client = new Peer(source);
     for (let i = 0; i < STEPS; i++) {
       const step = mixedStep(random, "cluster");
