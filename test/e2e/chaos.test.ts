@@ -176,10 +176,10 @@ test("invalid arguments are rejected with a hint", async () => {
     [["heal", first], "heal takes no arguments"],
     [["--sede", 3, "heal"], "did you mean '--seed'?"],
   ] as const;
-  for (const [words, why] of refusals)
+  for (const [words, hint] of refusals)
     expect(await attempt("--port", first, ...words)).toMatchObject({
       code: 1,
-      output: expect.stringContaining(why),
+      output: expect.stringContaining(hint),
     });
   expect(await attempt("--port", ports[1]!, "heal")).toMatchObject({
     code: 1,

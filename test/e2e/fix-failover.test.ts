@@ -265,12 +265,12 @@ describe("a failover during a reshard under load loses no key", () => {
       "fix succeeds",
     );
     await comeBack(stage, former);
-    const why = `${stage.named(output).slice(-1500)}\n${fixed}`;
-    await eventually(isFine, 5000, `check succeeds\n${why}`);
+    const diagnostics = `${stage.named(output).slice(-1500)}\n${fixed}`;
+    await eventually(isFine, 5000, `check succeeds\n${diagnostics}`);
     for (const [key, value] of writer.replicated) wanted.set(key, value);
     expect(writer.replicated.size).toBeGreaterThan(0);
     const { lost, doubled, changed } = await compare(stage, moving.slots, wanted);
-    expect({ lost, doubled, changed }, why).toEqual({ lost: [], doubled: [], changed: [] });
+    expect({ lost, doubled, changed }, diagnostics).toEqual({ lost: [], doubled: [], changed: [] });
   });
 });
 

@@ -196,9 +196,9 @@ function partingOf(
       const who = a === undefined ? "theirs" : "ours";
       return `${who} did not reply\n${recent(requests, i)}`;
     }
-    const why = (request.compare ?? sameBytes)(a, b);
-    if (why === undefined || intended(request, a, b, "alone") !== undefined) continue;
-    return `${why}\n    theirs "${printable(a.raw)}"\n    ours   "${printable(b.raw)}"\n${recent(requests, i)}`;
+    const difference = (request.compare ?? sameBytes)(a, b);
+    if (difference === undefined || intended(request, a, b, "alone") !== undefined) continue;
+    return `${difference}\n    theirs "${printable(a.raw)}"\n    ours   "${printable(b.raw)}"\n${recent(requests, i)}`;
   }
   return undefined;
 }
