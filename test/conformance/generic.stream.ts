@@ -57,7 +57,7 @@ function scanOptions(random: Random): Argument[] {
  * Returns a probe that runs a full SCAN iteration and reports the distinct keys found. The keyspace does not
  * change during the scan.
  */
-function wholeScan(random: Random): Probe {
+function fullScan(random: Random): Probe {
   const options = scanOptions(random);
   return {
     name: `SCAN ${options.map(String).join(" ")}`,
@@ -189,7 +189,7 @@ export function genericStep(random: Random, mode: Mode): Step {
     [4, () => [["UNLINK", ...keys(random, random.between(1, 3), mode)]]],
     [25, () => moveStep(random, mode)],
     [25, () => lookupStep(random, mode)],
-    [3, () => wholeScan(random)],
+    [3, () => fullScan(random)],
     [3, () => refusedScan(random)],
     [3, () => expiring(random, mode)],
     [0.1, () => [["FLUSHALL"]]],

@@ -102,7 +102,7 @@ function scanOptions(random: Random): Argument[] {
  * Returns a probe that runs a full HSCAN iteration and reports the fields and values found. The hash does not
  * change during the scan.
  */
-function wholeScan(random: Random): Probe {
+function fullScan(random: Random): Probe {
   const name = key(random);
   const options = scanOptions(random);
   return {
@@ -163,7 +163,7 @@ function drawFields(random: Random): Draw {
 
 export function hashStep(random: Random): Step {
   if (random.chance(0.04)) return wholeHash(random);
-  if (random.chance(0.02)) return wholeScan(random);
+  if (random.chance(0.02)) return fullScan(random);
   const [args, compare] = random.weighted<Draw>([
     [14, () => [["HSET", key(random), ...pairs(random)]]],
     [0.5, () => [["HSET", key(random), ...manyPairs(random)]]],

@@ -265,15 +265,15 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     await client.ok("SAVE");
     await server.stop();
     const path = join(server.dir, "dump.rdb");
-    const whole = readFileSync(path);
+    const intact = readFileSync(path);
     const damage: [string, Uint8Array][] = [
-      ["unexpected end of file", whole.subarray(0, whole.length >> 1)],
-      ["unexpected end of file", whole.subarray(0, whole.length - 1)],
-      ["unexpected end of file", whole.subarray(0, 0)],
-      ["unexpected end of file", whole.subarray(0, 5)],
-      ["Wrong RDB checksum", Buffer.concat([whole.subarray(0, -1), Buffer.of(whole.at(-1)! ^ 1)])],
-      ["Wrong signature", Buffer.concat([Buffer.from("RODIS"), whole.subarray(5)])],
-      ["Can't handle RDB format version 9999", Buffer.concat([Buffer.from("REDIS9999"), whole.subarray(9)])],
+      ["unexpected end of file", intact.subarray(0, intact.length >> 1)],
+      ["unexpected end of file", intact.subarray(0, intact.length - 1)],
+      ["unexpected end of file", intact.subarray(0, 0)],
+      ["unexpected end of file", intact.subarray(0, 5)],
+      ["Wrong RDB checksum", Buffer.concat([intact.subarray(0, -1), Buffer.of(intact.at(-1)! ^ 1)])],
+      ["Wrong signature", Buffer.concat([Buffer.from("RODIS"), intact.subarray(5)])],
+      ["Can't handle RDB format version 9999", Buffer.concat([Buffer.from("REDIS9999"), intact.subarray(9)])],
     ];
     for (const [reason, bytes] of damage) {
       writeFileSync(path, bytes);

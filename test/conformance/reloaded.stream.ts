@@ -25,9 +25,9 @@ const FROM_AOF: Probe = {
   name: "DEBUG LOADAOF",
   find: async (client) => {
     await client.ok("CONFIG", "SET", "appendonly", "yes");
-    const isWhole = async (): Promise<boolean> =>
+    const isRewriteDone = async (): Promise<boolean> =>
       /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
-    await eventually(isWhole, 10_000, "the initial AOF rewrite finishes");
+    await eventually(isRewriteDone, 10_000, "the initial AOF rewrite finishes");
     return reloaded(client, "LOADAOF");
   },
 };

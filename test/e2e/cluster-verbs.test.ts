@@ -32,7 +32,7 @@ describe("a cluster of three masters and two spare nodes", () => {
   /** The expected contents of the two clusters. */
   let written: readonly [ClusterContents, ClusterContents];
 
-  const expectWhole = async (): Promise<void> => {
+  const expectDataIntact = async (): Promise<void> => {
     expect(await twins.changes(written, MASTERS)).toEqual([]);
   };
   const runInteractive = (line: string, ...answers: Answer[]): Promise<string> =>
@@ -79,7 +79,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       "b master - 2 5475-10922",
       "c master - 3 10939-16383",
     ]);
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("add-node rejects a non-empty node and an unknown master, and adds a replica and a master", async () => {
@@ -117,7 +117,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     expect(await twins.same("rebalance @a")).toContain("within the 2.00% threshold");
     await twins.same(`rebalance @a ${flags} --cluster-use-empty-masters`);
     expect((await twins.table(ALL)).at(-1)).toBe("e master - 5 0-19");
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("call reaches all nodes, only masters, or only replicas", async () => {
@@ -143,7 +143,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       `reshard @e --cluster-from all --cluster-to #e ${flags} --cluster-pipeline 100 --cluster-replace`,
     );
     await twins.table(ALL);
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("reshard with flags rejects invalid sources and targets", async () => {
@@ -165,7 +165,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     expect(await refused(`--cluster-from #a --cluster-to ${NOBODY} ${few}`)).toContain(
       `(${NOBODY}) is not known`,
     );
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("interactive reshard validates each answer and can be aborted", async () => {
@@ -210,13 +210,13 @@ describe("a cluster of three masters and two spare nodes", () => {
       [PROCEED, "yes"],
     );
     await twins.table(ALL);
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("rebalance empties a master of weight 0, which then becomes a replica", async () => {
     await twins.same("rebalance @a --cluster-weight #e=0 #a=5473 #b=5440 #c=5471 --cluster-pipeline 20");
     expect((await twins.table(ALL)).at(-1)).toStartWith("e slave ");
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("del-node removes a replica and rejects a master with slots", async () => {
@@ -228,7 +228,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       ">>> Sending CLUSTER RESET SOFT to the deleted node.",
     );
     await twins.table([...MASTERS, "e"]);
-    await expectWhole();
+    await expectDataIntact();
   });
 
   test("import copies and moves keys from a standalone Redis or slotmesh server", async () => {
@@ -263,7 +263,7 @@ describe("a cluster of three masters and two spare nodes", () => {
       "BUSYKEY Target key name already exists.",
     );
     expect(await size("single")).toEqual([1, 1]);
-    await expectWhole();
+    await expectDataIntact();
     await twins.same("import @a --cluster-from @single --cluster-replace");
     expect(await size("single")).toEqual([0, 0]);
     const replaced = "imported:text has another value";

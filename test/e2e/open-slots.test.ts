@@ -48,21 +48,21 @@ test("a node that is killed right after its reply restarts with the slot change"
   };
   const migrating = (slots: readonly number[]): string[] => slots.map((slot) => `[${slot}->-${other}]`);
   const importing = range(6000, 6099).map((slot) => `[${slot}-<-${other}]`);
-  const whole = ["0-5460"];
+  const initialSlots = ["0-5460"];
   const remainingSlots = ["0-99", "200-5460"];
   const steps: readonly SlotChange[] = [
     {
       what: "MIGRATING",
       slots: range(0, 199),
       words: set("MIGRATING", other),
-      owned: whole,
+      owned: initialSlots,
       open: migrating(range(0, 199)),
     },
     {
       what: "STABLE",
       slots: range(0, 99),
       words: set("STABLE"),
-      owned: whole,
+      owned: initialSlots,
       open: migrating(range(100, 199)),
     },
     { what: "NODE", slots: range(100, 199), words: set("NODE", other), owned: remainingSlots, open: [] },

@@ -309,18 +309,18 @@ test("an unknown command in the replication stream breaks the link and is logged
 test("a replica keeps its data if an RDB transfer is truncated or corrupt", async () => {
   const id = "5".repeat(40);
   const rdb = Buffer.from(`REDIS0010\xfe\0\0\x03new\x01n\xff`, "latin1");
-  const whole = Buffer.concat([rdb, Buffer.alloc(8)]);
+  const valid = Buffer.concat([rdb, Buffer.alloc(8)]);
   const damaged = Buffer.concat([rdb, Buffer.alloc(8, 1)]);
   const oldDataChecked = Promise.withResolvers<void>();
   const master = await startFakeMaster(scope, (socket, attempt) => {
-    socket.write(`+FULLRESYNC ${id} 100\r\n$${whole.length}\r\n`);
-    if (attempt === 0) socket.end(whole.subarray(0, 15));
+    socket.write(`+FULLRESYNC ${id} 100\r\n$${valid.length}\r\n`);
+    if (attempt === 0) socket.end(valid.subarray(0, 15));
     else if (attempt === 1) socket.write(damaged);
     // The third RDB is valid. One complete and one partial command follow in the same write.
     else
       void oldDataChecked.promise.then(() =>
         socket.write(
-          Buffer.concat([whole, Buffer.from("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n*3\r\n$3\r\nSE")]),
+          Buffer.concat([valid, Buffer.from("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n*3\r\n$3\r\nSE")]),
         ),
       );
   });

@@ -45,10 +45,10 @@ beforeAll(async () => {
   const started = await Promise.all(ports.map((port) => startSlotmesh(scope, FLAGS, { port })));
   for (const server of started) servers.set(server.port, server);
   await createWithCli(started, 1);
-  await untilWhole();
+  await untilHealthy();
 }, 60_000);
 
-async function untilWhole(): Promise<readonly NodeLine[]> {
+async function untilHealthy(): Promise<readonly NodeLine[]> {
   const ports = [...servers.keys()];
   const nodes = await untilAgreed(ports);
   await untilOk(ports);
@@ -67,7 +67,7 @@ interface Endpoints {
 
 /** Returns the owner of slot 0 as the source and another master as the target, with a client for each. */
 async function endpoints(): Promise<Endpoints> {
-  const masters = (await untilWhole()).filter(isMaster);
+  const masters = (await untilHealthy()).filter(isMaster);
   const source = masters.find((node) => ownsSlot(node, 0))!;
   const target = masters.find((node) => node !== source)!;
   const atSource = await servers.get(source.port)!.connect();
@@ -75,12 +75,12 @@ async function endpoints(): Promise<Endpoints> {
 }
 
 async function contentsOfMasters(): Promise<ClusterContents> {
-  return readContents((await untilWhole()).filter(isMaster).map(({ port }) => port));
+  return readContents((await untilHealthy()).filter(isMaster).map(({ port }) => port));
 }
 
 /** Waits until every replica has the same DEBUG DIGEST as its master. */
 async function untilReplicasMatch(): Promise<void> {
-  const nodes = await untilWhole();
+  const nodes = await untilHealthy();
   const isSame = async (): Promise<boolean> => {
     const digests = new Map<string, unknown>();
     for (const { id, port } of nodes)
@@ -231,7 +231,7 @@ test("the source serves clients during the migration, then redirects blocked cli
 test("WATCH and tracking on a missing key are triggered when the key arrives with an imported slot", async () => {
   const { source, target, atSource, atTarget } = await endpoints();
   const key = `{${TAG}}:made elsewhere`;
-  const replica = (await untilWhole()).find(({ master }) => master === source.id)!;
+  const replica = (await untilHealthy()).find(({ master }) => master === source.id)!;
   const asked = [source, replica].map(async ({ port }) => {
     const server = servers.get(port)!;
     const [watcher, reader] = [await server.connect(), await server.connect({ protocol: 3 })];
@@ -266,7 +266,7 @@ test("every key is visible on exactly one master as soon as the migration ends",
   for (let isMoving = true; isMoving;) isMoving = isInProgress((await slotMigrations(atSource))[0]!);
   expect(await sizes()).toBe(before);
   expect(await atSource.ask("KEYS", `{${TAG}}*`)).toEqual([]);
-  const replica = (await untilWhole()).find(({ master }) => master === source.id)!;
+  const replica = (await untilHealthy()).find(({ master }) => master === source.id)!;
   const atReplica = await servers.get(replica.port)!.connect();
   expect(await atReplica.ask("KEYS", `{${TAG}}*`)).toEqual([]);
   await migrateSlots((await endpoints()).source, [0], source.id);
@@ -335,7 +335,7 @@ test("FLUSHALL on the target fails the migration, and FLUSHALL on the source the
 });
 
 test("no migration connection remains in CLIENT LIST", async () => {
-  for (const { port } of (await untilWhole()).filter(isMaster)) {
+  for (const { port } of (await untilHealthy()).filter(isMaster)) {
     const client = await servers.get(port)!.connect();
     await eventually(
       async () => (await client.text("CLIENT", "LIST", "TYPE", "master")) === "",
@@ -371,7 +371,7 @@ test("atomic migration to or from a redis-server is refused, but redis-cli migra
   const redis = await startRedis(scope, { "cluster-enabled": "yes" });
   await redisCli(["--cluster", "add-node", redis.address, `127.0.0.1:${source.port}`]);
   servers.set(redis.port, redis);
-  const target = (await untilWhole()).find(({ port }) => port === redis.port)!;
+  const target = (await untilHealthy()).find(({ port }) => port === redis.port)!;
   const before = await contentsOfMasters();
   const refusal = await atSource.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
   expect(refusal).toContain(
@@ -386,7 +386,7 @@ test("atomic migration to or from a redis-server is refused, but redis-cli migra
     "--cluster-yes",
     ...Object.entries(flags).flatMap(([flag, value]) => [`--cluster-${flag}`, value]),
   ]);
-  expect((await untilWhole()).find(({ id }) => id === target.id)!.slots).toEqual(["0-4"]);
+  expect((await untilHealthy()).find(({ id }) => id === target.id)!.slots).toEqual(["0-4"]);
   expect(await atSource.ask("CLUSTER", "MIGRATION", "IMPORT", 0, 4)).toContain(
     "-ERR Source node does not support atomic slot migration and cannot export the slots",
   );

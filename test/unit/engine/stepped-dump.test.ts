@@ -25,7 +25,7 @@ class Bench extends BigValues {
   }
 
   /** Returns the payload that DUMP produces in a single call. */
-  whole(key: string): Uint8Array {
+  dumpAtOnce(key: string): Uint8Array {
     const slice = this.slice(key);
     const payload = this.memory.copy(this.rdb.dump(slice, LOOKUP_NO_TOUCH)!);
     this.memory.free(slice.ptr);
@@ -44,7 +44,7 @@ class Bench extends BigValues {
       () => this.run("zrange", key, "0", "50"),
       () => this.run("get", key),
       () => {
-        if (this.keys.type(bytesOf(key)) !== 0) this.whole(key);
+        if (this.keys.type(bytesOf(key)) !== 0) this.dumpAtOnce(key);
       },
       () => this.run("rpush", other, ...Array.from({ length: 900 }, () => random.bytes(30).toString("hex"))),
       () => this.run("lpop", other, "700"),
@@ -103,7 +103,7 @@ describe("an incremental DUMP", () => {
         while (bench.keys.release(1000)) continue;
         const run = (key: string) => {
           bench.rdb.compression = random.chance(0.7);
-          const expected = bench.whole(key);
+          const expected = bench.dumpAtOnce(key);
           return { key, expected: hash(expected), dump: bench.begin(key)!, pieces: [] as Uint8Array[], budget: random.pick([1, 300, 8000, WHOLE, 200_000]) }; // prettier-ignore
         };
         const all = keys.map(run);

@@ -7,8 +7,8 @@ import { encodeRequest } from "../../support/resp.ts";
 
 interface Scanned {
   readonly requests: string;
-  readonly wholeTo: number;
-  readonly isWhole: boolean;
+  readonly completeOffset: number;
+  readonly isComplete: boolean;
 }
 
 function scan(text: string, pieceLength = text.length, from = 0): Scanned {
@@ -18,8 +18,8 @@ function scan(text: string, pieceLength = text.length, from = 0): Scanned {
   for (let at = 0; at < bytes.length; at += pieceLength) scanner.feed(bytes.subarray(at, at + pieceLength));
   return {
     requests: Buffer.concat(taken).toString("latin1"),
-    wholeTo: scanner.completeOffset,
-    isWhole: scanner.isComplete,
+    completeOffset: scanner.completeOffset,
+    isComplete: scanner.isComplete,
   };
 }
 
@@ -46,17 +46,17 @@ describe("the scanner finds the end of the complete commands", () => {
       (whole + request("SET", "MULTI")).length,
     ],
   ];
-  test.each(cases)("%s", (_, text, wholeTo) => {
+  test.each(cases)("%s", (_, text, completeOffset) => {
     const expected = {
       requests: text.replaceAll(/#TS:\d*(\r\n)?/g, ""),
-      wholeTo,
-      isWhole: wholeTo === text.length,
+      completeOffset,
+      isComplete: completeOffset === text.length,
     };
     for (const length of [text.length, 1, 2, 7]) expect(scan(text, length || 1)).toEqual(expected);
   });
 
   test("offsets include the start offset passed to the scanner", () => {
-    expect(scan(SET + SET.slice(0, 3), 5, 1000).wholeTo).toBe(1000 + SET.length);
+    expect(scan(SET + SET.slice(0, 3), 5, 1000).completeOffset).toBe(1000 + SET.length);
   });
 });
 
@@ -94,7 +94,7 @@ test("a corrupt file gives the same end offset or error offset for every chunk s
   seeded((random) => {
     const outcome = (text: string, length: number): unknown => {
       try {
-        return scan(text, length).wholeTo;
+        return scan(text, length).completeOffset;
       } catch (error) {
         expect(error).toBeInstanceOf(AofError);
         return `rejected at ${(error as AofError).offset}`;

@@ -20,7 +20,7 @@ interface Case {
   readonly input: string;
   readonly acknowledged: readonly boolean[];
   readonly error?: string;
-  readonly isWhole?: boolean;
+  readonly isComplete?: boolean;
 }
 
 const cases: readonly Case[] = [
@@ -63,18 +63,18 @@ const cases: readonly Case[] = [
     restores: 2,
     input: "+OK\r\n-BUS",
     acknowledged: [true],
-    isWhole: false,
+    isComplete: false,
   },
 ];
 
-for (const { about, preludes, restores, input, acknowledged, error, isWhole = true } of cases) {
+for (const { about, preludes, restores, input, acknowledged, error, isComplete = true } of cases) {
   for (const pieces of [[input], [...input]]) {
     test(`${about}, in ${pieces.length === 1 ? "one piece" : "single bytes"}`, () => {
       const replies = expecting(preludes, restores);
       for (const piece of pieces) expect(replies.feed(bytes(piece))).toBe(true);
       expect(replies.acknowledged).toEqual([...acknowledged]);
       expect(replies.error).toBe(error);
-      expect(replies.isComplete).toBe(isWhole);
+      expect(replies.isComplete).toBe(isComplete);
     });
   }
 }
@@ -112,7 +112,7 @@ test("an error's bytes are preserved", () => {
 });
 
 test("replies that arrive before the requests are buffered and then used as the first replies", () => {
-  for (const [input, acknowledged, isWhole] of [
+  for (const [input, acknowledged, isComplete] of [
     ["-ERR max number of clients reached\r\n", [], false],
     ["+OK\r\n+OK\r\n", [true], false],
     ["+OK\r\n+OK\r\n-ERR no\r\n+more", [true, false], true],
@@ -121,7 +121,7 @@ test("replies that arrive before the requests are buffered and then used as the 
     for (const byte of bytes(input)) expect(replies.feed(Uint8Array.of(byte))).toBe(true);
     expect([replies.isComplete, replies.acknowledged]).toEqual([false, []]);
     expect(replies.expect(1, 2)).toBe(true);
-    expect([replies.isComplete, replies.acknowledged]).toEqual([isWhole, [...acknowledged]]);
+    expect([replies.isComplete, replies.acknowledged]).toEqual([isComplete, [...acknowledged]]);
   }
   const noKeys = new RestoreReplies();
   noKeys.expect(0, 0);

@@ -11,7 +11,7 @@ const FILES = 150;
 
 /** Generates and loads complete RDB files with keys of all types and other opcodes between them. */
 class Files extends RdbFileFuzzer {
-  whole(index: number): Uint8Array {
+  generate(index: number): Uint8Array {
     const body = Buffer.concat([this.body(new Random(index)), Buffer.from([255])]);
     body.write("REDIS0010");
     return this.withChecksum(body);
@@ -44,7 +44,7 @@ test("the fast path gives the same result as loading keys one by one", () => {
   const nothing = files.load(new Uint8Array(), 1, {});
   let loaded = 0;
   for (let index = 1; index <= FILES; index++) {
-    const file = files.whole(index);
+    const file = files.generate(index);
     const expected = files.load(file, file.length, { shouldKeep: () => true });
     for (const size of [1, 50, 1000, file.length])
       expect(`${index} ${files.load(file, size, {})}`).toBe(`${index} ${expected}`);
