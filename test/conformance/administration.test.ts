@@ -246,9 +246,9 @@ test("a blocked command is added to the slow log when it is served, but not when
     const id = String(await waiter.ask("CLIENT", "ID"));
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "0");
     const served = waiter.ask("BLPOP", "queue", "another", "0");
-    const waits = async (): Promise<boolean> =>
+    const isBlocked = async (): Promise<boolean> =>
       / flags=b/.test(await client.text("CLIENT", "LIST", "ID", id));
-    await eventually(waits, 5000, "the client is blocked");
+    await eventually(isBlocked, 5000, "the client is blocked");
     await client.ok("SLOWLOG", "RESET");
     await client.ask("RPUSH", "queue", "1");
     await served;

@@ -14,7 +14,7 @@ const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? 1000);
 const CLIENTS = 6;
 const KEYS = ["a", "b", "c", "d"];
 
-function waitOf(random: Random): Words {
+function blockingRequest(random: Random): Words {
   const key = (): string => random.pick(KEYS);
   const keys = (): string[] => Array.from({ length: random.between(1, 3) }, key);
   const end = (): string => random.pick(["LEFT", "RIGHT"]);
@@ -93,7 +93,7 @@ function changeOf(random: Random): Words {
 class Side {
   readonly #replies: string[][] = Array.from({ length: CLIENTS }, () => []);
   readonly #requestCounts: number[] = Array.from({ length: CLIENTS }, () => 0);
-  #waiting = new Set<number>();
+  #blocked = new Set<number>();
 
   private constructor(
     private readonly clients: readonly Client[],
@@ -115,7 +115,7 @@ class Side {
    */
   async runStep({ who, wait, changes, unblocks }: Step): Promise<unknown> {
     const writerReplies: string[] = [];
-    if (wait !== undefined && !this.#waiting.has(who)) {
+    if (wait !== undefined && !this.#blocked.has(who)) {
       this.#requestCounts[who]!++;
       void this.#note(who, wait).catch(() => {}); // a client that is still blocked at the end gets no reply
     }
@@ -124,11 +124,11 @@ class Side {
     await eventually(() => this.#isSettled(), 5000, "every client has its reply or is blocked");
     const clientReplies = this.#replies.map((replies) => replies.splice(0));
     this.#requestCounts.fill(0);
-    for (const waiter of this.#waiting) this.#requestCounts[waiter] = 1;
+    for (const waiter of this.#blocked) this.#requestCounts[waiter] = 1;
     return {
       input: writerReplies,
       told: clientReplies,
-      waiting: [...this.#waiting].toSorted((a, b) => a - b),
+      waiting: [...this.#blocked].toSorted((a, b) => a - b),
     };
   }
 
@@ -147,9 +147,9 @@ class Side {
   async #isSettled(): Promise<boolean> {
     const list = await this.writer.text("CLIENT", "LIST", "ID", ...this.ids.map(String));
     const waiting = list.split("\n").filter((line) => / flags=\S*b/.test(line));
-    this.#waiting = new Set(waiting.map((line) => this.ids.indexOf(Number(/\bid=(\d+)/.exec(line)?.[1]))));
+    this.#blocked = new Set(waiting.map((line) => this.ids.indexOf(Number(/\bid=(\d+)/.exec(line)?.[1]))));
     return this.#requestCounts.every(
-      (count, who) => this.#replies[who]!.length === count - (this.#waiting.has(who) ? 1 : 0),
+      (count, who) => this.#replies[who]!.length === count - (this.#blocked.has(who) ? 1 : 0),
     );
   }
 }
@@ -165,7 +165,7 @@ interface Step {
 function stepOf(random: Random): Step {
   const who = random.below(CLIENTS);
   const nothing = { who, wait: undefined, changes: [], unblocks: false };
-  if (random.chance(0.4)) return { ...nothing, wait: waitOf(random) };
+  if (random.chance(0.4)) return { ...nothing, wait: blockingRequest(random) };
   if (random.chance(0.05)) return { ...nothing, unblocks: true };
   if (random.chance(0.8)) return { ...nothing, changes: [changeOf(random)] };
   const inside = Array.from({ length: random.between(1, 4) }, () => changeOf(random));

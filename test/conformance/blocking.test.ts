@@ -91,7 +91,7 @@ describe("a blocked client", () => {
   for (const [wait, write] of waits) {
     test(`${wait} is served by ${write}`, () =>
       same(async (party) => {
-        await party.wait("a", words(wait), ["PING"], ["GET", "nope"]);
+        await party.block("a", words(wait), ["PING"], ["GET", "nope"]);
         await party.send("b", words(write), ["TYPE", "k"], ["TYPE", "m"], ["DBSIZE"]);
         await party.send("a", ["LRANGE", "m", "0", "-1"]);
       }));
@@ -99,7 +99,7 @@ describe("a blocked client", () => {
     test(`${wait} ignores other types and short-lived keys, and is served by RENAME, COPY, SWAPDB and MOVE`, () =>
       same(async (party) => {
         const isList = write.startsWith("RPUSH");
-        await party.wait("a", words(wait));
+        await party.block("a", words(wait));
         await party.send("b", ["SET", "k", "1"], ["DEL", "k"], ["HSET", "k", "f", "1"], ["DEL", "k"]);
         await party.send("b", words(isList ? "ZADD k 1 a" : "RPUSH k a"), ["DEL", "k"]);
         await party.send("b", ["MULTI"], words(write), ["DEL", "k"], ["EXEC"]);
@@ -107,11 +107,11 @@ describe("a blocked client", () => {
         await party.send("b", words(write.replace(" k ", " other ")), ["RENAME", "other", "k"]);
         await party.settled();
         await party.send("b", ["FLUSHALL"]);
-        await party.wait("a", words(wait));
+        await party.block("a", words(wait));
         await party.send("b", words(write.replace(" k ", " other ")), ["COPY", "other", "k"]);
         await party.settled();
         await party.send("b", ["FLUSHALL"]);
-        await party.wait("a", words(wait));
+        await party.block("a", words(wait));
         await party.send(
           "b",
           ["SELECT", "1"],
@@ -120,7 +120,7 @@ describe("a blocked client", () => {
           ["FLUSHALL"],
           ["SELECT", "0"],
         );
-        await party.wait("a", words(wait));
+        await party.block("a", words(wait));
         await party.send(
           "b",
           ["SELECT", "1"],
@@ -135,14 +135,14 @@ describe("a blocked client", () => {
       same(async (party) => {
         const short = wait.replace(/ 0$/, " 0.01").replace(/MPOP 0/, "MPOP 0.01");
         await party.send("a", words(short), ["PING"]);
-        await party.wait("a", words(wait), ["PING"]);
+        await party.block("a", words(wait), ["PING"]);
         await party.send("b", ["CLIENT", "UNBLOCK", "$a"], ["CLIENT", "UNBLOCK", "$a"], words(write), [
           "DEL",
           "k",
         ]);
-        await party.wait("a", words(wait), ["PING"]);
+        await party.block("a", words(wait), ["PING"]);
         await party.send("b", ["CLIENT", "UNBLOCK", "$a", "TIMEOUT"]);
-        await party.wait("a", words(wait), ["PING"]);
+        await party.block("a", words(wait), ["PING"]);
         await party.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"]);
         await party.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"], ["CLIENT", "UNBLOCK", "9999"]);
       }));
@@ -152,7 +152,7 @@ describe("a blocked client", () => {
 describe("several blocked clients", () => {
   test("clients are served in the order in which they blocked", () =>
     same(async (party) => {
-      for (const name of ["b", "a", "c"]) await party.wait(name, words("BLPOP k 0"));
+      for (const name of ["b", "a", "c"]) await party.block(name, words("BLPOP k 0"));
       await party.send(
         "d",
         words("RPUSH k 1 2"),
@@ -164,9 +164,9 @@ describe("several blocked clients", () => {
 
   test("clients can block on the same key for a list and for a sorted set", () =>
     same(async (party) => {
-      await party.wait("a", words("BZPOPMIN k 0"));
-      await party.wait("b", words("BLPOP k 0"));
-      await party.wait("c", words("BZPOPMAX k 0"));
+      await party.block("a", words("BZPOPMIN k 0"));
+      await party.block("b", words("BLPOP k 0"));
+      await party.block("c", words("BZPOPMAX k 0"));
       await party.send("d", words("RPUSH k 1"), words("ZADD k 1 a 2 b"), words("EXISTS k"));
     }));
 
@@ -188,8 +188,8 @@ describe("several blocked clients", () => {
         for (const over of OVER) {
           for (const [other, isAtOnce] of OTHERS) {
             await party.send("d", ["FLUSHALL"], ...all("ZADD z 1 1 2 2"));
-            await party.wait("a", words(over.startsWith("SORT") ? "BLPOP k 0" : "BZPOPMIN k 0"));
-            await party.wait("b", words(other));
+            await party.block("a", words(over.startsWith("SORT") ? "BLPOP k 0" : "BZPOPMIN k 0"));
+            await party.block("b", words(other));
             const first = [words(before), words(over)];
             await party.send("d", ...(isAtOnce ? [["MULTI"], ...first, ["EXEC"]] : first));
             await party.send("d", ...all("TYPE k; DEL k z; ZADD k 1 1; DEL k; RPUSH k 1; DEL k"));
@@ -201,13 +201,13 @@ describe("several blocked clients", () => {
 
   test("keys are served in the order in which they were created", () =>
     same(async (party) => {
-      await party.wait("a", words("BLPOP k1 k2 k3 0"));
+      await party.block("a", words("BLPOP k1 k2 k3 0"));
       await party.send(
         "d",
         ...all("MULTI; RPUSH k3 c; RPUSH k1 a; RPUSH k2 b; EXEC; EXISTS k1 k2 k3 k l m; FLUSHALL"),
       );
-      await party.wait("a", words("BLPOP k1 k2 k3 0"));
-      await party.wait("b", words("BLPOP k2 k3 0"));
+      await party.block("a", words("BLPOP k1 k2 k3 0"));
+      await party.block("b", words("BLPOP k2 k3 0"));
       await party.send(
         "d",
         ...all(
@@ -218,23 +218,23 @@ describe("several blocked clients", () => {
 
   test("a served BLMOVE serves the client that is blocked on its destination", () =>
     same(async (party) => {
-      await party.wait("a", words("BLMOVE k l LEFT RIGHT 0"));
-      await party.wait("b", words("BLMOVE l m LEFT RIGHT 0"));
-      await party.wait("c", words("BLPOP m 0"));
+      await party.block("a", words("BLMOVE k l LEFT RIGHT 0"));
+      await party.block("b", words("BLMOVE l m LEFT RIGHT 0"));
+      await party.block("c", words("BLPOP m 0"));
       await party.send("d", ...all("RPUSH k 1 2; EXISTS k l m; LRANGE k 0 -1; FLUSHALL"));
-      await party.wait("a", words("BRPOPLPUSH k k 0"));
-      await party.wait("b", words("BLPOP k 0"));
+      await party.block("a", words("BRPOPLPUSH k k 0"));
+      await party.block("b", words("BLPOP k 0"));
       await party.send("d", ...all("RPUSH k 1; EXISTS k; FLUSHALL"));
-      await party.wait("a", words("BLMOVE k s LEFT RIGHT 0"));
-      await party.wait("b", words("BLPOP k 0"));
+      await party.block("a", words("BLMOVE k s LEFT RIGHT 0"));
+      await party.block("b", words("BLPOP k 0"));
       await party.send("d", ...all("SET s 1; RPUSH k 1 2; LRANGE k 0 -1"));
     }));
 
   test("a client that disconnects or is killed is not served", () =>
     same(async (party) => {
-      await party.wait("a", words("BLPOP k 0"));
-      await party.wait("b", words("BLPOP k 0"));
-      await party.wait("c", words("BLPOP k 0"));
+      await party.block("a", words("BLPOP k 0"));
+      await party.block("b", words("BLPOP k 0"));
+      await party.block("c", words("BLPOP k 0"));
       await party.leave("a");
       await party.send("d", ["CLIENT", "KILL", "ID", "$b"]);
       await party.send("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
@@ -242,8 +242,8 @@ describe("several blocked clients", () => {
 
   test("CLIENT REPLY applies to blocked commands, and pipelined requests run after the client is unblocked", () =>
     same(async (party) => {
-      await party.wait("a", words("CLIENT REPLY OFF"), words("BLPOP k 0"), words("CLIENT REPLY ON"));
-      await party.wait(
+      await party.block("a", words("CLIENT REPLY OFF"), words("BLPOP k 0"), words("CLIENT REPLY ON"));
+      await party.block(
         "b",
         words("CLIENT REPLY SKIP"),
         words("BLPOP k 0"),
@@ -257,8 +257,8 @@ describe("several blocked clients", () => {
 
   test("a write pipelined after a blocking command serves other blocked clients", () =>
     same(async (party) => {
-      await party.wait("a", words("BLPOP k 0"), words("RPUSH l 1"), words("BLPOP m 0"));
-      await party.wait("b", words("BLPOP l 0"), words("RPUSH m 2"));
+      await party.block("a", words("BLPOP k 0"), words("RPUSH l 1"), words("BLPOP m 0"));
+      await party.block("b", words("BLPOP l 0"), words("RPUSH m 2"));
       await party.send("d", words("RPUSH k 0"));
       await party.settled();
     }));
@@ -267,14 +267,14 @@ describe("several blocked clients", () => {
     same(async (party) => {
       await party.join("e", 3);
       await party.send("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
-      await party.wait("a", words("BLMOVE k l LEFT LEFT 0"));
+      await party.block("a", words("BLMOVE k l LEFT LEFT 0"));
       await party.pipeline("b", ...all("WATCH l; MULTI; PING"));
       await party.pipeline("c", ...all("WATCH k; MULTI; PING"));
       await party.send("d", words("RPUSH k 1"));
       await party.pipeline("b", ["EXEC"]);
       await party.pipeline("c", ["EXEC"]);
       await party.send("e", ...all("LRANGE l 0 -1"));
-      await party.wait("a", words("BLPOP k 0"));
+      await party.block("a", words("BLPOP k 0"));
       await party.pipeline("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
     }));
 
@@ -283,9 +283,9 @@ describe("several blocked clients", () => {
       await party.join("e", 2);
       await party.send("d", ...all("CONFIG SET notify-keyspace-events KEA"));
       await party.subscribe("e", ["PSUBSCRIBE", "__key*"]);
-      await party.wait("a", words("BLMOVE k l LEFT LEFT 0"));
-      await party.wait("b", words("BZMPOP 0 1 z MIN"));
-      await party.wait("c", words("BLPOP l 0"));
+      await party.block("a", words("BLMOVE k l LEFT LEFT 0"));
+      await party.block("b", words("BZMPOP 0 1 z MIN"));
+      await party.block("c", words("BLPOP l 0"));
       await party.send(
         "d",
         ...all("MULTI; RPUSH k 1 2; ZADD z 1 a; EXEC; BLPOP k 0; RPUSH m 1; BLMPOP 0 1 m LEFT"),
@@ -299,8 +299,8 @@ describe("several blocked clients", () => {
       await party.join("m", 2);
       await party.send("d", ["CONFIG", "RESETSTAT"]);
       await party.send("m", ["MONITOR"]);
-      await party.wait("a", words("BLPOP k 0"));
-      await party.wait("b", words("BLMOVE k s LEFT LEFT 0"));
+      await party.block("a", words("BLPOP k 0"));
+      await party.block("b", words("BLMOVE k s LEFT LEFT 0"));
       await party.count("blocked_clients:");
       await party.send("d", ...all("SET s 1; RPUSH k 1 2"));
       await party.count("blocked_clients:");
@@ -318,7 +318,7 @@ describe("several blocked clients", () => {
 describe("blocked clients and changes of the server's state", () => {
   test("a list that expires before the end of the transaction that created it does not serve a client", () =>
     same(async (party) => {
-      await party.wait("a", ["BLPOP", "l", "0"]);
+      await party.block("a", ["BLPOP", "l", "0"]);
       await party.pipeline("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
       await party.note(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
       await party.pipeline("b", ...all("EXISTS l; RPUSH l 2"));
@@ -327,21 +327,21 @@ describe("blocked clients and changes of the server's state", () => {
 
   test("CLIENT PAUSE WRITE lets blocked clients time out, and delays the writes that would serve them", () =>
     same(async (party) => {
-      await party.wait("a", words("BLPOP k 1"));
+      await party.block("a", words("BLPOP k 1"));
       await party.send("d", words("CLIENT PAUSE 100000 WRITE"));
       await party.settled();
       await party.send("d", words("CLIENT UNPAUSE"));
-      await party.wait("a", words("BLPOP k 0"));
+      await party.block("a", words("BLPOP k 0"));
       await party.send("d", words("CLIENT PAUSE 100000 WRITE"));
-      await party.wait("b", words("RPUSH k 1"));
+      await party.block("b", words("RPUSH k 1"));
       await party.send("d", words("CLIENT UNPAUSE"));
       await party.settled();
     }));
 
   test("blocked clients are disconnected when the server becomes a replica", () =>
     same(async (party) => {
-      await party.wait("a", words("BLPOP k 0"));
-      await party.wait("b", words("WAIT 5 0"));
+      await party.block("a", words("BLPOP k 0"));
+      await party.block("b", words("WAIT 5 0"));
       await party.send("d", words("REPLICAOF 127.0.0.1 1"));
       await party.closed("a");
       await party.closed("b");
@@ -351,14 +351,14 @@ describe("blocked clients and changes of the server's state", () => {
   test("clients are unblocked when their slot is unassigned or the cluster goes down", () =>
     same(async (party) => {
       await party.send("d", words("CONFIG SET cluster-require-full-coverage no"));
-      await party.wait("a", words("BLPOP k 0"));
-      await party.wait("b", words("BZPOPMIN l 0"));
+      await party.block("a", words("BLPOP k 0"));
+      await party.block("b", words("BZPOPMIN l 0"));
       await party.send("d", words("CLUSTER DELSLOTS 7629"));
       await party.settled(1);
       await party.send("d", words("CLUSTER ADDSLOTS 7629"), words("ZADD l 1 a"));
       await party.send("d", words("CONFIG SET cluster-require-full-coverage yes"));
-      await party.wait("a", words("BLPOP k 0"));
-      await party.wait("b", words("BLMOVE {k}1 k LEFT LEFT 0"));
+      await party.block("a", words("BLPOP k 0"));
+      await party.block("b", words("BLMOVE {k}1 k LEFT LEFT 0"));
       await party.send("d", words("CLUSTER DELSLOTS 1"));
       await party.settled();
       await party.send("d", words("CLUSTER ADDSLOTS 1"));

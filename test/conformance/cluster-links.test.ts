@@ -23,7 +23,7 @@ async function pair(start: (flags: Flags) => Promise<Server>): Promise<readonly 
 }
 
 /** Returns the total bytes in the send buffers of a node's links, according to CLUSTER LINKS. */
-async function waiting(client: Client): Promise<number> {
+async function queuedBytes(client: Client): Promise<number> {
   const links = (await client.ask("CLUSTER", "LINKS")) as (string | number)[][];
   return links.reduce((sum, link) => sum + Number(link[link.indexOf("send-buffer-used") + 1]), 0);
 }
@@ -48,7 +48,7 @@ test.each([
     await eventually(
       async () => {
         await publish();
-        return (await waiting(client)) > 2 * LIMIT;
+        return (await queuedBytes(client)) > 2 * LIMIT;
       },
       20_000,
       "the send buffer exceeds the limit",
@@ -58,7 +58,7 @@ test.each([
     // A limit that is set at run time also applies to data that is already queued.
     await client.ok("CONFIG", "SET", "cluster-link-sendbuf-limit", "1mb");
     await eventually(async () => (await overLimit(client)) === 1, 20_000, "the link was closed");
-    expect(await waiting(client)).toBeLessThan(LIMIT);
+    expect(await queuedBytes(client)).toBeLessThan(LIMIT);
 
     // The link is reconnected, and closed again when its buffer fills.
     await eventually(
@@ -69,7 +69,7 @@ test.each([
       30_000,
       "the link was closed again",
     );
-    expect(await waiting(client)).toBeLessThan(LIMIT + MESSAGE.length * 2);
+    expect(await queuedBytes(client)).toBeLessThan(LIMIT + MESSAGE.length * 2);
     expect(String(await client.ask("PING"))).toBe("PONG");
     sleeper.child.kill("SIGCONT");
   },

@@ -125,7 +125,7 @@ describe("script effects on clients", () => {
 
   test("blocked clients are served after the script ends", () =>
     same(async (party) => {
-      await party.wait("b", ["BLPOP", "queue", "0"]);
+      await party.block("b", ["BLPOP", "queue", "0"]);
       await party.pipeline("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
         "LRANGE",
         "queue",

@@ -188,7 +188,7 @@ test("CLIENT LIST reports the buffers of running, blocked and incomplete request
   same(async (party) => {
     await party.note(["CLIENT", "LIST"], BUFFERS);
     await party.note(["CLIENT", "INFO"], BUFFERS);
-    await party.wait("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
+    await party.block("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
     await party.note(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
     await party.pipeline("b", ["RPUSH", "queue", "1"]);
     await party.settled();

@@ -212,9 +212,9 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
   expect(await patient).toBe(2);
   const outsider = await masterServer.connect();
   const impatient = outsider.ask("WAIT", 3, 0);
-  const waits = async (): Promise<boolean> =>
+  const isBlocked = async (): Promise<boolean> =>
     (await master.text("INFO", "clients")).includes("blocked_clients:1\r");
-  await eventually(waits, 5000, "WAIT is blocked");
+  await eventually(isBlocked, 5000, "WAIT is blocked");
   await second.ok("REPLICAOF", "NO", "ONE");
   await replica.ok("REPLICAOF", "NO", "ONE");
   await master.ok("REPLICAOF", "127.0.0.1", other.port);

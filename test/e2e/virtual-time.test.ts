@@ -16,9 +16,9 @@ test("advancing the clock expires keys and times out blocked clients", async () 
   await client.ok("SET", "key", "value", "EX", 2 * 3600);
   const [before] = (await client.ask("TIME")) as readonly string[];
   const popped = client.ask("BLPOP", "nothing", 1800);
-  const isWaiting = async (): Promise<boolean> =>
+  const isBlocked = async (): Promise<boolean> =>
     (await info(server.port, "clients"))["blocked_clients"] === "1";
-  await eventually(isWaiting, 10_000, "the client is blocked");
+  await eventually(isBlocked, 10_000, "the client is blocked");
   await server.clock.advance(HOUR_MS);
   expect(await popped).toBeNull();
   expect(await client.ask("TTL", "key")).toBeWithin(3500, 3601);

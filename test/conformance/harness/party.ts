@@ -4,7 +4,7 @@ import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
 import type { Server } from "../../support/servers.ts";
-import { sendWaiting } from "./waiting.ts";
+import { sendBlocking } from "./waiting.ts";
 
 export type Words = readonly string[];
 
@@ -65,10 +65,10 @@ export class Party {
   }
 
   /** Sends requests, the first of which blocks, and returns once the server reports the client as blocked. */
-  async wait(name: string, ...requests: readonly Words[]): Promise<void> {
+  async block(name: string, ...requests: readonly Words[]): Promise<void> {
     const witness = await this.server.connect();
     const listed = (): Promise<string> => witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!);
-    await sendWaiting(this.#client(name), this.#named(requests), listed);
+    await sendBlocking(this.#client(name), this.#named(requests), listed);
     witness.close();
   }
 

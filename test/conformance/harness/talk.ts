@@ -17,7 +17,7 @@ import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest, type Reply } from "../../support/resp.ts";
 import type { MigrationCluster, NodeName } from "./ends.ts";
 import { comparableEntries, comparableText } from "./node-text.ts";
-import { sendWaiting } from "./waiting.ts";
+import { sendBlocking } from "./waiting.ts";
 
 const LINE = /^((ra|rb|a|b)\d*)([:+!?-])\s*(.*)$/;
 
@@ -59,7 +59,7 @@ export class Talk {
   }
 
   /** Waits until a node has `count` blocked clients. */
-  async waiting(node: NodeName, count: number): Promise<void> {
+  async untilBlockedCount(node: NodeName, count: number): Promise<void> {
     const line = `\nblocked_clients:${count}\r`;
     const isSo = async (): Promise<boolean> =>
       (await this.cluster.link(node).text("INFO", "clients")).includes(line);
@@ -112,7 +112,7 @@ export class Talk {
   }
 
   #wait({ node, client, id }: Speaker, requests: readonly Argument[][]): Promise<void> {
-    return sendWaiting(client, requests, () => this.cluster.link(node).text("CLIENT", "LIST", "ID", id));
+    return sendBlocking(client, requests, () => this.cluster.link(node).text("CLIENT", "LIST", "ID", id));
   }
 
   async #flush(name: string, client: Client): Promise<void> {

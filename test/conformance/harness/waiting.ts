@@ -11,14 +11,14 @@ const NOTHING_CAME = /^(?:\*-1|\$-1|_)\r\n/;
  * reply also counts: on a busy machine, a short timeout may expire before the client is seen to be blocked.
  * @param listed returns the client's line in CLIENT LIST
  */
-export async function sendWaiting(
+export async function sendBlocking(
   client: Client,
   requests: readonly (readonly Argument[])[],
   listed: () => Promise<string>,
 ): Promise<void> {
   const before = client.received.length;
   client.write(Buffer.concat(requests.map(encodeRequest)));
-  const isWaiting = async (): Promise<boolean> =>
+  const isBlocked = async (): Promise<boolean> =>
     / flags=\S*b/.test(await listed()) || NOTHING_CAME.test(client.received.toString("latin1", before));
-  await eventually(isWaiting, 5000, "the client is blocked");
+  await eventually(isBlocked, 5000, "the client is blocked");
 }

@@ -6,7 +6,7 @@ import type { Talk } from "../harness/talk.ts";
 
 const scene = useMigrationScenarios(fileScope());
 
-const WAITING = `
+const BLOCK_CLIENTS = `
   a1! blpop {b}l 0
   a2! blmove {b}l {b}m left right 0
   a3! bzpopmin {b}z {b}y 0
@@ -19,7 +19,7 @@ const REFUSED = ["a1", "a2", "a3", "a4", "a5", "a6"].map((name) => `${name}? 1`)
 scene(
   "clients blocked on the source are redirected when the slot changes owner",
   `
-  ${WAITING}
+  ${BLOCK_CLIENTS}
   ${OPEN}
   ${CLOSE}
   ${REFUSED}
@@ -31,12 +31,12 @@ scene(
 scene(
   "pushes to missing keys of an open slot do not serve clients blocked on the source",
   async (talk: Talk) => {
-    await talk.play(`${WAITING} ${OPEN}
+    await talk.play(`${BLOCK_CLIENTS} ${OPEN}
   a: rpush {b}l 1 | lpush {b}l 1 | zadd {b}z 1 m
   a: set {b}1 x | multi | rpush {b}l 1 | exec`);
-    await talk.waiting("a", 6);
+    await talk.untilBlockedCount("a", 6);
     await talk.play(CLOSE);
-    await talk.waiting("a", 0);
+    await talk.untilBlockedCount("a", 0);
     await talk.play(REFUSED);
   },
 );
@@ -68,7 +68,7 @@ scene(
   b1? 1
   b1: ping | get {b}1
   a: del {b}l`);
-    await talk.waiting("b", 1);
+    await talk.untilBlockedCount("b", 1);
     await talk.play(`${CLOSE}
   b: rpush {b}m x
   b3? 1
@@ -92,7 +92,7 @@ scene("a blocked client gets an error when DELSLOTS removes its slot", async (ta
   a: cluster delslots 3300
   a1? 1
   a- cluster addslots 3300`);
-  await talk.waiting("a", 0).catch(() => talk.note("a client is still blocked"));
+  await talk.untilBlockedCount("a", 0).catch(() => talk.note("a client is still blocked"));
 });
 
 scene("a client blocked on the source times out while the slot is open", async (talk: Talk) => {

@@ -116,10 +116,10 @@ test("the proxy detects the disconnect of a blocked client that has megabytes of
   const direct = await shards[1]!.connect();
   const client = await proxy.connect();
   client.write(`BLPOP {${keys[1]}}queue 0\r\n${`SET filler ${"x".repeat(1000)}\r\n`.repeat(3000)}`);
-  const isWaiting = async (): Promise<boolean> => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
-  await eventually(isWaiting, 5000, "the client is blocked");
+  const isBlocked = async (): Promise<boolean> => (await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
+  await eventually(isBlocked, 5000, "the client is blocked");
   client.close();
-  await eventually(async () => !(await isWaiting()), 5000, "the client is no longer blocked");
+  await eventually(async () => !(await isBlocked()), 5000, "the client is no longer blocked");
 });
 
 test("a subscriber receives each message once after the proxy reconnects to its shard", async () => {

@@ -43,7 +43,7 @@ const takeFailRecipients = (node: ScriptedNode): (string | undefined)[] =>
     .map(({ link }) => node.state.links.get(link)?.node?.id);
 
 /** Returns the milliseconds until the node broadcasts FAIL, or undefined if it does not within a second. */
-function waitOf(node: ScriptedNode): number | undefined {
+function broadcastDelayMs(node: ScriptedNode): number | undefined {
   for (let waitedMs = 0; waitedMs <= 1000; waitedMs += 100) {
     if (takeFailRecipients(node).includes(THIRD)) return waitedMs;
     node.live(100, [DEAD]);
@@ -60,11 +60,11 @@ test.each([
   [32, 200], // this node's ID is lower than the failed node's: ranks wrap around
   [33, 300],
 ])("the node of rank %d broadcasts after %d ms", (rank, waitMs) => {
-  expect(waitOf(agreedAt(rank))).toBe(waitMs);
+  expect(broadcastDelayMs(agreedAt(rank))).toBe(waitMs);
 });
 
 test("unresponsive nodes are not counted in the ranking", () => {
-  expect(waitOf(agreedAt(9, [behind(5)]))).toBe(0);
+  expect(broadcastDelayMs(agreedAt(9, [behind(5)]))).toBe(0);
 });
 
 test("a node broadcasts FAIL to all peers once when its delay ends", () => {
@@ -82,25 +82,25 @@ describe("a node with a delayed broadcast", () => {
   test("cancels the broadcast when it receives the FAIL", () => {
     const node = agreedAt(17);
     node.receive(SECOND, { type: "fail", node: DEAD });
-    expect(waitOf(node)).toBeUndefined();
+    expect(broadcastDelayMs(node)).toBeUndefined();
   });
 
   test("still broadcasts if the FAIL came from the failed master's replica, which may have sent it only to voters", () => {
     const node = agreedAt(17);
     node.receive(REPLICA, { type: "fail", node: DEAD });
-    expect(waitOf(node)).toBe(200);
+    expect(broadcastDelayMs(node)).toBe(200);
   });
 
   test("cancels the broadcast when the failed node responds again", () => {
     const node = agreedAt(17);
     node.live(100, [DEAD]);
     node.receive(DEAD, pong([]));
-    expect(waitOf(node)).toBeUndefined();
+    expect(broadcastDelayMs(node)).toBeUndefined();
   });
 
   test("cancels the broadcast if the process was paused during the delay", () => {
     const node = agreedAt(17);
     node.nowMs += 5000;
-    expect(waitOf(node)).toBeUndefined();
+    expect(broadcastDelayMs(node)).toBeUndefined();
   });
 });
