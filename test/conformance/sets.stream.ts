@@ -130,7 +130,7 @@ function draw(random: Random): Probe {
 const PATTERNS = ["*", "m*", "?", "1*", "[0-5]", "[^m]*", "", "m[3-7]", "\\m*", "[", "*\u00ff*"] as const;
 
 /** Returns a probe that runs a full SSCAN iteration and compares the members found. */
-function walk(random: Random): Probe {
+function fullScan(random: Random): Probe {
   const name = key(random);
   const options = random.weighted<readonly string[]>([
     [2, () => []],
@@ -196,7 +196,7 @@ export function setStep(random: Random, mode: Mode): Step {
     [5, () => wholeSet(random)],
     [7, () => pop(random)],
     [4, () => draw(random)],
-    [4, () => walk(random)],
+    [4, () => fullScan(random)],
   ]);
   if (probe !== undefined) return probe;
   const target = (): Argument => key(random);

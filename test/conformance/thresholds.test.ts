@@ -11,7 +11,7 @@ import { hyperLogLogs } from "./thresholds/hyperloglogs.ts";
 import { keys } from "./thresholds/keys.ts";
 import { lists } from "./thresholds/lists.ts";
 import { Runner } from "./thresholds/runner.ts";
-import { type Script, scriptOf, type Walk } from "./thresholds/script.ts";
+import { type Script, scriptOf, type ScriptGenerator } from "./thresholds/script.ts";
 import { sets } from "./thresholds/sets.ts";
 import { sortedSets } from "./thresholds/sortedsets.ts";
 import { streams } from "./thresholds/streams.ts";
@@ -21,7 +21,7 @@ import { strings } from "./thresholds/strings.ts";
  * Script generator and script count per data type. Each count is large enough to run every command at every
  * size.
  */
-const WALKS: readonly (readonly [walk: Walk, scripts: number])[] = [
+const WALKS: readonly (readonly [walk: ScriptGenerator, scripts: number])[] = [
   [lists, 900],
   [hashes, 400],
   [sets, 400],
@@ -46,11 +46,11 @@ beforeAll(async () => {
 afterAll(() => runner.close());
 
 test("the generators cover every write command except MIGRATE", () => {
-  const walked = new Set(WALKS.flatMap(([{ commands }]) => Object.keys(commands)));
+  const covered = new Set(WALKS.flatMap(([{ commands }]) => Object.keys(commands)));
   const missing = commandTable.commands
     .filter(({ command }) => command.flags.includes("write"))
     .map(({ fullName }) => fullName)
-    .filter((name) => !walked.has(name));
+    .filter((name) => !covered.has(name));
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: openslots/digest.test.ts migrates values of all sizes
 });
 
@@ -81,7 +81,7 @@ for (const [walk, usual] of WALKS) {
 /** Yields every combination of command and size endlessly, in a new random order on each pass. */
 function* pairsOf(
   random: Random,
-  { commands, sizes }: Walk,
+  { commands, sizes }: ScriptGenerator,
 ): Generator<readonly [command: string, size: number], never> {
   for (;;) {
     const pairs = Object.keys(commands).flatMap((command) => sizes.map((size) => [command, size] as const));

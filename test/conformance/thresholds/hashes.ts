@@ -1,7 +1,7 @@
 // Generates test scripts for hashes around their size thresholds: the listpack limits on entry count and
 // value length, the size of the key's entry in the keyspace, integer encodings, and hash table growth.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "16", "128", "128", "512", "100000"] as const;
@@ -67,7 +67,7 @@ const several = (random: Random, scene: Scene): string[] =>
 const some = (random: Random, scene: Scene): string[] =>
   several(random, scene).flatMap((name) => [name, content(random)]);
 
-export const hashes: Walk = {
+export const hashes: ScriptGenerator = {
   name: "a hash",
   sizes: [1, 1, 1, ...around(2, 3, 8, 16, 32, 64, 108, 128)],
   rareSizes: [...around(256, 512), 300],

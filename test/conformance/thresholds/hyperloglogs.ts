@@ -1,7 +1,7 @@
 // Generates test scripts for HyperLogLogs around the conversion from the sparse to the dense encoding.
 // `hll-sparse-max-bytes` is mostly set low, so that a few elements reach the limit.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 
 /** Returns random elements. Each adds about three bytes to the sparse encoding until adjacent runs merge. */
 const elements = (random: Random, count: number): string[] =>
@@ -9,7 +9,7 @@ const elements = (random: Random, count: number): string[] =>
 
 const two = (random: Random, { key, other }: Scene): Args => random.shuffle([key, other]);
 
-export const hyperLogLogs: Walk = {
+export const hyperLogLogs: ScriptGenerator = {
   name: "a HyperLogLog",
   sizes: [0, 1, 2, 5, 10, 14, 15, 16, 17, 18, 20, 40, 60, 65, 70, 75],
   rareSizes: [500, 1000, 1100, 1200],

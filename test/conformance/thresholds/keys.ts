@@ -3,7 +3,7 @@
 import type { Random } from "../../support/random.ts";
 import { hashes } from "./hashes.ts";
 import { lists } from "./lists.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 import { sets } from "./sets.ts";
 import { around } from "../harness/sizes.ts";
 import { sortedSets } from "./sortedsets.ts";
@@ -29,7 +29,7 @@ const DUMPS = [
   "00016100",
 ].map((hex) => Buffer.from(hex, "hex"));
 
-export const keys: Walk = {
+export const keys: ScriptGenerator = {
   name: "a key",
   sizes: [1, 2, ...around(16, 44, 62, 64, 128, 255, 1024)],
   rareSizes: [...around(512, 8192, 65536), 2000],

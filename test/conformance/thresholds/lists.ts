@@ -1,7 +1,7 @@
 // Generates test scripts for lists around their size thresholds: the size up to which a single listpack is
 // stored inline with its key, the byte and element limits of list nodes, and element lengths.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 import {
   around,
   integer,
@@ -93,7 +93,7 @@ const two = (random: Random, { key, other }: Scene): string[] =>
 const push = (name: string) => (random: Random, scene: Scene): Args => [name, scene.key, ...operands(random, scene)]; // prettier-ignore
 const pop = (name: string) => (random: Random, scene: Scene): Args => [name, scene.key, ...(random.chance(0.5) ? [] : [count(random, scene)])]; // prettier-ignore
 
-export const lists: Walk = {
+export const lists: ScriptGenerator = {
   name: "a list",
   sizes: [9, 40, 120, ...around(64, 128, 256, 512), ...Array.from({ length: 16 }, (_, i) => 1016 + i), 1100, 2048, 4085, ...around(4096), 4110, 8180, ...around(8192), 8201, 8202, 9000],
   rareSizes: around(16384, 32768, 65536),

@@ -33,9 +33,9 @@ export interface Drawn {
   readonly reads: readonly Args[];
 }
 
-export type CommandWalk = (random: Random, scene: Scene) => Args | Drawn;
+export type CommandGenerator = (random: Random, scene: Scene) => Args | Drawn;
 
-export interface Walk {
+export interface ScriptGenerator {
   readonly name: string;
   /** Sizes of the initial value, in the type's own unit (bytes or elements). */
   readonly sizes: readonly number[];
@@ -44,7 +44,7 @@ export interface Walk {
   readonly settings: (random: Random) => Settings;
   readonly scene: (random: Random, size: number, key: string, other: string) => Scene;
   /** Request generators by lower-case command name. */
-  readonly commands: Readonly<Record<string, CommandWalk>>;
+  readonly commands: Readonly<Record<string, CommandGenerator>>;
   /** Returns requests that read the value. Their replies must have a defined order. */
   readonly reads: (random: Random, scene: Scene) => readonly Args[];
 }
@@ -78,9 +78,9 @@ const isBlocking = (name: string): boolean => name.startsWith("b");
 const CHANGES = 0.15;
 const DUMPS = 0.25;
 
-export function scriptOf(random: Random, walk: Walk, command: string, size: number): Script {
-  const settings = { ...DEFAULTS, ...walk.settings(random) };
-  const scene = walk.scene(random, size, keyName(random, "k"), keyName(random, "o"));
+export function scriptOf(random: Random, generator: ScriptGenerator, command: string, size: number): Script {
+  const settings = { ...DEFAULTS, ...generator.settings(random) };
+  const scene = generator.scene(random, size, keyName(random, "k"), keyName(random, "o"));
   const requests: Request[] = [];
   const push = (...args: readonly Args[]): void => void requests.push(...args.map((one) => ({ args: one })));
   /**
@@ -88,13 +88,13 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
    * now differ.
    */
   const run = (name: string): boolean => {
-    const drawn = walk.commands[name]!(random, scene);
+    const drawn = generator.commands[name]!(random, scene);
     if ("args" in drawn) {
       requests.push(drawn);
       push(...drawn.reads);
       return false;
     }
-    push(drawn, ...readsOf(random, walk, scene));
+    push(drawn, ...readsOf(random, generator, scene));
     return true;
   };
   push(...neighbours(random, scene), ...scene.build);
@@ -102,13 +102,13 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
   const change = (): void => {
     // Keep the stream node size constant while a stream exists. See `resized` in streams.stream.ts for the
     // reason.
-    const { "stream-node-max-bytes": _, ...changed } = walk.settings(random);
+    const { "stream-node-max-bytes": _, ...changed } = generator.settings(random);
     if (Object.keys(changed).length > 0 && random.chance(CHANGES)) push(configSet(changed));
   };
   change();
-  push(...readsOf(random, walk, scene));
+  push(...readsOf(random, generator, scene));
   let isSettled = run(command);
-  const others = Object.keys(walk.commands).filter((name) => !isBlocking(name));
+  const others = Object.keys(generator.commands).filter((name) => !isBlocking(name));
   for (let more = random.pick([0, 0, 1, 2, 3]); more > 0; more--) {
     if (!isSettled) break;
     change();
@@ -118,14 +118,14 @@ export function scriptOf(random: Random, walk: Walk, command: string, size: numb
   const dumped = isSettled && random.chance(DUMPS) ? scene.key : undefined;
   if (!isSettled) push(["DEL", scene.key, scene.other, "copy"]);
   push(["DEBUG", "DIGEST"]);
-  return { name: `${walk.name} of ${size}: ${command}`, settings, requests, dumped };
+  return { name: `${generator.name} of ${size}: ${command}`, settings, requests, dumped };
 }
 
-function readsOf(random: Random, walk: Walk, scene: Scene): readonly Args[] {
+function readsOf(random: Random, generator: ScriptGenerator, scene: Scene): readonly Args[] {
   return [
     ["OBJECT", "ENCODING", scene.key],
     ["DEBUG", "DIGEST-VALUE", scene.key],
-    ...walk.reads(random, scene),
+    ...generator.reads(random, scene),
   ];
 }
 

@@ -2,7 +2,7 @@
 // intset, the size of the key's entry in the keyspace, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import { sameShape } from "../harness/compare.ts";
-import type { Args, Drawn, Scene, Walk } from "./script.ts";
+import type { Args, Drawn, Scene, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "64", "128", "512", "512", "100000"] as const;
@@ -70,7 +70,7 @@ function pop(random: Random, { key, size }: Scene): Drawn {
   return { args: ["SPOP", key, ...count], compare: sameShape, reads: [["SCARD", key]] };
 }
 
-export const sets: Walk = {
+export const sets: ScriptGenerator = {
   name: "a set",
   sizes: [1, 1, 1, ...around(2, 3, 8, 16, 32, 64, 108, 128)],
   rareSizes: [...around(256, 512), 2000],

@@ -2,7 +2,7 @@
 // member length, the size of the key's entry in the keyspace, scores encoded as integers or as text, tree
 // node capacity, and hash table growth.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "16", "62", "128", "128", "512", "100000"] as const;
@@ -104,7 +104,7 @@ const combined = (name: string) => (random: Random, scene: Scene): Args => {
 
 const pop = (name: string) => (random: Random, scene: Scene): Args => [name, scene.key, ...(random.chance(0.4) ? [] : [popCount(random, scene)])]; // prettier-ignore
 
-export const sortedSets: Walk = {
+export const sortedSets: ScriptGenerator = {
   name: "a sorted set",
   sizes: [1, 1, 1, ...around(2, 3, 8, 16, 31, 54, 62, 64, 108, 116, 124, 128)],
   rareSizes: [...around(170, 186, 256, 512), 1550, 3100],

@@ -2,7 +2,7 @@
 // consumer group that has read half of the entries.
 import type { Random } from "../../support/random.ts";
 import { around, textOf } from "../harness/sizes.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 
 /** Returns a random entry ID. The initial entries have the IDs 1-0 to `size`-0. */
 const id = (random: Random, { size }: Scene): string =>
@@ -18,7 +18,7 @@ const least = (random: Random, scene: Scene): Args => [
   ...random.pick([["MAXLEN", random.pick([0, 1, scene.size >> 1, scene.size - 1])], ["MINID", id(random, scene)]]),
 ]; // prettier-ignore
 
-export const streams: Walk = {
+export const streams: ScriptGenerator = {
   name: "a stream",
   sizes: [1, 2, 3, 4, 5, 6, 9, 10, 11, 20, 21, ...around(50, 100)],
   rareSizes: around(200),

@@ -1,7 +1,7 @@
 // Generates test scripts for strings around their size thresholds: the integer encoding, the 44-byte embstr
 // limit, the two layouts of a keyspace entry, the allocator's size classes, and spare capacity for appends.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, Walk } from "./script.ts";
+import type { Args, Scene, ScriptGenerator } from "./script.ts";
 import { around, INTEGERS, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const MEGABYTE = 1048576;
@@ -53,7 +53,7 @@ const expiry = (random: Random): Args => random.pick<Args>([["EX", 1_000_000], [
 const pairs = (random: Random, scene: Scene): Args =>
   [scene.key, near(random, scene), scene.other, near(random, scene), scene.key, near(random, scene)].slice(0, random.pick([2, 4, 6])); // prettier-ignore
 
-export const strings: Walk = {
+export const strings: ScriptGenerator = {
   name: "a string",
   sizes: [...Array.from({ length: 72 }, (_, i) => i), ...around(128, 160, 192, 240, 247, 256, 384, 512, 768, 1000, 1016, 1024, 2048, 4096, 8192)],
   rareSizes: [...around(16384, 32752, 32768), 65500, 65516, ...around(65524, 65535, 65536), MEGABYTE - 1, MEGABYTE + 1],
