@@ -117,7 +117,7 @@ class Side {
     const writerReplies: string[] = [];
     if (wait !== undefined && !this.#blocked.has(who)) {
       this.#requestCounts[who]!++;
-      void this.#note(who, wait).catch(() => {}); // a client that is still blocked at the end gets no reply
+      void this.#sendAndRecord(who, wait).catch(() => {}); // a client that is still blocked at the end gets no reply
     }
     if (unblocks) writerReplies.push(String(await this.writer.ask("CLIENT", "UNBLOCK", this.ids[who]!)));
     for (const { raw } of await this.writer.pipeline(changes)) writerReplies.push(raw.toString("latin1"));
@@ -136,7 +136,7 @@ class Side {
     for (const client of [...this.clients, this.writer]) client.close();
   }
 
-  async #note(who: number, request: Words): Promise<void> {
+  async #sendAndRecord(who: number, request: Words): Promise<void> {
     this.#replies[who]!.push((await this.clients[who]!.reply(...request)).raw.toString("latin1"));
   }
 

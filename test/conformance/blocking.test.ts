@@ -320,7 +320,7 @@ describe("blocked clients and changes of the server's state", () => {
     same(async (party) => {
       await party.block("a", ["BLPOP", "l", "0"]);
       await party.pipeline("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
-      await party.note(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
+      await party.recordMatch(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
       await party.pipeline("b", ...all("EXISTS l; RPUSH l 2"));
       await party.settled();
     }));

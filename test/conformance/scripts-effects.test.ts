@@ -208,9 +208,9 @@ describe("script effects on clients", () => {
         run("redis.call('lpush','a',1)"),
         run("error('x')"),
       );
-      await party.note(["INFO", "commandstats"], /(cmdstat_set:calls=\d+)/);
-      await party.note(["INFO", "commandstats"], /(cmdstat_eval:calls=\d+)/);
-      await party.note(["INFO", "errorstats"], /(errorstat_WRONGTYPE:count=\d+)/);
+      await party.recordMatch(["INFO", "commandstats"], /(cmdstat_set:calls=\d+)/);
+      await party.recordMatch(["INFO", "commandstats"], /(cmdstat_eval:calls=\d+)/);
+      await party.recordMatch(["INFO", "errorstats"], /(errorstat_WRONGTYPE:count=\d+)/);
     }));
 });
 

@@ -172,10 +172,13 @@ describe("several connections", () => {
       await party.pipeline("a", ...all("MULTI; GET k; GET k"));
       await party.pipeline("b", ...all("WATCH k; SET k 1"));
       for (const name of ["a", "b"]) {
-        await party.note(["CLIENT", "LIST", "ID", `$${name}`], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
+        await party.recordMatch(
+          ["CLIENT", "LIST", "ID", `$${name}`],
+          /(flags=\S+).*( multi=\S+).*( cmd=\S+)/,
+        );
       }
       await party.pipeline("b", ...all("CLIENT NO-EVICT ON; MULTI"));
-      await party.note(["CLIENT", "LIST", "ID", "$b"], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
+      await party.recordMatch(["CLIENT", "LIST", "ID", "$b"], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
       await party.pipeline("c", ["CLIENT", "KILL", "ID", "$b"]);
       await party.pipeline("a", ["EXEC"]);
     }));
@@ -186,14 +189,14 @@ const BUFFERS = /( qbuf=\S+).*( argv-mem=\S+).*( obl=\S+ oll=\S+ omem=\S+).*( ev
 
 test("CLIENT LIST reports the buffers of running, blocked and incomplete requests", () =>
   same(async (party) => {
-    await party.note(["CLIENT", "LIST"], BUFFERS);
-    await party.note(["CLIENT", "INFO"], BUFFERS);
+    await party.recordMatch(["CLIENT", "LIST"], BUFFERS);
+    await party.recordMatch(["CLIENT", "INFO"], BUFFERS);
     await party.block("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
-    await party.note(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
+    await party.recordMatch(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
     await party.pipeline("b", ["RPUSH", "queue", "1"]);
     await party.settled();
     await party.halfway("b", ["SET", "there", "only half of it"], 30, () =>
-      party.note(["CLIENT", "LIST", "ID", "$b"], BUFFERS),
+      party.recordMatch(["CLIENT", "LIST", "ID", "$b"], BUFFERS),
     );
   }));
 

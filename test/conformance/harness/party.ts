@@ -129,7 +129,7 @@ export class Party {
    * Sends a request on a separate connection, and adds the pattern's capture groups in the reply to the
    * transcript.
    */
-  async note(request: Words, pattern: RegExp): Promise<void> {
+  async recordMatch(request: Words, pattern: RegExp): Promise<void> {
     const witness = await this.server.connect();
     const text = await witness.text(...this.#named([request])[0]!);
     this.#counts.push(pattern.exec(text)?.slice(1).join(" ") ?? "nothing");

@@ -49,7 +49,7 @@ export class Talk {
     }
   }
 
-  note(text: string): void {
+  record(text: string): void {
     this.transcript.push(text);
   }
 
@@ -83,7 +83,8 @@ export class Talk {
     if (name === undefined || rest === undefined) throw new Error(`invalid script line: '${line}'`);
     const speaker = await this.#speaker(name);
     if (how === "?") {
-      for (let left = Number(rest || 1); left > 0; left--) this.#note(name, await speaker.client.read());
+      for (let left = Number(rest || 1); left > 0; left--)
+        this.#recordReply(name, await speaker.client.read());
       return;
     }
     const requests = rest.split(" | ").map((request) => this.#words(request, speaker));
@@ -92,11 +93,11 @@ export class Talk {
     if (how === "+") speaker.client.write(Buffer.concat(requests.map(encodeRequest)));
     for (const request of requests) {
       if (how !== "+") speaker.client.write(encodeRequest(request));
-      const isNoted = how !== "-";
+      const isRecorded = how !== "-";
       for (;;) {
         const reply = await this.#read(speaker.client);
         if (reply === undefined) return void this.transcript.push(`${name} is closed`);
-        if (isNoted) this.#note(name, reply, isListing(request));
+        if (isRecorded) this.#recordReply(name, reply, isListing(request));
         if (reply.value.kind !== "push" || isConfirmation(reply)) break;
       }
     }
@@ -121,12 +122,12 @@ export class Talk {
     for (;;) {
       const reply = await this.#read(client);
       if (reply === undefined) return void this.transcript.push(`${name} is closed`);
-      this.#note(name, reply);
+      this.#recordReply(name, reply);
       if (reply.raw.includes(word) || reply.value.kind === "error") return;
     }
   }
 
-  #note(name: string, reply: Reply, inNoOrder = false): void {
+  #recordReply(name: string, reply: Reply, inNoOrder = false): void {
     const { named } = this.cluster;
     const text = inNoOrder ? comparableEntries(reply, named) : comparableText(reply.raw, named);
     this.transcript.push(`${name}< ${this.cluster.relativeEpochs(text)}`);

@@ -144,7 +144,7 @@ async function runScenario(
   try {
     if (typeof scene === "string") await talk.play(scene);
     else await scene(talk);
-    talk.note(await counters(cluster));
+    talk.record(await counters(cluster));
   } catch (error) {
     throw new Error(`${String(error)}\ntranscript so far:\n${talk.transcript.slice(-30).join("\n")}`, {
       cause: error,

@@ -170,11 +170,11 @@ scene("GETKEYSINSLOT returns the requested number of keys in a stable order", as
   const name = async (count: number): Promise<string[]> =>
     (await link.ask("CLUSTER", "GETKEYSINSLOT", 3300, count)) as string[];
   const all = await name(1000);
-  talk.note(all.toSorted().join(" "));
+  talk.record(all.toSorted().join(" "));
   for (const count of [1, 10, 99, 100, 101]) {
     const some = await name(count);
-    talk.note(`${count}: ${some.length}, ${new Set(some).size} distinct`);
-    talk.note(String(some.every((key, i) => key === all[i])));
+    talk.record(`${count}: ${some.length}, ${new Set(some).size} distinct`);
+    talk.record(String(some.every((key, i) => key === all[i])));
   }
 });
 

@@ -127,7 +127,7 @@ async function noteStreams(talk: Talk, { a, b }: Awaited<ReturnType<typeof liste
     ["b", b],
   ] as const) {
     const propagated = (await stream.next()).replaceAll(/\b1\d{12}\b/g, "TIME");
-    talk.note(`replicas of ${name}: ${JSON.stringify(propagated)}`);
+    talk.record(`replicas of ${name}: ${JSON.stringify(propagated)}`);
   }
 }
 

@@ -92,7 +92,7 @@ scene("a blocked client gets an error when DELSLOTS removes its slot", async (ta
   a: cluster delslots 3300
   a1? 1
   a- cluster addslots 3300`);
-  await talk.untilBlockedCount("a", 0).catch(() => talk.note("a client is still blocked"));
+  await talk.untilBlockedCount("a", 0).catch(() => talk.record("a client is still blocked"));
 });
 
 scene("a client blocked on the source times out while the slot is open", async (talk: Talk) => {

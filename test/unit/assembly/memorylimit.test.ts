@@ -66,7 +66,7 @@ function step(space: Keyspace, random: Random, model: Map<string, string>): bool
   }
 }
 
-function done(run: () => string | number, note: () => unknown): boolean {
+function done(run: () => string | number, updateModel: () => unknown): boolean {
   let result: string | number;
   try {
     result = run();
@@ -75,7 +75,7 @@ function done(run: () => string | number, note: () => unknown): boolean {
     if (error !== OUT_OF_MEMORY) throw error;
     result = REFUSED_OUT_OF_MEMORY;
   }
-  if (typeof result === "string") note();
+  if (typeof result === "string") updateModel();
   else expect(result).toBe(REFUSED_OUT_OF_MEMORY);
   return typeof result === "string";
 }

@@ -151,8 +151,8 @@ test("at the memory limit, a set command fails before it changes anything", asyn
       }
     };
     /** Updates the model if the command succeeded, and otherwise counts an out-of-memory failure. */
-    const done = (reply: string | number, note: () => void): void => {
-      if (typeof reply === "string") return note();
+    const done = (reply: string | number, updateModel: () => void): void => {
+      if (typeof reply === "string") return updateModel();
       expect(reply).toBe(abi.REFUSED_OUT_OF_MEMORY);
       refused++;
     };

@@ -5,20 +5,20 @@ import { Decoder, type Decoded, INCOMPLETE, REQUEST, type RequestMemory } from "
 import { encodeRequest } from "../../support/resp.ts";
 
 /** Wraps an array in a proxy that reports every element access. */
-function counted<T extends Uint8Array | Uint32Array>(array: T, note: (count: number) => void): T {
+function counted<T extends Uint8Array | Uint32Array>(array: T, onAccess: (count: number) => void): T {
   return new Proxy(array, {
     get(target, name) {
-      if (typeof name === "string" && /^\d/.test(name)) note(1);
+      if (typeof name === "string" && /^\d/.test(name)) onAccess(1);
       const value: unknown = Reflect.get(target, name, target);
       if (typeof value !== "function") return value;
       return (...args: unknown[]): unknown => {
         const result: unknown = Reflect.apply(value, target, args);
-        note((result as ArrayLike<unknown>).length);
+        onAccess((result as ArrayLike<unknown>).length);
         return result;
       };
     },
     set(target, name, value) {
-      note(1);
+      onAccess(1);
       return Reflect.set(target, name, value, target);
     },
   });
@@ -28,11 +28,11 @@ function counted<T extends Uint8Array | Uint32Array>(array: T, note: (count: num
 function accessesPerByte(request: Uint8Array, chunkBytes: number, outcome: Decoded = REQUEST): number {
   const words = new Uint32Array(20_000);
   let accesses = 0;
-  const note = (count: number): void => void (accesses += count);
+  const onAccess = (count: number): void => void (accesses += count);
   const bytes = new Uint8Array(request.length);
   const memory: RequestMemory = {
-    bytes: counted(bytes, note),
-    u32: counted(words, note),
+    bytes: counted(bytes, onAccess),
+    u32: counted(words, onAccess),
     argv: 0,
     reserveArgv: (count) => count * 2 <= words.length,
   };

@@ -40,7 +40,7 @@ const imported: SlotMigrationJob = { ...exported, operation: "import", source: B
 /** Field overrides for a job that is in progress. */
 const active = { phase: "copying", endedAtMs: undefined } as const;
 
-class NotedMigrations implements SlotMigrations {
+class MockMigrations implements SlotMigrations {
   readonly calls: unknown[] = [];
 
   constructor(readonly jobs: readonly SlotMigrationJob[] = []) {}
@@ -79,11 +79,7 @@ interface Stage {
 
 /** Runs `CLUSTER <line>` and returns the immediate reply as raw RESP. Returns "" if the reply is deferred. */
 function ask(line: string, stage: Stage = {}): string {
-  const {
-    node = new OneNode(THREE_MASTERS),
-    migrations = new NotedMigrations(),
-    cannotBlock = false,
-  } = stage;
+  const { node = new OneNode(THREE_MASTERS), migrations = new MockMigrations(), cannotBlock = false } = stage;
   const args = new TextArgs(["CLUSTER", ...line.split(" ")]);
   const arena = new TextArena();
   const reply = new Reply(arena);
@@ -111,7 +107,7 @@ function wireMap(protocol: 2 | 3, fields: Readonly<Record<string, string | numbe
 
 describe("Valkey's commands", () => {
   test("MIGRATESLOTS requests one migration per SLOTSRANGE group, and defers its reply", () => {
-    const migrations = new NotedMigrations();
+    const migrations = new MockMigrations();
     const line = `migrateslots slotsrange 0 9 20 29 node ${B} SLOTSRANGE 10 19 NODE ${C}`;
     expect(ask(line, { migrations })).toBe("");
     const first = [
@@ -156,7 +152,7 @@ describe("Valkey's commands", () => {
     [`migrateslots slotsrange 0 0 node ${B} 5`, "syntax error"],
     [`migrateslots slotsrange 1 1 node ${B} slotsrange 0 2 node ${C}`, "Slot ranges in migrations overlap"],
   ])("%s is rejected and starts no migration", (line, text) => {
-    const migrations = new NotedMigrations();
+    const migrations = new MockMigrations();
     expect(ask(line, { migrations })).toBe(`-ERR ${text}\r\n`);
     expect(migrations.calls).toEqual([]);
   });
@@ -178,7 +174,7 @@ describe("Valkey's commands", () => {
     node.cluster("delslots 3");
     expect(ask("migrateslots slotsrange 0 5", { node })).toBe("-ERR Slot 3 has no node served.\r\n");
     const line = `migrateslots slotsrange 9 12 node ${B}`;
-    const busy = (job: SlotMigrationJob): string => ask(line, { migrations: new NotedMigrations([job]) });
+    const busy = (job: SlotMigrationJob): string => ask(line, { migrations: new MockMigrations([job]) });
     expect(busy({ ...exported, ...active })).toBe("-ERR I am already migrating slot 9.\r\n");
     expect(busy(exported)).toBe("");
   });
@@ -187,7 +183,7 @@ describe("Valkey's commands", () => {
     "GETSLOTMIGRATIONS returns all fields of each job, newest first, in RESP%d",
     (protocol) => {
       const failed = { ...imported, id: X, phase: "failed", message: "Data was flushed" } as const;
-      const migrations = new NotedMigrations([failed, exported]);
+      const migrations = new MockMigrations([failed, exported]);
       const times = { create_time: 1754870400, last_update_time: 1754870401, last_ack_time: 1754870402 };
       const newer = {
         name: JOB,
@@ -216,7 +212,7 @@ describe("Valkey's commands", () => {
       { start: 7, end: 9 },
     ];
     const job = { ...exported, ...active, ranges, backlogBytes: 1234 };
-    const reply = ask("getslotmigrations", { migrations: new NotedMigrations([job]) });
+    const reply = ask("getslotmigrations", { migrations: new MockMigrations([job]) });
     expect(reply).toContain("$7\r\n5-5 7-9\r\n");
     expect(reply).toContain("remaining_repl_size\r\n:1234\r\n");
     expect(reply).toContain("snapshotting");
@@ -228,7 +224,7 @@ describe("Valkey's commands", () => {
 
   test("CANCELSLOTMIGRATIONS cancels active exports, and returns an error if there are none", () => {
     const answer = (...jobs: SlotMigrationJob[]): string =>
-      ask("cancelslotmigrations", { migrations: new NotedMigrations(jobs) });
+      ask("cancelslotmigrations", { migrations: new MockMigrations(jobs) });
     expect(answer({ ...exported, ...active })).toBe("+OK\r\n");
     expect(answer(exported, { ...imported, ...active })).toBe("-ERR No migrations ongoing\r\n");
     expect(ask("cancelslotmigrations x")).toStartWith("-ERR wrong number of arguments");
@@ -237,7 +233,7 @@ describe("Valkey's commands", () => {
 
 describe("Redis's commands", () => {
   test("MIGRATION IMPORT sorts the ranges and merges adjacent ones", () => {
-    const migrations = new NotedMigrations();
+    const migrations = new MockMigrations();
     expect(ask("migration import 7050 7051 7010 7049 7000 7005", { migrations })).toBe("");
     expect(migrations.calls).toEqual([
       [
@@ -270,7 +266,7 @@ describe("Redis's commands", () => {
     ["migration cancel all 1", WRONG_COUNT],
     ["migration cancel abc def", "unknown argument"],
   ])("%s is rejected and starts no migration", (line, text) => {
-    const migrations = new NotedMigrations();
+    const migrations = new MockMigrations();
     expect(ask(line, { migrations })).toBe(`-ERR ${text}\r\n`);
     expect(migrations.calls).toEqual([]);
   });
@@ -291,7 +287,7 @@ describe("Redis's commands", () => {
 
   test("MIGRATION IMPORT rejects slots that are already being imported", () => {
     const coming = { ...imported, ...active, ranges: [{ start: 7000, end: 8000 }] };
-    const answer = (line: string): string => ask(line, { migrations: new NotedMigrations([coming]) });
+    const answer = (line: string): string => ask(line, { migrations: new MockMigrations([coming]) });
     expect(answer("migration import 8000 9000")).toBe(
       "-ERR overlapping import exists for slot range: 8000-9000\r\n",
     );
@@ -302,7 +298,7 @@ describe("Redis's commands", () => {
     "MIGRATION STATUS returns all fields of each job, newest first, in RESP%d",
     (protocol) => {
       const going = { ...imported, ...active, id: X, retries: 2, message: "lost" } as const;
-      const migrations = new NotedMigrations([exported, going]);
+      const migrations = new MockMigrations([exported, going]);
       const older = {
         id: JOB,
         slots: "0-10",
@@ -336,14 +332,14 @@ describe("Redis's commands", () => {
   );
 
   test("MIGRATION STATUS reports that the user cancelled a job", () => {
-    const migrations = new NotedMigrations([{ ...exported, phase: "cancelled" }]);
+    const migrations = new MockMigrations([{ ...exported, phase: "cancelled" }]);
     const reply = ask("migration status all", { migrations });
     expect(reply).toContain("$8\r\ncanceled\r\n");
     expect(reply).toContain("Cancelled due to user request");
   });
 
   test("MIGRATION CANCEL returns the number of cancelled jobs", () => {
-    const migrations = new NotedMigrations([exported, { ...exported, ...active, id: X }, { ...imported, ...active, id: A }]); // prettier-ignore
+    const migrations = new MockMigrations([exported, { ...exported, ...active, id: X }, { ...imported, ...active, id: A }]); // prettier-ignore
     expect(ask("migration cancel all", { migrations })).toBe(":2\r\n");
     expect(ask(`migration cancel id ${X}`, { migrations })).toBe(":1\r\n");
     expect(ask(`migration cancel id ${JOB}`, { migrations })).toBe(":0\r\n");
@@ -354,7 +350,7 @@ describe("Redis's commands", () => {
 const MOVES = [`migrateslots slotsrange 0 0 node ${B}`, "migration import 7000 7000"];
 
 test.each(MOVES)("%s is rejected inside a transaction, where a client cannot block", (line) => {
-  const migrations = new NotedMigrations();
+  const migrations = new MockMigrations();
   expect(ask(line, { migrations, cannotBlock: true })).toMatch(
     /^-ERR CLUSTER [A-Z ]+ waits for another server/,
   );

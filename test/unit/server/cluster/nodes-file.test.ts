@@ -157,15 +157,15 @@ function inChild(code: string, wrapper: readonly string[], isDurable = false): s
 }
 
 test("the previous journal record stays valid if neither the journal nor the file can be written", () => {
-  const [noted, longer] = ["two\n".repeat(900), "three\n".repeat(900)];
+  const [journaled, longer] = ["two\n".repeat(900), "three\n".repeat(900)];
   const code = `
     file.replace("one\\n");
-    file.writeJournal(${JSON.stringify(noted)});
+    file.writeJournal(${JSON.stringify(journaled)});
     attempt(() => file.writeJournal(${JSON.stringify(longer)}));`;
   // Limit files to 4 KiB: the first record fits, and the second is truncated.
   const output = inChild(code, ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "bash"]);
   expect(output).toBe("DiskError");
-  expect(readAnew()).toEqual({ text: noted, isBehind: true });
+  expect(readAnew()).toEqual({ text: journaled, isBehind: true });
 });
 
 test("a journal record is read back after a replacement failed because the directory could not be synced", () => {
