@@ -150,7 +150,7 @@ const COUNTS = [
   "4611686018427387904", "-9223372036854775808", "9223372036854775808", "abc", "", "1.5", "-0",
 ] as const; // prettier-ignore
 
-function drawFields(random: Random): Draw {
+function randomFields(random: Random): Draw {
   const rest = random.weighted<readonly Argument[]>([
     [3, () => []],
     [4, () => [random.pick(COUNTS)]],
@@ -180,7 +180,7 @@ export function hashStep(random: Random): Step {
     [12, () => [["HDEL", key(random), ...fields(random)]]],
     [10, () => [["HINCRBY", key(random), field(random), integer(random)]]],
     [8, () => [["HINCRBYFLOAT", key(random), field(random), random.chance(0.8) ? float(random) : integer(random)]]],
-    [6, () => drawFields(random)],
+    [6, () => randomFields(random)],
     [3, () => oddScan(random)],
     [6, () => [["OBJECT", "ENCODING", key(random)]]],
     [2, () => [["TYPE", key(random)]]],

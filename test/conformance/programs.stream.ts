@@ -85,13 +85,13 @@ const FORMATS = [
  * sign of NaN, and WebAssembly leaves it unspecified. Addresses differ between servers, and can appear
  * reversed after `string.reverse`.
  */
-const sameButForChance: Compare = (theirs, ours) => {
+const sameExceptNanAndAddresses: Compare = (theirs, ours) => {
   const settled = ({ value }: Reply): string =>
     JSON.stringify(plain(value))
       .replaceAll("-nan", "nan")
       .replaceAll(/: 0x[0-9a-f]+|[0-9a-f]+x0 :/gi, ": an address");
-  const isByChance = /nan|: an address/.test(settled(theirs)) && settled(theirs) === settled(ours);
-  return isByChance ? undefined : sameBytes(theirs, ours);
+  const isEquivalent = /nan|: an address/.test(settled(theirs)) && settled(theirs) === settled(ours);
+  return isEquivalent ? undefined : sameBytes(theirs, ours);
 };
 
 /** Builds one random script. `#names` lists the variables that are in scope at the current line. */
@@ -330,5 +330,8 @@ export function programStep(random: Random, mode: Mode): Step {
   const args: readonly Argument[] = [random.pick(["a", "7", ""]), "2"];
   const isReadOnly = random.chance(0.05);
   const program = new Program(random, mode).write();
-  return { args: [isReadOnly ? "EVAL_RO" : "EVAL", program, 1, "{k}1", ...args], compare: sameButForChance };
+  return {
+    args: [isReadOnly ? "EVAL_RO" : "EVAL", program, 1, "{k}1", ...args],
+    compare: sameExceptNanAndAddresses,
+  };
 }

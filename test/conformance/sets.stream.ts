@@ -109,11 +109,11 @@ function pop(random: Random): Probe {
   };
 }
 
-const DRAWN = [...POP_COUNTS, "-1", "-2", "-7", "-40"] as const;
+const RANDOM_MEMBER_COUNTS = [...POP_COUNTS, "-1", "-2", "-7", "-40"] as const;
 
-function draw(random: Random): Probe {
+function randomMembers(random: Random): Probe {
   const name = `{s}${random.below(5)}`;
-  const count = random.pick(DRAWN);
+  const count = random.pick(RANDOM_MEMBER_COUNTS);
   return {
     name: `SRANDMEMBER ${name} ${count}`,
     find: async (client) => {
@@ -195,7 +195,7 @@ export function setStep(random: Random, mode: Mode): Step {
     [80, () => undefined],
     [5, () => wholeSet(random)],
     [7, () => pop(random)],
-    [4, () => draw(random)],
+    [4, () => randomMembers(random)],
     [4, () => fullScan(random)],
   ]);
   if (probe !== undefined) return probe;
@@ -217,7 +217,7 @@ export function setStep(random: Random, mode: Mode): Step {
     [6, () => [["SDIFFSTORE", target(), ...someKeys(random, mode)]]],
     [6, () => [intersectCard(random, mode)]],
     [3, () => [["SPOP", random.pick(["{s}nothing", "{s}text"]), random.pick([...POP_COUNTS, ...BAD_COUNTS]), ...(random.chance(0.2) ? ["x"] : [])]]],
-    [3, () => [["SRANDMEMBER", key(random), random.pick([...DRAWN, ...BAD_COUNTS])], sameShape]],
+    [3, () => [["SRANDMEMBER", key(random), random.pick([...RANDOM_MEMBER_COUNTS, ...BAD_COUNTS])], sameShape]],
     [2, () => [["SRANDMEMBER", key(random)], sameShape]],
     [4, () => [scanOnce(random), sameOutcome]],
     [6, () => [["OBJECT", "ENCODING", key(random)]]],

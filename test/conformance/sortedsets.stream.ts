@@ -144,7 +144,7 @@ const COUNTS = [
   "4611686018427387904", "-9223372036854775808", "9223372036854775808", "abc", "", "1.5", "-0",
 ] as const; // prettier-ignore
 
-function drawMembers(random: Random): Draw {
+function randomMembers(random: Random): Draw {
   const rest = random.weighted<readonly Argument[]>([
     [3, () => []],
     [4, () => [random.pick(COUNTS)]],
@@ -256,7 +256,7 @@ export function sortedSetStep(random: Random): Step {
     [2, () => [["ZREMRANGEBYLEX", lexKey(random), lexBound(random), lexBound(random)]]],
     [6, () => nearly(random, ["x", "1"], () => [[random.pick(["ZPOPMIN", "ZPOPMAX"]), key(random), ...(random.chance(0.5) ? [random.pick(COUNTS)] : [])]])],
     [3, () => popSeveral(random)],
-    [5, () => drawMembers(random)],
+    [5, () => randomMembers(random)],
     [12, () => combine(random)],
     [4, () => intersectionSize(random)],
     [5, () => scan(random)],

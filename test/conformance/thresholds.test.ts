@@ -33,7 +33,7 @@ const WALKS: readonly (readonly [walk: ScriptGenerator, scripts: number])[] = [
 ];
 
 /** Number of scripts generated per batch. This limits memory use, because arguments can be large. */
-const DRAWN = 500;
+const BATCH_SIZE = 500;
 const RARE = 0.04;
 const SCRIPT_MS = 200;
 
@@ -63,8 +63,8 @@ for (const [walk, usual] of WALKS) {
       const random = new Random(seed);
       await runner.begin();
       const pairs = pairsOf(random, walk);
-      for (let left = count; left > 0 && !runner.hasEnough; left -= DRAWN) {
-        const scripts: Script[] = Array.from({ length: Math.min(left, DRAWN) }, () => {
+      for (let left = count; left > 0 && !runner.hasEnough; left -= BATCH_SIZE) {
+        const scripts: Script[] = Array.from({ length: Math.min(left, BATCH_SIZE) }, () => {
           const [command, size] = pairs.next().value;
           const chosen = random.chance(RARE) ? random.pick(walk.rareSizes) : size;
           return scriptOf(random, walk, command, chosen);

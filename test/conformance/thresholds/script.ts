@@ -27,13 +27,13 @@ export interface Scene {
  * A command with a random result, such as SPOP: how to compare its replies, and which reads are still
  * deterministic afterwards.
  */
-export interface Drawn {
+export interface NondeterministicCommand {
   readonly args: Args;
   readonly compare: Compare;
   readonly reads: readonly Args[];
 }
 
-export type CommandGenerator = (random: Random, scene: Scene) => Args | Drawn;
+export type CommandGenerator = (random: Random, scene: Scene) => Args | NondeterministicCommand;
 
 export interface ScriptGenerator {
   readonly name: string;
@@ -88,13 +88,13 @@ export function scriptOf(random: Random, generator: ScriptGenerator, command: st
    * now differ.
    */
   const run = (name: string): boolean => {
-    const drawn = generator.commands[name]!(random, scene);
-    if ("args" in drawn) {
-      requests.push(drawn);
-      push(...drawn.reads);
+    const generated = generator.commands[name]!(random, scene);
+    if ("args" in generated) {
+      requests.push(generated);
+      push(...generated.reads);
       return false;
     }
-    push(drawn, ...readsOf(random, generator, scene));
+    push(generated, ...readsOf(random, generator, scene));
     return true;
   };
   push(...neighbours(random, scene), ...scene.build);

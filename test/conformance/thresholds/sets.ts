@@ -2,7 +2,7 @@
 // intset, the size of the key's entry in the keyspace, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import { sameShape } from "../harness/compare.ts";
-import type { Args, Drawn, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, NondeterministicCommand, Scene, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "64", "128", "512", "512", "100000"] as const;
@@ -65,7 +65,7 @@ const inputs = (random: Random, { key, other }: Scene): string[] =>
 const store = (name: string) => (random: Random, scene: Scene): Args => [name, random.pick([scene.key, scene.other]), ...inputs(random, scene)]; // prettier-ignore
 
 /** Returns an SPOP. The remaining members are random, and so is the resulting encoding. */
-function pop(random: Random, { key, size }: Scene): Drawn {
+function pop(random: Random, { key, size }: Scene): NondeterministicCommand {
   const count = random.pick([[], [1], [size - 1], [size >> 1], [size], [size + 100], [6], [2]]);
   return { args: ["SPOP", key, ...count], compare: sameShape, reads: [["SCARD", key]] };
 }

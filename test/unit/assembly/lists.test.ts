@@ -42,7 +42,7 @@ function randomIndex(random: Random, length: number): number {
 }
 
 /** Returns a random command with its expected reply, and applies the command to `list`. */
-function draw(random: Random, list: string[], grows: boolean): Outcome {
+function randomCommand(random: Random, list: string[], grows: boolean): Outcome {
   const length = list.length;
   const element = length > 0 && random.chance(0.7) ? random.pick(list) : someElement(random);
   return random.weighted<Outcome>([
@@ -159,7 +159,7 @@ test.each([[-2], [-1], [-5], [1], [3], [100], [0]])(
       const list: string[] = [];
       for (let phase = 0; phase < 6; phase++) {
         for (let i = 0; i < 700; i++) {
-          const [name, args, expected] = draw(random, list, phase % 2 === 0);
+          const [name, args, expected] = randomCommand(random, list, phase % 2 === 0);
           const got = space.run(name, ...args.map((arg) => bytesOf(String(arg))));
           if (got !== expected)
             throw new Error(`${name} ${args.join(" ").slice(0, 200)}: got ${got}, expected ${expected}`);
@@ -184,7 +184,7 @@ test("a command that runs out of memory fails and leaves the list unchanged", as
     let refused = 0;
     for (let i = 0; i < 6000; i++) {
       const left = [...list];
-      const [name, args, expected] = draw(random, left, list.length < 15_000);
+      const [name, args, expected] = randomCommand(random, left, list.length < 15_000);
       const got = tryRun(space, name, args);
       if (got === abi.REFUSED_OUT_OF_MEMORY) refused++;
       else if (got === expected) list = left;

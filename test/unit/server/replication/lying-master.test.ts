@@ -229,7 +229,7 @@ function command(random: Random): Uint8Array {
   ]);
 }
 
-function draw(random: Random): Lie {
+function randomFaultyReply(random: Random): Lie {
   const fullSync = (bytes: Uint8Array): Uint8Array[] => {
     const full = latin(`+FULLRESYNC ${ID} 100\r\n`);
     const first = head(random, bytes.length);
@@ -279,7 +279,7 @@ function sendInChunks(socket: Socket, lie: Lie, random: Random): void {
 }
 
 async function runFaultyMaster(random: Random): Promise<void> {
-  const lie = draw(random);
+  const lie = randomFaultyReply(random);
   let liar: Socket | undefined;
   const lies = (socket: Socket): void => {
     liar = socket;
