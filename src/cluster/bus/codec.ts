@@ -272,7 +272,7 @@ function readBody(frame: Uint8Array, view: DataView): Body | Malformed {
       return readHeartbeat(frame, view, type);
     case "publish":
     case "publishShard":
-      return readPublication(frame, view, type);
+      return readPubSubMessage(frame, view, type);
     case "module":
       return readModule(frame, view);
     case "fail": {
@@ -360,7 +360,7 @@ function readExtensions(
   };
 }
 
-function readPublication(
+function readPubSubMessage(
   frame: Uint8Array,
   view: DataView,
   type: "publish" | "publishShard",

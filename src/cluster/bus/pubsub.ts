@@ -32,7 +32,7 @@ const LEASE_TICKS = 12;
  * counts as its payload plus PUBLICATION_BYTES.
  */
 const ASK_BYTES = 4096;
-const PUBLICATION_BYTES = 256;
+const PUBSUB_MESSAGE_BYTES = 256;
 
 /** Publisher's state for one link: the last request and the peer's subscription summary. */
 export interface PeerInterest {
@@ -54,7 +54,7 @@ export interface AdvertisedInterest {
   ackedNumber: number;
 }
 
-export interface Publication {
+export interface PubSubMessage {
   readonly shard: boolean;
   readonly channel: Uint8Array;
   readonly payload: Uint8Array;
@@ -66,7 +66,7 @@ export interface Publication {
  * Sends a Pub/Sub message to the nodes that may have subscribers. A shard channel's message goes only to
  * nodes in this shard.
  */
-export function publish(step: StepContext, { shard, channel, payload }: Publication): void {
+export function publish(step: StepContext, { shard, channel, payload }: PubSubMessage): void {
   const { state } = step;
   const shardMaster = state.shardMasterOf(state.myself);
   const hash = channelKey(channel, shard);
@@ -76,7 +76,7 @@ export function publish(step: StepContext, { shard, channel, payload }: Publicat
     const link = node.linkUp ? state.links.get(node.link!) : undefined;
     if (link === undefined || (shard && state.shardMasterOf(node) !== shardMaster)) continue;
     const peerInterest = (link.peerInterest ??= { askedAtMs: 0, bytes: 0, answer: undefined });
-    peerInterest.bytes += PUBLICATION_BYTES + payload.length;
+    peerInterest.bytes += PUBSUB_MESSAGE_BYTES + payload.length;
     if (peerInterest.bytes >= ASK_BYTES && !isWithin(RENEW_MS, peerInterest.askedAtMs, nowMs)) {
       peerInterest.askedAtMs = nowMs;
       peerInterest.bytes = 0;

@@ -28,7 +28,7 @@ import { idBytes, type Profiles } from "./profiles.ts";
 import { packSlots } from "./slots.ts";
 
 /** Larger Pub/Sub messages use Redis's format, because its header overhead is then negligible. */
-const PUBLICATION_BYTES = 65_536;
+const PUBSUB_MESSAGE_BYTES = 65_536;
 const EVERYTHING = NEW_OFFSET | NEW_EPOCHS | NEW_SLOTS | NEW_PROFILE;
 
 type Value = number | string | Uint8Array;
@@ -38,7 +38,7 @@ const packr = new Packr({ useRecords: false });
 const scratch = new GrowingBytes();
 
 /** Cache of the last Pub/Sub frame, because most links are sent the same bytes. */
-let lastPublication: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
+let lastPubSubMessage: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
 export class CompactWriter {
   /** The last header sent on this link. */
@@ -65,13 +65,13 @@ export class CompactWriter {
     this.#hostname = hostname;
     if ("channel" in body) {
       const isCommon = (changed & ~NEW_OFFSET) === 0;
-      if (isCommon && lastPublication?.message === message) return lastPublication.frame;
+      if (isCommon && lastPubSubMessage?.message === message) return lastPubSubMessage.frame;
       const frame = toFrame([
         ...headerValues(header, hostname, changed | NEW_OFFSET, body),
         body.channel,
         body.payload,
       ]);
-      if (isCommon) lastPublication = { message, frame };
+      if (isCommon) lastPubSubMessage = { message, frame };
       return frame;
     }
     if ("gossip" in body && (changed & ~NEW_OFFSET) === 0) return this.#writeBrief(header, body, changed);
@@ -111,7 +111,7 @@ type CompactBody = Exclude<Body, { type: "module" | "unknown" }>;
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
 function hasCompactForm(body: Body): body is CompactBody {
-  if ("channel" in body) return body.channel.length + body.payload.length <= PUBLICATION_BYTES;
+  if ("channel" in body) return body.channel.length + body.payload.length <= PUBSUB_MESSAGE_BYTES;
   return (
     body.type !== "module" && body.type !== "unknown" && !("gossip" in body && body.extensions.forgotten)
   );
