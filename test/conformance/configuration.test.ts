@@ -19,7 +19,7 @@ import {
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
-const OURS = [process.execPath, MAIN, "server"];
+const SLOTMESH_COMMAND = [process.execPath, MAIN, "server"];
 const PASSWORD = Buffer.from([0xff, 0xfe, 0x22, 0x00, 0x5c]);
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 
@@ -59,7 +59,7 @@ describe("an invalid command line is rejected with Redis's message", () => {
     [["--list-max-ziplist-entries", "1", "2"]],
     [["--replicaof", "host"]],
     [["-p", "7000"]],
-  ])("%p", (args) => expectSameRefusal(OURS, args));
+  ])("%p", (args) => expectSameRefusal(SLOTMESH_COMMAND, args));
 
   // `slotmesh server` would print its help for these arguments.
   test("--help after a directive, when called as redis-server", () =>
@@ -157,7 +157,7 @@ test("OBJECT REFCOUNT reports no shared integers when maxmemory is set with an L
 test("an error in a configuration on standard input is reported with its line number", async () => {
   const cwd = tempDir(scope);
   const results = await Promise.all(
-    [["redis-server"], OURS].map(async (command) => {
+    [["redis-server"], SLOTMESH_COMMAND].map(async (command) => {
       const { code, output } = await run([...command, "--hz", "7", "-"], {
         cwd,
         stdin: "timeout 5\nhz often\n",
@@ -199,7 +199,7 @@ describe("a binary password", () => {
 
   test("works in a configuration file, AUTH, CONFIG GET and CONFIG REWRITE", async () => {
     const results = [];
-    for (const command of [["redis-server"], OURS]) {
+    for (const command of [["redis-server"], SLOTMESH_COMMAND]) {
       const { file, client } = await guarded(command);
       results.push([
         await client.ask("PING"),

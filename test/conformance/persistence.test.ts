@@ -24,7 +24,7 @@ const ALONE: Flags = { "cluster-enabled": "no" };
 
 type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, flags, { dir });
-const ours: Start = (flags, dir) => startSlotmesh(scope, { ...ALONE, ...flags }, { dir });
+const slotmesh: Start = (flags, dir) => startSlotmesh(scope, { ...ALONE, ...flags }, { dir });
 
 /** Writes strings in every RDB string encoding to several databases, some with a TTL. */
 async function fill(client: Client): Promise<void> {
@@ -60,9 +60,9 @@ describe("RDB files are interchangeable with redis-server's", () => {
     ["custom dbfilename", { dbfilename: "other.rdb" }],
   ];
   const ways: [string, Start, Start][] = [
-    ["slotmesh to redis-server", ours, redis],
-    ["redis-server to slotmesh", redis, ours],
-    ["slotmesh to slotmesh", ours, ours],
+    ["slotmesh to redis-server", slotmesh, redis],
+    ["redis-server to slotmesh", redis, slotmesh],
+    ["slotmesh to slotmesh", slotmesh, slotmesh],
   ];
   const cases = ways.flatMap(([direction, from, to]) =>
     forms.map(([form, flags]) => ({ direction, form, from, to, flags })),
@@ -82,7 +82,7 @@ describe("RDB files are interchangeable with redis-server's", () => {
   });
 
   test("redis-check-rdb accepts a slotmesh file", async () => {
-    const server = await ours({}, tempDir(scope));
+    const server = await slotmesh({}, tempDir(scope));
     const client = await server.connect();
     await fill(client);
     await client.ok("SAVE");
@@ -94,7 +94,7 @@ describe("RDB files are interchangeable with redis-server's", () => {
 });
 
 test("BGSAVE writes a point-in-time snapshot", async () => {
-  const server = await ours({}, tempDir(scope));
+  const server = await slotmesh({}, tempDir(scope));
   const client = await server.connect();
   const keys = Array.from({ length: 30_000 }, (_, i) => i);
   await client.pipeline(keys.map((key) => ["SET", `key:${key}`, "before".repeat(50)]));
@@ -123,7 +123,7 @@ test("rdb_changes_since_last_save and rdb_saves match Redis's, including when FL
   const counted = async (client: Client): Promise<string[] | null> =>
     (await client.text("INFO", "persistence")).match(/rdb_(changes_since_last_save|saves):\d+/g);
   const flags = { save: "3600 1", "enable-debug-command": "yes" };
-  const servers = [await redis(flags, tempDir(scope)), await ours(flags, tempDir(scope))];
+  const servers = [await redis(flags, tempDir(scope)), await slotmesh(flags, tempDir(scope))];
   const pair = await Promise.all(servers.map((server) => server.connect()));
   const requests =
     "SET a 1; SET b 1; FLUSHALL; FLUSHALL; SET a 1; SAVE; SET a 2; DEBUG RELOAD; MULTI; SET b 1; FLUSHALL; SET c 1; EXEC; FLUSHDB";
@@ -282,7 +282,7 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
   });
 
   test("keys outside database 0 in cluster mode", async () => {
-    const server = await ours({ save: "1000 1" }, tempDir(scope));
+    const server = await slotmesh({ save: "1000 1" }, tempDir(scope));
     const client = await server.connect();
     await client.ok("SELECT", 3);
     await client.ok("SET", "a", "b");
@@ -296,9 +296,9 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
 
 describe("a restart from an RDB file allows a partial resync", () => {
   const pairs: [string, Start, Start][] = [
-    ["slotmesh replica, redis-server master", redis, ours],
-    ["redis-server replica, slotmesh master", ours, redis],
-    ["slotmesh replica, slotmesh master", ours, ours],
+    ["slotmesh replica, redis-server master", redis, slotmesh],
+    ["redis-server replica, slotmesh master", slotmesh, redis],
+    ["slotmesh replica, slotmesh master", slotmesh, slotmesh],
   ];
 
   const syncs = async (client: Client, which: string): Promise<number> =>
@@ -356,7 +356,7 @@ describe("a restart from an RDB file allows a partial resync", () => {
 
 test("SHUTDOWN waits for lagging replicas, and SHUTDOWN ABORT cancels it", async () => {
   const flags = { "repl-diskless-sync-delay": 0, "shutdown-timeout": 30 };
-  for (const start of [redis, ours]) {
+  for (const start of [redis, slotmesh]) {
     const master = await start(flags, tempDir(scope));
     const replica = await redis({ replicaof: `127.0.0.1 ${master.port}` }, tempDir(scope));
     const reads = await replica.connect();
@@ -414,7 +414,7 @@ describe("signals follow shutdown-on-sigterm and shutdown-on-sigint", () => {
     ["SIGTERM", "save force", "", false, "0, nothing saved"],
   ] as const)("%s, %s, save points %j, saving works: %p", async (signal, how, save, works, expected) => {
     const flags = { save, [`shutdown-on-${signal.toLowerCase()}`]: how };
-    for (const startOne of [redis, ours]) {
+    for (const startOne of [redis, slotmesh]) {
       const server = await startOne(flags, tempDir(scope));
       const { child, name } = server;
       await (await server.connect()).ok("SET", "a", 1);

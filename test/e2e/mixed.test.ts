@@ -73,15 +73,18 @@ describe.each([
     expect(output.match(/^OK$/gm)?.length).toBe(200);
     for (const replica of nodes.filter(({ flags }) => flags.includes("slave"))) {
       const master = nodes.find(({ id }) => id === replica.master);
-      const [theirs, replicaClient] = [await Client.open(master?.port ?? 0), await Client.open(replica.port)];
-      const keyCount = await theirs.ask("DBSIZE");
+      const [masterClient, replicaClient] = [
+        await Client.open(master?.port ?? 0),
+        await Client.open(replica.port),
+      ];
+      const keyCount = await masterClient.ask("DBSIZE");
       expect(Number(keyCount)).toBeGreaterThan(20);
       await eventually(
         async () => (await replicaClient.ask("DBSIZE")) === keyCount,
         10_000,
         `the replica has ${String(keyCount)} keys`,
       );
-      theirs.close();
+      masterClient.close();
       replicaClient.close();
     }
   });

@@ -401,26 +401,26 @@ test.skipIf(!hasNutcracker)(
     const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
     const other = await startRedis(scope);
     const line = `127.0.0.1:${servers[0]!.port}:1 ${MASTER}`;
-    const theirs = await startNutcracker(scope, [{ servers: [line, `127.0.0.1:${other.port}:1 other`] }]);
+    const twemproxy = await startNutcracker(scope, [{ servers: [line, `127.0.0.1:${other.port}:1 other`] }]);
     const script = join(tempDir(scope), "reconfigure.sh");
-    const restart = `kill ${theirs.child.pid}`;
-    const settings = `CONFIGURATION=${theirs.file} RESTART='${restart}'`;
+    const restart = `kill ${twemproxy.child.pid}`;
+    const settings = `CONFIGURATION=${twemproxy.file} RESTART='${restart}'`;
     writeFileSync(script, `#!/bin/sh\n${settings} exec ${ROOT}docs/sentinel/nutcracker.sh "$@"\n`);
     chmodSync(script, 0o755);
     const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "redis"], {
       lines: [`sentinel client-reconfig-script ${MASTER} ${script}`],
     });
-    const ours = await startProxy(scope, {
+    const proxy = await startProxy(scope, {
       sentinels: sentinels.map(({ address }) => address),
       servers: [MASTER],
     });
-    const client = await ours.connect();
+    const client = await proxy.connect();
     await client.ok("SET", "key", "value");
     expect(await client.ask("GET", "key")).toBe("value");
     await killMaster(sentinels, servers[0]!);
-    await theirs.child.exited; // the script's restart command only kills it
-    const [port = 0] = theirs.ports;
-    const again = await restartNutcracker(scope, theirs);
+    await twemproxy.child.exited; // the script's restart command only kills it
+    const [port = 0] = twemproxy.ports;
+    const again = await restartNutcracker(scope, twemproxy);
     const proxied = await Client.open(port);
     scope.defer(() => proxied.close());
     for (let i = 0; i < 20; i++) await proxied.ok("SET", `after${i}`, i);

@@ -131,8 +131,8 @@ describe("redis-cli --cluster create on six nodes", () => {
     for (const replica of replicas) {
       const master = masters().find(({ id }) => id === replica.master);
       if (master === undefined) throw new Error(`replica ${replica.port} has no master`);
-      const [theirs, replicaClient] = [await Client.open(master.port), await Client.open(replica.port)];
-      const keyCount = Number(await theirs.ask("DBSIZE"));
+      const [masterClient, replicaClient] = [await Client.open(master.port), await Client.open(replica.port)];
+      const keyCount = Number(await masterClient.ask("DBSIZE"));
       expect(keyCount).toBeGreaterThan(50);
       await eventually(
         async () => (await replicaClient.ask("DBSIZE")) === keyCount,
@@ -140,15 +140,15 @@ describe("redis-cli --cluster create on six nodes", () => {
         `replica ${replica.port} has ${keyCount} keys`,
       );
       await replicaClient.ok("READONLY");
-      const names = await theirs.reply("KEYS", "*");
+      const names = await masterClient.reply("KEYS", "*");
       if (names.value.kind !== "array") throw new Error("KEYS did not return an array");
       for (const name of names.value.items) {
         if (name.kind !== "bulk") throw new Error("a key is not a bulk string");
         expect((await replicaClient.reply("GET", name.bytes)).raw).toEqual(
-          (await theirs.reply("GET", name.bytes)).raw,
+          (await masterClient.reply("GET", name.bytes)).raw,
         );
       }
-      theirs.close();
+      masterClient.close();
       replicaClient.close();
     }
   });

@@ -73,9 +73,9 @@ export function confirmSuspicion(step: StepContext, peer: ClusterNode, node: Clu
  * the failed node, so different nodes go first for each failure.
  */
 function rankFor({ state }: StepContext, failed: NodeId): number {
-  const ours = state.myself.id;
+  const myId = state.myself.id;
   const isAhead = (id: NodeId): boolean =>
-    failed < ours ? failed < id && id < ours : failed < id || id < ours;
+    failed < myId ? failed < id && id < myId : failed < id || id < myId;
   let rank = 1;
   for (const node of state.peers()) if (!isSuspectedOrFailed(node) && isAhead(node.id)) rank++;
   return rank;

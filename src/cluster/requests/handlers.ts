@@ -299,9 +299,9 @@ function openSlot(
   id: string,
 ): Answer | undefined {
   const { slots, nodes, myself } = step.state;
-  const isOurs = slots.owner(slot) === myself;
-  if (to === "migrating" && !isOurs) return refuse(`I'm not the owner of hash slot ${slot}`);
-  if (to === "importing" && isOurs) return refuse(`I'm already the owner of hash slot ${slot}`);
+  const isOwned = slots.owner(slot) === myself;
+  if (to === "migrating" && !isOwned) return refuse(`I'm not the owner of hash slot ${slot}`);
+  if (to === "importing" && isOwned) return refuse(`I'm already the owner of hash slot ${slot}`);
   const node = nodes.get(id);
   if (node === undefined) return refuse(`I don't know about node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("Target node is not a master");
@@ -317,9 +317,9 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("Target node is not a master");
-  const wasOurs = slots.owner(slot) === myself;
+  const wasOwned = slots.owner(slot) === myself;
   const keys = keyspace.countKeysInSlot(slot);
-  if (wasOurs && node !== myself && keys > 0) {
+  if (wasOwned && node !== myself && keys > 0) {
     return refuse(
       `Can't assign hashslot ${slot} to a different node while I still hold keys for this hash slot.`,
     );
@@ -329,9 +329,9 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
   // Keys remain in another node's slot. Set it to importing, as at a restart, so that the keys can be found.
   if (node !== myself && keys > 0 && !slots.importing.has(slot) && !slots.unverified.has(slot))
     openImport(step, slot, id);
-  if (wasOurs) markDeparted(step, [slot]);
+  if (wasOwned) markDeparted(step, [slot]);
   if (node === myself && slots.importing.has(slot)) takeImported(step, slot);
-  else if (wasOurs && node !== myself) replicateIfSlotless(step, node);
+  else if (wasOwned && node !== myself) replicateIfSlotless(step, node);
   return undefined;
 }
 

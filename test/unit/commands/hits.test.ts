@@ -38,13 +38,13 @@ interface Counted {
   readonly changes: number;
 }
 
-async function theirCount(): Promise<Count> {
+async function redisLookups(): Promise<Count> {
   const info = await redis.text("INFO", "stats");
   const field = (name: string): number => Number(new RegExp(`keyspace_${name}:(\\d+)`).exec(info)?.[1]);
   return [field("hits"), field("misses")];
 }
 
-async function theirChanges(): Promise<number> {
+async function redisChanges(): Promise<number> {
   return Number(/_since_last_save:(\d+)/.exec(await redis.text("INFO", "persistence"))?.[1]);
 }
 
@@ -66,11 +66,11 @@ async function countBoth(
   args: readonly Argument[],
 ): Promise<{ theirs: Counted; own: Counted }> {
   const ourCount = (): Count => [ours.memory.getF64(STATE_HITS), ours.memory.getF64(STATE_MISSES)];
-  const [theirs, own, changes] = [await theirCount(), ourCount(), await theirChanges()];
+  const [theirs, own, changes] = [await redisLookups(), ourCount(), await redisChanges()];
   await redis.reply(...args);
   const ran = ours.run(...args);
   return {
-    theirs: { lookups: moved(theirs, await theirCount()), changes: (await theirChanges()) - changes },
+    theirs: { lookups: moved(theirs, await redisLookups()), changes: (await redisChanges()) - changes },
     own: { lookups: moved(own, ourCount()), changes: ran.changes },
   };
 }
@@ -131,11 +131,11 @@ test("SCAN with TYPE counts a hit for each key whose type it checks", async () =
     ours.run(...args);
   }
   const counted = async (...args: string[]): Promise<{ theirs: Count; own: Count }> => {
-    const [theirs, own] = [await theirCount(), ours.keys.lookups];
+    const [theirs, own] = [await redisLookups(), ours.keys.lookups];
     await redis.reply(...args);
     ours.run(...args);
     const { hits, misses } = ours.keys.lookups;
-    return { theirs: moved(theirs, await theirCount()), own: moved([own.hits, own.misses], [hits, misses]) };
+    return { theirs: moved(theirs, await redisLookups()), own: moved([own.hits, own.misses], [hits, misses]) };
   };
   for (const [options, hits] of [
     [[], 0], [["MATCH", "s*"], 0], [["TYPE", "*"], 42], [["TYPE", "list"], 42], [["TYPE", "none"], 42],

@@ -25,7 +25,7 @@ function sum(a: string, b: string): string {
   return printLongDouble(total);
 }
 
-async function theirSums(pairs: readonly (readonly [string, string])[]): Promise<string[]> {
+async function redisSums(pairs: readonly (readonly [string, string])[]): Promise<string[]> {
   const requests = pairs.flatMap(([a, b]) => [
     ["SET", "n", a],
     ["INCRBYFLOAT", "n", b],
@@ -35,7 +35,7 @@ async function theirSums(pairs: readonly (readonly [string, string])[]): Promise
 }
 
 async function judge(pairs: readonly (readonly [string, string])[]): Promise<void> {
-  const theirs = await theirSums(pairs);
+  const theirs = await redisSums(pairs);
   const wrong = pairs
     .map(([a, b], i) => ({ a, b, theirs: theirs[i], ours: sum(a, b) }))
     .filter((one) => one.ours !== one.theirs);

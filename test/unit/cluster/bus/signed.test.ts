@@ -24,9 +24,9 @@ class End implements BusConnection, BusConnectionUser {
   reason: string | undefined;
   readonly signed: SignedConnection;
 
-  constructor(isOurs: boolean, ...secrets: readonly string[]) {
+  constructor(isOutbound: boolean, ...secrets: readonly string[]) {
     const keys = secrets.map((secret) => Buffer.from(secret));
-    this.signed = new SignedConnection(this, isOurs, keys, signer);
+    this.signed = new SignedConnection(this, isOutbound, keys, signer);
     this.signed.handler = this;
   }
 
@@ -190,13 +190,13 @@ test("data reflected back to its sender is rejected", () => {
   a.sendText("1");
   a.signed.received(a.take());
   expect([a.receivedText, a.isClosed]).toEqual(["", true]);
-  for (const isOurs of [true, false]) {
-    const alone = new End(isOurs, "secret");
-    if (!isOurs) alone.signed.received(new End(true, "secret").take());
+  for (const isOutbound of [true, false]) {
+    const alone = new End(isOutbound, "secret");
+    if (!isOutbound) alone.signed.received(new End(true, "secret").take());
     for (let bytes = alone.take(); bytes.length > 0; bytes = alone.take()) alone.signed.received(bytes);
     expect(alone.receivedText).toBe("");
     expect(alone.reason ?? "it waits for more").toBe(
-      isOurs ? "the peer does not know this node's cluster-bus-secret" : "it waits for more",
+      isOutbound ? "the peer does not know this node's cluster-bus-secret" : "it waits for more",
     );
   }
 });

@@ -11,7 +11,7 @@ const SERVED_ANYHOW = new Set([
   "repl-diskless-sync-delay",
 ]);
 
-const IS_OURS =
+const CHECKED_NAMES =
   /^(cluster-|repl-|replica-|min-replicas-|rdb|append|no-append|aof-|auto-aof-|save$|stop-writes-)/;
 
 test("every supported cluster, replication and persistence directive is read by the source code", () => {
@@ -23,7 +23,7 @@ test("every supported cluster, replication and persistence directive is read by 
     ),
   );
   const unread = Object.entries(DIRECTIVES)
-    .filter(([name, { supported }]) => IS_OURS.test(name) && supported === true && !reads.has(name))
+    .filter(([name, { supported }]) => CHECKED_NAMES.test(name) && supported === true && !reads.has(name))
     .map(([name]) => name)
     .filter((name) => !SERVED_ANYHOW.has(name));
   expect(unread).toEqual([]);
