@@ -244,7 +244,7 @@ describe("SAVE, BGSAVE and SHUTDOWN reply like Redis", () => {
 });
 
 describe("an RDB file that cannot be loaded aborts startup and is left unchanged", () => {
-  async function refused(dir: string): Promise<string> {
+  async function startupError(dir: string): Promise<string> {
     const path = join(dir, "dump.rdb");
     const before = readFileSync(path);
     const flags = ["--port", String(await freePort()), "--cluster-enabled", "no"];
@@ -277,7 +277,7 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     ];
     for (const [reason, bytes] of damage) {
       writeFileSync(path, bytes);
-      expect(await refused(server.dir)).toContain(reason);
+      expect(await startupError(server.dir)).toContain(reason);
     }
   });
 

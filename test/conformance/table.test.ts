@@ -11,7 +11,7 @@ import { mixCase, value } from "./harness/values.ts";
 
 const leaves = judgedRows.filter((row) => row.subcommands.length === 0);
 /** Commands that reject some number of arguments. A command with arity -1 accepts any number. */
-const refusing = leaves.filter(({ id, fullName }) => {
+const withArityErrors = leaves.filter(({ id, fullName }) => {
   const shortest = fullName.split("|").length;
   return commandTable.arity[id]! > 0 || !commandTable.acceptsCount(id, shortest);
 });
@@ -23,7 +23,7 @@ const values = (random: Random, count: number): Argument[] =>
 
 /** Generates a request with the wrong number of arguments, so that the command is never executed. */
 function wrongLength(random: Random): readonly Argument[] {
-  const { id, fullName } = random.pick(refusing);
+  const { id, fullName } = random.pick(withArityErrors);
   const name = mixCase(random, fullName).split("|");
   const lengths = [0, 1, 2, 3, 4, 5, 6].map((more) => name.length + more);
   const count = random.pick(lengths.filter((length) => !commandTable.acceptsCount(id, length)));

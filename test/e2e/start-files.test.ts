@@ -29,7 +29,7 @@ beforeEach(() => {
 afterEach(() => scope.close());
 
 /** Runs a server that must fail to start, and returns the last line of its output. */
-async function refused(dir: string, ...args: readonly string[]): Promise<string> {
+async function startupError(dir: string, ...args: readonly string[]): Promise<string> {
   const flags = ["--port", String(await freePort()), "--dir", dir, ...args];
   const ended: ExitResult = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
   expect(ended.code).toBe(1);
@@ -81,7 +81,7 @@ describe("a backup taken through a pipe", () => {
       // A backup that is truncated before the end of its checksum does not load.
       const dir = tempDir(scope);
       writeFileSync(join(dir, "dump.rdb"), backup.subarray(0, backup.length - 48));
-      expect(await refused(dir)).toEndWith("unexpected end of file. The file was not modified");
+      expect(await startupError(dir)).toEndWith("unexpected end of file. The file was not modified");
     },
   );
 });
@@ -97,7 +97,7 @@ describe("dump.rdb prevents startup", () => {
     const dir = tempDir(scope);
     const path = join(dir, "dump.rdb");
     writeFileSync(path, content, "latin1");
-    expect(await refused(dir)).toBe(
+    expect(await startupError(dir)).toBe(
       `slotmesh: Fatal error loading the DB from ${path}: ${reason}. The file was not modified`,
     );
     expect(readFileSync(path, "latin1")).toBe(content);
@@ -107,23 +107,23 @@ describe("dump.rdb prevents startup", () => {
     const dir = tempDir(scope);
     const path = join(dir, "dump.rdb");
     mkdirSync(path);
-    expect(await refused(dir)).toBe(
+    expect(await startupError(dir)).toBe(
       `slotmesh: Fatal error loading the DB from ${path}: Is a directory. The file was not modified`,
     );
     rmSync(path, { recursive: true });
     symlinkSync("dump.rdb", path);
-    expect(await refused(dir)).toBe(
+    expect(await startupError(dir)).toBe(
       `slotmesh: Fatal error loading the DB from ${path}: Too many levels of symbolic links. The file was not modified`,
     );
     expect(readlinkSync(path)).toBe("dump.rdb");
     const special = `slotmesh: Fatal error loading the DB from ${path}: Not a regular file. The file was not modified`;
     rmSync(path);
     expect((await run(["mkfifo", path])).code).toBe(0); // opening the FIFO would block forever
-    expect(await refused(dir)).toBe(special);
+    expect(await startupError(dir)).toBe(special);
     expect(lstatSync(path).isFIFO()).toBe(true);
     rmSync(path);
     symlinkSync("/dev/zero", path);
-    expect(await refused(dir)).toBe(special);
+    expect(await startupError(dir)).toBe(special);
     rmSync(path);
     symlinkSync("dump.rdb", path);
     await expect(startServer({ dir })).rejects.toThrow("Too many levels of symbolic links");
@@ -136,10 +136,10 @@ describe("dump.rdb prevents startup", () => {
 test("an unwritable directory prevents startup in cluster mode or with AOF", async () => {
   const reason = "(Operation not permitted|Permission denied|Read-only file system)$";
   const dir = "/sys/kernel"; // not writable even by root
-  expect(await refused(dir)).toMatch(
+  expect(await startupError(dir)).toMatch(
     new RegExp(`^slotmesh: Can't open ${dir}/nodes\\.conf\\.lock in order to acquire a lock: ${reason}`),
   );
-  expect(await refused(dir, "--cluster-enabled", "no", "--appendonly", "yes")).toMatch(
+  expect(await startupError(dir, "--cluster-enabled", "no", "--appendonly", "yes")).toMatch(
     new RegExp(`^slotmesh: Can't open the append-only file for writing: ${dir}/appendonlydir: ${reason}`),
   );
 });
@@ -148,7 +148,7 @@ test("a FIFO in place of nodes.conf prevents startup without blocking", async ()
   const dir = tempDir(scope);
   const path = join(dir, "nodes.conf");
   expect((await run(["mkfifo", path])).code).toBe(0);
-  expect(await refused(dir)).toContain(`${path} failed: Not a regular file`);
+  expect(await startupError(dir)).toContain(`${path} failed: Not a regular file`);
 });
 
 test("CONFIG REWRITE fails without blocking if the configuration was read from a FIFO", async () => {
@@ -168,7 +168,7 @@ test("an inaccessible nodes.conf prevents startup, and the directory is unlocked
   const dir = tempDir(scope);
   const path = join(dir, "nodes.conf");
   symlinkSync("nodes.conf", path);
-  expect(await refused(dir)).toBe(
+  expect(await startupError(dir)).toBe(
     `slotmesh: Loading the cluster node config from ${path} failed: Too many levels of symbolic links`,
   );
   expect(lstatSync(path).isSymbolicLink()).toBe(true);
@@ -176,7 +176,7 @@ test("an inaccessible nodes.conf prevents startup, and the directory is unlocked
   rmSync(path);
   mkdirSync(`${path}.journal`);
   writeFileSync(path, "");
-  expect(await refused(dir)).toBe(
+  expect(await startupError(dir)).toBe(
     `slotmesh: Loading the cluster node config from ${path}.journal failed: Is a directory`,
   );
   rmdirSync(`${path}.journal`);

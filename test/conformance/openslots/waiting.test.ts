@@ -14,7 +14,7 @@ const BLOCK_CLIENTS = `
   a5! blmpop 0 2 {b}l {b}m left
   a6! bzmpop 0 1 {b}z min`;
 
-const REFUSED = ["a1", "a2", "a3", "a4", "a5", "a6"].map((name) => `${name}? 1`).join("\n");
+const READ_ERRORS = ["a1", "a2", "a3", "a4", "a5", "a6"].map((name) => `${name}? 1`).join("\n");
 
 scene(
   "clients blocked on the source are redirected when the slot changes owner",
@@ -22,7 +22,7 @@ scene(
   ${BLOCK_CLIENTS}
   ${OPEN}
   ${CLOSE}
-  ${REFUSED}
+  ${READ_ERRORS}
   a1: get {b}1 | blpop {b}l 0
   b: info nosuch
 `,
@@ -37,7 +37,7 @@ scene(
     await talk.untilBlockedCount("a", 6);
     await talk.play(CLOSE);
     await talk.untilBlockedCount("a", 0);
-    await talk.play(REFUSED);
+    await talk.play(READ_ERRORS);
   },
 );
 

@@ -102,12 +102,12 @@ test.each([
   await seeded((random) => {
     const space = hashspace(random.seed, limits, bytes);
     const model: Model = new Map();
-    let refused = 0;
+    let rejected = 0;
     for (let i = 0; i < 4000; i++) {
-      refused += change(space, random, model) ? 0 : 1;
+      rejected += change(space, random, model) ? 0 : 1;
       if (i % 500 === 0 && bytes === undefined) check(space, model);
     }
-    expect(refused > 0).toBe(bytes !== undefined);
+    expect(rejected > 0).toBe(bytes !== undefined);
     space.memory.setF64(abi.STATE_MEMORY_LIMIT, MEMORY_CEILING);
     check(space, model);
     for (const [key, fields] of model) space.run("hdel", key, ...fields.keys());

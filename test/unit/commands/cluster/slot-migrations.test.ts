@@ -158,15 +158,15 @@ describe("Valkey's commands", () => {
   });
 
   test("MIGRATESLOTS checks the cluster state before it parses its arguments", () => {
-    const refusal = (node: OneNode): string => ask("migrateslots x x", { node });
-    expect(refusal(new OneNode(AS_REPLICA))).toBe(
+    const errorReply = (node: OneNode): string => ask("migrateslots x x", { node });
+    expect(errorReply(new OneNode(AS_REPLICA))).toBe(
       "-ERR Slot migration can only be used on primary nodes.\r\n",
     );
     const node = new OneNode(THREE_MASTERS);
     node.cluster(`setslot 100 migrating ${B}`);
-    expect(refusal(node)).toBe("-ERR Slots are being manually migrated\r\n");
+    expect(errorReply(node)).toBe("-ERR Slots are being manually migrated\r\n");
     node.cluster(`setslot 6000 importing ${B}`);
-    expect(refusal(node)).toBe("-ERR Slots are being manually imported\r\n");
+    expect(errorReply(node)).toBe("-ERR Slots are being manually imported\r\n");
   });
 
   test("MIGRATESLOTS rejects unassigned slots and slots that are already being migrated", () => {
@@ -272,17 +272,17 @@ describe("Redis's commands", () => {
   });
 
   test("MIGRATION IMPORT checks the cluster state after it parses its slots", () => {
-    const refusal = (node: OneNode): string => ask("migration import 7000 7001", { node });
-    expect(refusal(new OneNode(AS_REPLICA))).toBe("-ERR slot migration not allowed on replica.\r\n");
+    const errorReply = (node: OneNode): string => ask("migration import 7000 7001", { node });
+    expect(errorReply(new OneNode(AS_REPLICA))).toBe("-ERR slot migration not allowed on replica.\r\n");
     for (const line of [`setslot 100 migrating ${B}`, `setslot 9000 importing ${B}`]) {
       const node = new OneNode(THREE_MASTERS);
       node.cluster(line);
       const text = "all slot states must be STABLE to start a slot migration task.";
-      expect(refusal(node), line).toBe(`-ERR ${text}\r\n`);
+      expect(errorReply(node), line).toBe(`-ERR ${text}\r\n`);
     }
     const node = new OneNode(THREE_MASTERS);
     node.cluster("delslots 7001");
-    expect(refusal(node)).toBe("-ERR slot has no owner: 7001\r\n");
+    expect(errorReply(node)).toBe("-ERR slot has no owner: 7001\r\n");
   });
 
   test("MIGRATION IMPORT rejects slots that are already being imported", () => {

@@ -359,14 +359,14 @@ describe("CLUSTER SLOT-STATS", () => {
     ],
     ["ORDERBY key-count ASC DESC", "ERR Multiple filters of the same type are disallowed."],
     ["ORDERBY key-count LIMIT 5 LIMIT 5", "ERR Multiple filters of the same type are disallowed."],
-  ])("%s is rejected", (words, refusal) => {
-    expect(peer.ask("CLUSTER", "SLOT-STATS", ...words.split(" "))).toBe(`-${refusal}\r\n`);
+  ])("%s is rejected", (words, expectedError) => {
+    expect(peer.ask("CLUSTER", "SLOT-STATS", ...words.split(" "))).toBe(`-${expectedError}\r\n`);
   });
 
   test("is rejected when cluster mode is disabled", () => {
     const alone = new Peer(bareNode(scope, { "cluster-slot-stats-enabled": "yes" }));
-    const refusal = "-ERR This instance has cluster support disabled\r\n";
-    expect(alone.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 1)).toBe(refusal);
+    const expectedError = "-ERR This instance has cluster support disabled\r\n";
+    expect(alone.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 1)).toBe(expectedError);
   });
 
   test("reports every slot on a solo node", () => {

@@ -356,7 +356,7 @@ test("fuzzed AOF files are either loaded or rejected", async () => {
 
 test("a load error gives the byte offset and the cause, and suggests no repair that deletes data", () => {
   const whole = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n";
-  const refusal = (end: string): string => {
+  const loadError = (end: string): string => {
     const node = startedNode();
     node.aof.finish();
     writeFileSync(join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof"), whole + end);
@@ -367,10 +367,10 @@ test("a load error gives the byte offset and the cause, and suggests no repair t
     }
     return "loaded";
   };
-  expect(refusal("rubbish")).toEndWith(
+  expect(loadError("rubbish")).toEndWith(
     "at byte 23: expected '*' at the start of a command. The file was not modified",
   );
-  expect(refusal("*1\r\n$6\r\nNOSUCH\r\n")).toEndWith(
+  expect(loadError("*1\r\n$6\r\nNOSUCH\r\n")).toEndWith(
     "at byte 23: the file contains the unknown command 'NOSUCH'. The file was not modified",
   );
 });
