@@ -141,7 +141,7 @@ export async function runBoth(
   ]);
   const pair = { theirs, ours };
   const withCrashOutput = async (failure: string): Promise<string> =>
-    `${failure}${await lastWords(servers.theirs)}${await lastWords(servers.ours)}`;
+    `${failure}${await crashOutput(servers.theirs)}${await crashOutput(servers.ours)}`;
   try {
     await Promise.all([theirs.ok("FLUSHALL"), ours.ok("FLUSHALL")]);
     const differences = await compareStream(pair, steps, mode);
@@ -163,7 +163,7 @@ const LAST_BYTES = 2000;
  * Returns the exit code and the last output of a server that has exited, to explain a crash. Returns "" if it
  * is running.
  */
-async function lastWords({ name, child }: Server): Promise<string> {
+async function crashOutput({ name, child }: Server): Promise<string> {
   if (!(await exitsSoon(child))) return "";
   const { code, output } = await child.exited;
   return `\n${name} exited with code ${code}:\n${output.slice(-LAST_BYTES)}`;

@@ -46,7 +46,7 @@ function startMadShard(port: number, random: Random): void {
   scope.defer(() => server.stop(true));
 }
 
-const WORDS = [
+const COMMANDS = [
   "get",
   "SET",
   "mget",
@@ -82,7 +82,7 @@ function stream(random: Random): Buffer {
     const words = Array.from({ length: random.below(5) }, () =>
       random.pick(["a", "b", "", "1", "3", "0", "{", "id", "x".repeat(50)]),
     );
-    return encodeRequest([random.pick([...WORDS, ...MORE]), ...words]);
+    return encodeRequest([random.pick([...COMMANDS, ...MORE]), ...words]);
   });
   const bytes = Buffer.concat(requests);
   if (random.chance(0.3)) for (let i = 0; i < 3; i++) bytes[random.below(bytes.length)] = random.below(256);

@@ -100,7 +100,7 @@ class World implements AofWriterHost {
   syncsBegun = 0;
   basesNeeded = 0;
   readonly log: string[] = [];
-  lastWords: string | undefined;
+  exitReason: string | undefined;
   readonly stream = new AofStream(() => this.ms);
   readonly writer = new AofWriter(this.stream, this);
   readonly file = new TestFile();
@@ -131,7 +131,7 @@ class World implements AofWriterHost {
     this.syncedTo.push(this.writer.syncedTo);
   }
   exitOnDiskError(reason: string): void {
-    this.lastWords ??= reason;
+    this.exitReason ??= reason;
   }
   notice(text: string): void {
     this.log.push(text);
@@ -342,8 +342,8 @@ test("always: a write or fsync error stops the node without sending replies", as
   }
   await nextIteration();
   broken.file.synced(new DiskError("file", "Input/output error"));
-  for (const { lastWords } of [full, broken])
-    expect(lastWords).toContain("Can't recover from AOF write error");
+  for (const { exitReason } of [full, broken])
+    expect(exitReason).toContain("Can't recover from AOF write error");
   expect(client.seen).toBe("");
 });
 
@@ -366,7 +366,7 @@ test("always: an error in a blocking fsync also stops the node", async () => {
       throw new DiskError("file", "Input/output error");
     };
     operation(world);
-    expect([world.lastWords, client.seen]).toEqual([
+    expect([world.exitReason, client.seen]).toEqual([
       expect.stringContaining("Can't recover from AOF write error"),
       "",
     ]);
