@@ -124,7 +124,7 @@ function expiring(random: Random, mode: Mode): Probe {
     find: async (client) => {
       await client.ok(...born);
       // Wait without accessing the key, so that the command under test is the first to find it expired.
-      const watched = await gone(client, name);
+      const watched = await untilTtlElapsed(client, name);
       const after = await client.reply(...access);
       const ttl = await client.reply("TTL", name);
       await client.reply("DEL", name, `${name}2`);
@@ -134,7 +134,7 @@ function expiring(random: Random, mode: Mode): Probe {
 }
 
 /** Waits until a 1 ms TTL has elapsed on the server's clock, by polling a second key with that TTL. */
-async function gone(client: Client, name: string): Promise<string> {
+async function untilTtlElapsed(client: Client, name: string): Promise<string> {
   const twin = `${name}:twin`;
   await client.ok("SET", twin, "v", "PX", 1);
   await eventually(async () => (await client.ask("EXISTS", twin)) === 0, 10_000, `${twin} expires`);

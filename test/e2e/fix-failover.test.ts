@@ -103,7 +103,7 @@ async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promi
 }
 
 /** Restarts the node if it was killed, and waits until it replicates from the promoted replica. */
-async function comeBack(stage: FixtureCluster, node: FixtureNode): Promise<void> {
+async function rejoin(stage: FixtureCluster, node: FixtureNode): Promise<void> {
   if (node.isRunning) return;
   await node.start();
   await untilReplicating([node.port], TAKEOVER_MS);
@@ -137,7 +137,7 @@ async function runScenario(
   const refused = former.isRunning ? undefined : summarize(await stage.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: mended, hadGossipRace } = await checkAndFix(scene, ENTRY, { options, outcome: "fixed" });
-  await comeBack(stage, former);
+  await rejoin(stage, former);
   const [slotAfter, keys] = [await slotViewsOf(scene), await scene.locateKeys()];
   await clear(scene, (await pairOf(stage, "A")).master.name);
   return { end: { refused, mended, keys, slot: slotAfter }, hadGossipRace };
@@ -264,7 +264,7 @@ describe("a failover during a reshard under load loses no key", () => {
       20_000,
       "fix succeeds",
     );
-    await comeBack(stage, former);
+    await rejoin(stage, former);
     const diagnostics = `${stage.named(output).slice(-1500)}\n${fixed}`;
     await eventually(isFine, 5000, `check succeeds\n${diagnostics}`);
     for (const [key, value] of writer.replicated) wanted.set(key, value);

@@ -32,14 +32,14 @@ async function isSpared(server: Server): Promise<boolean> {
  */
 function publishInVain(): () => Promise<void> {
   const chat = { isOver: false };
-  const going = (async () => {
+  const loop = (async () => {
     const client = await servers[0]!.connect();
     const batch = Array.from({ length: 20 }, () => ["PUBLISH", "nobody", "x".repeat(100)]);
     while (!chat.isOver) await client.pipeline(batch);
   })();
   return () => {
     chat.isOver = true;
-    return going;
+    return loop;
   };
 }
 

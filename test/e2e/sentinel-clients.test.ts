@@ -59,10 +59,10 @@ class Load {
   readonly #run: Promise<void>;
 
   constructor(private readonly writer: Writer) {
-    this.#run = this.#go();
+    this.#run = this.#writeLoop();
   }
 
-  async #go(): Promise<void> {
+  async #writeLoop(): Promise<void> {
     for (; !this.#isOver; this.written++) {
       try {
         await this.writer.write(`${this.writer.name}:${this.written % KEYS}`, String(this.written));

@@ -72,7 +72,7 @@ async function whileStopped<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Returns true if `reply` has arrived after 20 PING round trips on another connection. */
-async function hasCome(reply: Promise<unknown>): Promise<boolean> {
+async function hasArrived(reply: Promise<unknown>): Promise<boolean> {
   const client = await master.connect();
   for (let i = 0; i < 20; i++) await client.ask("PING");
   return Promise.race([reply.then(() => true), Promise.resolve(false)]);
@@ -116,9 +116,9 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
         ]),
         popped,
       ]);
-      expect(await hasCome(all)).toBe(false);
+      expect(await hasArrived(all)).toBe(false);
       const read = reader!.ask("GET", "a");
-      expect(await hasCome(read)).toBe(false);
+      expect(await hasArrived(read)).toBe(false);
       expect(await other!.text("CLUSTER", "INFO")).toContain("cluster_state:ok");
       return { all, read };
     });
@@ -140,7 +140,7 @@ describe.each([{}, { appendonly: "yes", appendfsync: "always" }])("with %p", (fl
     const other = await master.connect();
     await whileStopped(async () => {
       const reply = writer.ask("SET", "a", "2");
-      expect(await hasCome(reply)).toBe(false);
+      expect(await hasArrived(reply)).toBe(false);
       await other.ok("CONFIG", "SET", "cluster-write-acks", 0);
       expect(await reply).toBe("OK");
       expect(await writer.ask("SET", "a", "3")).toBe("OK");
@@ -210,7 +210,7 @@ test("after a replica is replaced, writes fail with NOREPLICAS until the old rep
   try {
     await startReplication();
     const client = await master.connect();
-    const gone = await (await replica.connect()).text("CLUSTER", "MYID");
+    const oldReplicaId = await (await replica.connect()).text("CLUSTER", "MYID");
     await replica.stop("SIGKILL");
     replica = await startSlotmesh(scope, { "cluster-write-acks": 1, "cluster-node-timeout": 1000 });
     const other = await replica.connect();
@@ -225,7 +225,7 @@ test("after a replica is replaced, writes fail with NOREPLICAS until the old rep
       return (await writer.ask("SET", "a", "2").catch(() => undefined)) === NO_REPLICAS;
     };
     await eventually(isRefused, LIMIT_MS, "writes are rejected with NOREPLICAS");
-    await client.ok("CLUSTER", "FORGET", gone);
+    await client.ok("CLUSTER", "FORGET", oldReplicaId);
     await untilWritable();
   } finally {
     await scope.close();

@@ -188,12 +188,12 @@ export class World implements WorldContext {
   /** Starts a script that runs concurrently with the simulation. Returns a function that kills it. */
   spawn(script: Script): () => void {
     let stopped = false;
-    const go = (): void => {
+    const advance = (): void => {
       if (stopped) return;
       const { value, done } = script.next();
-      if (done !== true) this.later(value, go);
+      if (done !== true) this.later(value, advance);
     };
-    this.later(0, go);
+    this.later(0, advance);
     return () => {
       stopped = true;
     };

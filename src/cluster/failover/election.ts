@@ -492,11 +492,11 @@ function updatePreference(
   const { id, sinceMs, nextCandidate = id } = chosen;
   if (id === candidate.id) return { id: nextCandidate, sinceMs };
   const first = step.state.nodes.get(nextCandidate);
-  const isFirst = first === undefined || goesBefore(candidate, first);
+  const isFirst = first === undefined || ranksBefore(candidate, first);
   return isFirst ? { ...chosen, nextCandidate: candidate.id } : chosen;
 }
 
-const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>
+const ranksBefore = (one: ClusterNode, other: ClusterNode): boolean =>
   one.replicationOffset > other.replicationOffset ||
   (one.replicationOffset === other.replicationOffset && one.id < other.id);
 

@@ -122,8 +122,9 @@ async function saveShortened(
   const fails = async (kept: readonly number[]): Promise<boolean> =>
     (await run(kept.map((index) => steps[index]!))) !== undefined;
   // Stop if a server has exited: every attempt would then fail.
-  const mayGoOn = (): boolean => theirs.child.isRunning && ours.child.isRunning && performance.now() < endMs;
-  const kept = await shortened(steps.length, fails, mayGoOn);
+  const canContinue = (): boolean =>
+    theirs.child.isRunning && ours.child.isRunning && performance.now() < endMs;
+  const kept = await shortened(steps.length, fails, canContinue);
   return `\nor replay the stream shrunk to ${kept.length} steps with SLOTMESH_STREAM=${saveStream(title, seed, steps, kept)}`;
 }
 

@@ -81,9 +81,9 @@ export class Party {
     const client = this.#client(name);
     client.write(bytes.subarray(0, length));
     const witness = await this.server.connect();
-    const hasCome = async (): Promise<boolean> =>
+    const hasArrived = async (): Promise<boolean> =>
       !/ qbuf=0 .* argv-mem=0 /.test(await witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!));
-    await eventually(hasCome, 5000, `the server has read the first part of the request from ${name}`);
+    await eventually(hasArrived, 5000, `the server has read the first part of the request from ${name}`);
     witness.close();
     await meanwhile();
     client.write(bytes.subarray(length));

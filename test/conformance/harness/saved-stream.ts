@@ -75,12 +75,12 @@ const textOf = (step: Step): string => (isProbe(step) ? step.name : printRequest
 export async function shortened(
   count: number,
   fails: (kept: readonly number[]) => Promise<boolean>,
-  mayGoOn: () => boolean,
+  canContinue: () => boolean,
 ): Promise<readonly number[]> {
   let kept: readonly number[] = Array.from({ length: count }, (_, i) => i);
   for (let size = Math.ceil(count / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     // Start at the end, because the steps after the failing one can all be removed.
-    for (let from = kept.length - size; from > -size && mayGoOn(); from -= size) {
+    for (let from = kept.length - size; from > -size && canContinue(); from -= size) {
       const fewer = [...kept.slice(0, Math.max(from, 0)), ...kept.slice(from + size)];
       if (await fails(fewer)) kept = fewer;
     }

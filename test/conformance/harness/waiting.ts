@@ -4,7 +4,7 @@ import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest } from "../../support/resp.ts";
 
 /** The null reply that a blocked client receives when its timeout expires. */
-const NOTHING_CAME = /^(?:\*-1|\$-1|_)\r\n/;
+const TIMEOUT_REPLY = /^(?:\*-1|\$-1|_)\r\n/;
 
 /**
  * Sends requests in one write, the first of which blocks, and returns once the client is blocked. A timeout
@@ -19,6 +19,6 @@ export async function sendBlocking(
   const before = client.received.length;
   client.write(Buffer.concat(requests.map(encodeRequest)));
   const isBlocked = async (): Promise<boolean> =>
-    / flags=\S*b/.test(await listed()) || NOTHING_CAME.test(client.received.toString("latin1", before));
+    / flags=\S*b/.test(await listed()) || TIMEOUT_REPLY.test(client.received.toString("latin1", before));
   await eventually(isBlocked, 5000, "the client is blocked");
 }

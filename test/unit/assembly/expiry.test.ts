@@ -171,11 +171,11 @@ test("active expiry that repeats while 5% of the examined keys are expired keeps
     // Run ten cycles per second, like the server cron, until 10% of the keys remain.
     for (let nowMs = startMs; dead < keys * 0.9; nowMs += 100) {
       space.memory.nowMs = nowMs;
-      for (let goesOn = true; goesOn;) {
+      for (let shouldContinue = true; shouldContinue;) {
         const { expired, examined } = space.keys.expireCycle(1024);
         // The budget bounds each step, however many keys have expired.
         expect(expired).toBeLessThan(130);
-        goesOn = examined > 0 && expired >= examined * 0.05;
+        shouldContinue = examined > 0 && expired >= examined * 0.05;
       }
       space.memory.takeEvents(() => undefined);
       while (dead < keys && deaths[dead]! < nowMs) dead++;

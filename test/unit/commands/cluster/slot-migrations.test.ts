@@ -286,8 +286,8 @@ describe("Redis's commands", () => {
   });
 
   test("MIGRATION IMPORT rejects slots that are already being imported", () => {
-    const coming = { ...imported, ...active, ranges: [{ start: 7000, end: 8000 }] };
-    const answer = (line: string): string => ask(line, { migrations: new MockMigrations([coming]) });
+    const importing = { ...imported, ...active, ranges: [{ start: 7000, end: 8000 }] };
+    const answer = (line: string): string => ask(line, { migrations: new MockMigrations([importing]) });
     expect(answer("migration import 8000 9000")).toBe(
       "-ERR overlapping import exists for slot range: 8000-9000\r\n",
     );
@@ -297,8 +297,8 @@ describe("Redis's commands", () => {
   test.each([2, 3] as const)(
     "MIGRATION STATUS returns all fields of each job, newest first, in RESP%d",
     (protocol) => {
-      const going = { ...imported, ...active, id: X, retries: 2, message: "lost" } as const;
-      const migrations = new MockMigrations([exported, going]);
+      const running = { ...imported, ...active, id: X, retries: 2, message: "lost" } as const;
+      const migrations = new MockMigrations([exported, running]);
       const older = {
         id: JOB,
         slots: "0-10",

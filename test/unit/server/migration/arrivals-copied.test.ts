@@ -143,7 +143,7 @@ class Moving {
   step(random: Random): void {
     if (this.state === "theirs" && random.chance(0.2)) this.#takeEmpty();
     else if (this.state === "theirs") this.#begin(random);
-    else if (this.state === "arriving") this.#goOn(random);
+    else if (this.state === "arriving") this.#continueImport(random);
     else if (random.chance(0.02)) this.#lose();
     else this.client.ask(...change(random, this.tag));
   }
@@ -179,7 +179,7 @@ class Moving {
     this.state = "arriving";
   }
 
-  #goOn(random: Random): void {
+  #continueImport(random: Random): void {
     const { importStaging, dispatcher } = this.node;
     const copy = this.#loader!;
     if (random.chance(0.005)) {

@@ -41,7 +41,7 @@ interface Starting {
   readonly client: Client;
   readonly path: string;
   /** Lets loading run to completion. */
-  goOn(): void;
+  resumeLoading(): void;
 }
 
 /**
@@ -73,11 +73,13 @@ async function starting(
   await eventually(() => steps > 1, 5000, "the node is loading");
   const client = await Client.open(port);
   scope.defer(() => client.close());
-  return { node, port, started, client, path, goOn: () => (persistence.continueLoading = step) };
+  return { node, port, started, client, path, resumeLoading: () => (persistence.continueLoading = step) };
 }
 
 test("commands that need no data work, and all others get LOADING", async () => {
-  const { client, started, goOn } = await starting(dumpOf(ONE_KEY), { "enable-protected-configs": "yes" });
+  const { client, started, resumeLoading } = await starting(dumpOf(ONE_KEY), {
+    "enable-protected-configs": "yes",
+  });
   const needData = ["PING", "GET key", "SET key new", "CLUSTER NODES", "SAVE", "PSYNC ? -1", "REPLICAOF a 1"];
   for (const request of needData) expect(await client.ask(...request.split(" "))).toStartWith(LOADING);
   for (const setting of ["dir /", "appendonly yes"])
@@ -93,19 +95,19 @@ test("commands that need no data work, and all others get LOADING", async () => 
   expect(info).toMatch(/^async_loading:0\r$/m);
   expect(info).toMatch(/^loading_loaded_bytes:(\d+)\r$/m);
   expect(info).toMatch(/^loading_loaded_perc:100.00\r$/m);
-  goOn();
+  resumeLoading();
   await started;
   expect(await client.ask("GET", "key")).toBe("value");
   expect(await client.ask("INFO", "persistence")).toMatch(/^loading:0\r$/m);
 });
 
 test("commands also get LOADING while an AOF is loaded", async () => {
-  const { client, started, goOn } = await starting(encodeRequest(["SET", "key", "value"]), {
+  const { client, started, resumeLoading } = await starting(encodeRequest(["SET", "key", "value"]), {
     appendonly: "yes",
   });
   expect(await client.ask("GET", "key")).toStartWith(LOADING);
   expect(await client.ask("INFO", "persistence")).toMatch(/^loading:1\r$/m);
-  goOn();
+  resumeLoading();
   await started;
   expect(await client.ask("GET", "key")).toBe("value");
 });
@@ -113,7 +115,9 @@ test("commands also get LOADING while an AOF is loaded", async () => {
 test("expiry, eviction and automatic saves do not run during loading", async () => {
   const dueAtMs = Date.now() + 100_000; // The key has not expired yet when it is loaded.
   const expires = [252, ...new Uint8Array(new BigInt64Array([BigInt(dueAtMs)]).buffer)];
-  const { node, started, goOn, path } = await starting(dumpOf([...expires, ...ONE_KEY]), { maxmemory: "1" });
+  const { node, started, resumeLoading, path } = await starting(dumpOf([...expires, ...ONE_KEY]), {
+    maxmemory: "1",
+  });
   const before = readFileSync(path);
   setSystemTime(dueAtMs + 1);
   node.changes.sinceSave = 10;
@@ -121,17 +125,19 @@ test("expiry, eviction and automatic saves do not run during loading", async () 
   node.cron.run();
   expect(node.keys.size(0)).toBe(1);
   expect(node.persistence.isSaving).toBe(false);
-  goOn();
+  resumeLoading();
   await started;
   expect(readFileSync(path)).toEqual(before);
 });
 
 test("DEBUG subcommands that save or replace the data get LOADING", async () => {
-  const { client, started, goOn, path } = await starting(dumpOf(ONE_KEY), { "enable-debug-command": "yes" });
+  const { client, started, resumeLoading, path } = await starting(dumpOf(ONE_KEY), {
+    "enable-debug-command": "yes",
+  });
   for (const request of ["RELOAD", "RELOAD NOSAVE", "LOADAOF", "POPULATE 1"])
     expect(await client.ask("DEBUG", ...request.split(" "))).toStartWith(LOADING);
   expect(readFileSync(path)).toEqual(Buffer.from(dumpOf(ONE_KEY)));
-  goOn();
+  resumeLoading();
   await started;
   expect(await client.ask("DEBUG", "RELOAD")).toBe("OK");
   expect(await client.ask("DBSIZE")).toBe(1);
@@ -146,9 +152,9 @@ test("SHUTDOWN during loading leaves the file unchanged and fails the startup", 
 });
 
 test("a truncated file fails the startup and closes client connections", async () => {
-  const { client, started, goOn } = await starting(dumpOf(ONE_KEY).subarray(0, -9));
+  const { client, started, resumeLoading } = await starting(dumpOf(ONE_KEY).subarray(0, -9));
   expect(await client.ask("GET", "key")).toStartWith(LOADING);
-  goOn();
+  resumeLoading();
   await expect(started).rejects.toThrow(
     /Fatal error loading the DB from .*dump\.rdb: unexpected end of file/,
   );
@@ -164,12 +170,14 @@ test("a crash during loading fails the startup", async () => {
 
 test("a replica connects to its master only after it has loaded its own data", async () => {
   const master = await starting(dumpOf(ONE_KEY));
-  master.goOn();
+  master.resumeLoading();
   await master.started;
-  const { client, started, goOn } = await starting(dumpOf([]), { replicaof: `127.0.0.1 ${master.port}` });
+  const { client, started, resumeLoading } = await starting(dumpOf([]), {
+    replicaof: `127.0.0.1 ${master.port}`,
+  });
   const role = async (): Promise<unknown> => await client.ask("ROLE");
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connect", -1]);
-  goOn();
+  resumeLoading();
   await started;
   await eventually(async () => (await client.ask("GET", "key")) === "value", 5000, "the full sync completes");
   expect(await role()).toEqual(["slave", "127.0.0.1", master.port, "connected", expect.any(Number)]);

@@ -31,10 +31,10 @@ test.each([
     turns.push(() => socket.destroy());
   });
   const node = bareNode(scope);
-  const stillToCome = (): number =>
+  const remainingBytes = (): number =>
     whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
   node.replication.replicateFrom("127.0.0.1", master.port);
-  await eventually(() => stillToCome() === 10, 5000, "all but the last 10 bytes have arrived");
+  await eventually(() => remainingBytes() === 10, 5000, "all but the last 10 bytes have arrived");
   // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
   expect(node.replication.isLoading).toBe(whole === LARGE);
   expect(node.replication.masterSeenAtMs).toBe(0);
