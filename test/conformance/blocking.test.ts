@@ -235,7 +235,7 @@ describe("several blocked clients", () => {
       await party.block("a", words("BLPOP k 0"));
       await party.block("b", words("BLPOP k 0"));
       await party.block("c", words("BLPOP k 0"));
-      await party.leave("a");
+      await party.disconnect("a");
       await party.send("d", ["CLIENT", "KILL", "ID", "$b"]);
       await party.send("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
     }));

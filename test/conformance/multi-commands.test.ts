@@ -41,7 +41,7 @@ const FORMS = [
  * Commands excluded from the test of the whole command table. They would reconfigure or stop the servers, or
  * their result depends on a background job or on another server. `FORMS` covers their safe variants.
  */
-const LEFT_OUT =
+const EXCLUDED =
   /^(debug|migrate|replicaof|slaveof|shutdown|bgsave|bgrewriteaof|cluster\|.*|client\|(pause|kill)|config\|set|flushall)$/;
 
 /**
@@ -137,7 +137,7 @@ function requestsOf({ id, fullName }: Row): string[][] {
 const CANNOT = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
 const rows = judgedRows.filter(
-  ({ fullName, command }) => command.run !== undefined && !LEFT_OUT.test(fullName) && fullName !== CANNOT,
+  ({ fullName, command }) => command.run !== undefined && !EXCLUDED.test(fullName) && fullName !== CANNOT,
 );
 
 async function sameBytes({ theirs, ours }: Judged, protocol: 2 | 3): Promise<void> {

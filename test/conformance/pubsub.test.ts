@@ -52,7 +52,7 @@ describe("subscription confirmations and messages", () => {
           );
           await party.send("publisher", ["PUBLISH", "x", "3"]);
           await party.send("b"); // make sure that b has received everything before it disconnects
-          await party.leave("b");
+          await party.disconnect("b");
           await party.send("publisher", ["PUBLISH", "x", "4"], ...all("PUBSUB CHANNELS\nPUBSUB NUMPAT"));
           await party.count("pubsub");
         }));

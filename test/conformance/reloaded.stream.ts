@@ -46,11 +46,11 @@ const isAboutOrder = (step: Step): boolean => isProbe(step) && step.name.endsWit
 const isUnlogged = (step: Step): boolean =>
   /bitfield .*fail/is.test(isProbe(step) ? step.name : step.args.map(String).join(" "));
 
-function reloadedBy(reload: Probe, isLeftOut: (step: Step) => boolean): Generator {
+function reloadedBy(reload: Probe, isExcluded: (step: Step) => boolean): Generator {
   return (random, mode) => {
     if (random.chance(1 / STEPS)) return reload;
     let step = mixedStep(random, mode);
-    while (isLeftOut(step)) step = mixedStep(random, mode);
+    while (isExcluded(step)) step = mixedStep(random, mode);
     return step;
   };
 }

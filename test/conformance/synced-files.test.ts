@@ -23,29 +23,30 @@ const servers: readonly [string, Start][] = [
 ];
 
 /** Contents of dump.rdb after the sync: the master's data, the replica's earlier save, or no file. */
-type Left = "synced" | "unchanged" | "absent";
-const COUNTS: Readonly<Record<Left, number>> = { synced: KEYS, unchanged: 1, absent: 0 };
+type RdbState = "synced" | "unchanged" | "absent";
+const COUNTS: Readonly<Record<RdbState, number>> = { synced: KEYS, unchanged: 1, absent: 0 };
 
-const cases: readonly { settings: Readonly<Record<string, string>>; hasData: boolean; left: Left }[] = [
-  { settings: { "rdb-del-sync-files": "no" }, hasData: false, left: "synced" },
-  { settings: { "rdb-del-sync-files": "no" }, hasData: true, left: "synced" },
-  { settings: { "rdb-del-sync-files": "yes" }, hasData: false, left: "absent" },
-  { settings: { "rdb-del-sync-files": "yes" }, hasData: true, left: "absent" },
-  { settings: { "rdb-del-sync-files": "yes", save: "3600 1000000" }, hasData: true, left: "synced" },
-  { settings: { "repl-diskless-load": "on-empty-db" }, hasData: false, left: "unchanged" },
-  { settings: { "repl-diskless-load": "on-empty-db" }, hasData: true, left: "synced" },
-  { settings: { "repl-diskless-load": "swapdb" }, hasData: true, left: "unchanged" },
-];
+const cases: readonly { settings: Readonly<Record<string, string>>; hasData: boolean; rdbState: RdbState }[] =
+  [
+    { settings: { "rdb-del-sync-files": "no" }, hasData: false, rdbState: "synced" },
+    { settings: { "rdb-del-sync-files": "no" }, hasData: true, rdbState: "synced" },
+    { settings: { "rdb-del-sync-files": "yes" }, hasData: false, rdbState: "absent" },
+    { settings: { "rdb-del-sync-files": "yes" }, hasData: true, rdbState: "absent" },
+    { settings: { "rdb-del-sync-files": "yes", save: "3600 1000000" }, hasData: true, rdbState: "synced" },
+    { settings: { "repl-diskless-load": "on-empty-db" }, hasData: false, rdbState: "unchanged" },
+    { settings: { "repl-diskless-load": "on-empty-db" }, hasData: true, rdbState: "synced" },
+    { settings: { "repl-diskless-load": "swapdb" }, hasData: true, rdbState: "unchanged" },
+  ];
 
 describe.each(servers)("%s", (_name, start) => {
   const named = cases.map((each) => {
     const settingsText = Object.entries(each.settings).flat().join(" ");
     return [
-      `${settingsText}, ${each.hasData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.left}`,
+      `${settingsText}, ${each.hasData ? "replica has data" : "replica is empty"}: dump.rdb is ${each.rdbState}`,
       each,
     ] as const;
   });
-  test.each(named)("%s", async (_title, { settings, hasData, left }) => {
+  test.each(named)("%s", async (_title, { settings, hasData, rdbState }) => {
     const [master, replica] = [await start({ "repl-diskless-sync-delay": 0 }), await start({ save: "" })];
     const writes = await master.connect();
     await writes.pipeline(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));
@@ -63,10 +64,10 @@ describe.each(servers)("%s", (_name, start) => {
     const isWritten = (): boolean => !readdirSync(replica.dir).some((name) => /temp-|\.tmp-/.test(name));
     await eventually(isWritten, 10_000, "no temporary file remains");
     const path = join(replica.dir, "dump.rdb");
-    if (left === "absent") await eventually(() => !existsSync(path), 10_000, "dump.rdb is deleted");
+    if (rdbState === "absent") await eventually(() => !existsSync(path), 10_000, "dump.rdb is deleted");
     await replica.stop("SIGKILL");
-    expect(existsSync(path)).toBe(left !== "absent");
+    expect(existsSync(path)).toBe(rdbState !== "absent");
     const again = await (await start({ save: "" }, replica.dir)).connect();
-    expect(await again.ask("DBSIZE")).toBe(COUNTS[left]);
+    expect(await again.ask("DBSIZE")).toBe(COUNTS[rdbState]);
   });
 });

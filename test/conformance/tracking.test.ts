@@ -428,7 +428,7 @@ describe("invalidations on expiry, flush and disconnect", () => {
     same({ me: 3, old: 2, target: 3, other: 2 }, async (party) => {
       for (const who of ["me", "old"])
         await party.send(who, tracking("ON", "REDIRECT", "$target"), ["GET", "k"], INFO);
-      await party.leave("target");
+      await party.disconnect("target");
       await party.send("me", INFO);
       await party.send("other", ["SET", "k", "1"]);
       for (const who of ["me", "old"]) await party.send(who, INFO, ["CLIENT", "INFO"], ["GET", "k"]);
@@ -442,7 +442,7 @@ describe("invalidations on expiry, flush and disconnect", () => {
         "k",
         "2",
       ]);
-      await party.leave("old");
+      await party.disconnect("old");
       await party.send("me", ["SET", "k", "2"], ["PING"]);
       await party.send("me", INFO);
     }));

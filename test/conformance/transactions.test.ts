@@ -163,7 +163,7 @@ describe("several connections", () => {
       await party.pipeline("a", ...all("MULTI; SET k 1"));
       await party.pipeline("b", ...all("GET k"));
       await party.pipeline("b", ...all("MULTI; SET l 1"));
-      await party.leave("b");
+      await party.disconnect("b");
       await party.pipeline("a", ...all("EXEC; GET l"));
     }));
 

@@ -33,7 +33,7 @@ export const CLOSE = `
  */
 export interface IntendedHere {
   readonly reason: string;
-  readonly leftOut: RegExp;
+  readonly ignored: RegExp;
 }
 
 const SCENE_MS = 60_000;
@@ -70,7 +70,7 @@ export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {
   return (name: string, scene: Scene, intended: readonly IntendedHere[] = []): void => {
     const comparable = (transcript: readonly string[]): readonly string[] =>
       transcript
-        .map((line) => intended.reduce((text, { leftOut }) => text.replaceAll(leftOut, ""), line))
+        .map((line) => intended.reduce((text, { ignored }) => text.replaceAll(ignored, ""), line))
         .filter((line) => line !== "");
     for (const protocol of options.protocols ?? ([2, 3] as const)) {
       test(

@@ -162,7 +162,7 @@ export class Party {
     this.#blots.push([pattern, by]);
   }
 
-  async leave(name: string): Promise<void> {
+  async disconnect(name: string): Promise<void> {
     const id = this.#ids.get(name)!;
     this.#client(name).close();
     const witness = await this.server.connect();

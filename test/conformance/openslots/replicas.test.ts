@@ -73,7 +73,7 @@ scene(
   b: asking | get {b}2 | get {b}2`);
     await cluster.untilCaughtUp();
   },
-  [{ reason: "the test's own INFO polling", leftOut: /^\w+< .*"INFO".*$/g }],
+  [{ reason: "the test's own INFO polling", ignored: /^\w+< .*"INFO".*$/g }],
 );
 
 scene("the source forgets the target while the slot is open", async (talk, cluster) => {

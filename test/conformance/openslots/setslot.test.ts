@@ -78,15 +78,15 @@ scene(
   },
 );
 
-const LEFT_OPEN = {
+const MIGRATING_CLEARED = {
   reason:
     "slotmesh clears MIGRATING when the cluster bus reports a new owner; redis-server keeps it until SETSLOT clears it",
-  leftOut: / \[3300->-\$B\]/g,
+  ignored: / \[3300->-\$B\]/g,
 };
 const KEPT = {
   reason:
     "an up-to-date master keeps its keys of a slot that another node claims and marks the slot IMPORTING, because they may be the only copies",
-  leftOut: / \[3300-<-\$B\]/g,
+  ignored: / \[3300-<-\$B\]/g,
 };
 
 scene(
@@ -99,7 +99,7 @@ scene(
   a: cluster nodes | get {b}1 | cluster setslot 3300 node $B | cluster nodes
   ra: cluster nodes`);
   },
-  [LEFT_OPEN],
+  [MIGRATING_CLEARED],
 );
 
 scene(
@@ -114,7 +114,7 @@ scene(
   a: cluster nodes | get {b}1 | cluster setslot 3300 node $B
   b: dbsize | get {b}1`);
   },
-  [LEFT_OPEN, KEPT],
+  [MIGRATING_CLEARED, KEPT],
 );
 
 scene(

@@ -67,7 +67,7 @@ scene(
 const UNSUBSCRIBED_ON_ABORT = {
   reason:
     "slotmesh unsubscribes a client on the target when the import is aborted; redis-server keeps the subscription, which receives no messages",
-  leftOut: /^b1< .*sunsubscribe.*$|^b1< .*the end of b1.*$|^b< \*.*$/g,
+  ignored: /^b1< .*sunsubscribe.*$|^b1< .*the end of b1.*$|^b< \*.*$/g,
 };
 
 scene(

@@ -34,7 +34,7 @@ const LIMITS = new Map([
  * Commands that need a server or have nondeterministic replies. SPOP is tested by replaying the command that
  * it propagates.
  */
-const LEFT_OUT = new Set([
+const SKIPPED_COMMANDS = new Set([
   "select", "swapdb", "move", "flushall", "flushdb", "object", "multi", "exec", "scan", "sscan", "hscan", "zscan", "keys",
   "randomkey", "srandmember", "hrandfield", "zrandmember", "lolwut", "lcs", "config",
 ]); // prettier-ignore
@@ -124,7 +124,7 @@ class Twins {
     if (random.chance(0.02))
       this.#limit(random.pick([...LIMITS.values()]), random.pick([0, 1, 3, 16, 128, 512]));
     const step = random.chance(0.6) ? { args: largeRequest(random) } : random.pick(STREAMS)(random, "alone");
-    if (isProbe(step) || LEFT_OUT.has(nameOf(step.args)) || lengthOf(step.args) > MOST_BYTES) return;
+    if (isProbe(step) || SKIPPED_COMMANDS.has(nameOf(step.args)) || lengthOf(step.args) > MOST_BYTES) return;
     try {
       this.run(step.args);
     } catch (error) {

@@ -80,7 +80,7 @@ async function countBoth(
  * can extend a string without setting a field. slotmesh counts that as a change, so that it is propagated to
  * replicas.
  */
-const LEFT_OUT = /^(BITFIELD|SELECT|FLUSHALL|RANDOMKEY|CONFIG|SCAN|SPOP|B[LRZ].*)$/i;
+const SKIPPED_COMMANDS = /^(BITFIELD|SELECT|FLUSHALL|RANDOMKEY|CONFIG|SCAN|SPOP|B[LRZ].*)$/i;
 
 test.each([
   ["strings, keys and hashes", [stringStep, genericStep, hashStep]],
@@ -95,7 +95,7 @@ test.each([
       await redis.ok("FLUSHALL");
       for (let i = 0; i < 1500; i++) {
         const step = random.pick<Generator>(families)(random, "alone");
-        if (isProbe(step) || LEFT_OUT.test(String(step.args[0])) || step.args.includes("*")) continue;
+        if (isProbe(step) || SKIPPED_COMMANDS.test(String(step.args[0])) || step.args.includes("*")) continue;
         const { theirs, own } = await countBoth(ours, step.args);
         expect({ request: printRequest(step.args), ...own }).toEqual({
           request: printRequest(step.args),

@@ -155,14 +155,14 @@ describe("an incremental DUMP", () => {
         () => memory.wasm.swapDatabases(DATABASE, 0),
         () => bench.run("set", "key", "another"),
       ];
-      for (const leave of ways) {
+      for (const remove of ways) {
         for (let steps = 0; steps < 8; steps++) {
           bench.keys.flushAll();
           put();
           const dump = bench.begin("key")!;
           for (let i = 0; i < steps; i++) if (dump.state === "open") dump.step(1);
           if (dump.state === "complete") break;
-          leave();
+          remove();
           expect(dump.step(1)).toHaveLength(0);
           expect(dump.state).toBe("gone");
           dump.close();

@@ -27,7 +27,7 @@ function filled(directives: Readonly<Record<string, string>> = {}) {
   return { node, peer, slot };
 }
 
-const leftOf = (node: Node): number => node.keys.size(EXPORTED_DATABASE);
+const exportedKeyCount = (node: Node): number => node.keys.size(EXPORTED_DATABASE);
 
 /** Checks that every command that lists or counts keys sees only the key "stays". */
 function expectOnlyWhatStays(peer: Peer, slot: number): void {
@@ -54,16 +54,16 @@ test("the keys of a lost slot become invisible immediately, on the master and on
   };
   node.exportTracker.onSlotsLost([slot]);
   follow();
-  expect([leftOf(node), leftOf(replica)]).toEqual([MANY, MANY]);
+  expect([exportedKeyCount(node), exportedKeyCount(replica)]).toEqual([MANY, MANY]);
   expectOnlyWhatStays(peer, slot);
   expectOnlyWhatStays(reader, slot);
   node.frame.run(() => node.slotDeletions.step());
   follow();
-  expect(leftOf(node)).toBeLessThan(MANY);
-  expect(leftOf(replica)).toBe(leftOf(node));
+  expect(exportedKeyCount(node)).toBeLessThan(MANY);
+  expect(exportedKeyCount(replica)).toBe(exportedKeyCount(node));
   node.frame.run(() => node.slotDeletions.finish());
   follow();
-  expect([leftOf(node), leftOf(replica)]).toEqual([0, 0]);
+  expect([exportedKeyCount(node), exportedKeyCount(replica)]).toEqual([0, 0]);
   expect(replica.rdb.digest()).toEqual(node.rdb.digest());
 });
 
@@ -71,7 +71,7 @@ test("the keys are deleted in one step if there are no replicas or interested cl
   const { node, peer, slot } = filled();
   node.exportTracker.onSlotsLost([slot]);
   expect(node.slotDeletions.step()).toBe(false);
-  expect(leftOf(node)).toBe(0);
+  expect(exportedKeyCount(node)).toBe(0);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
 
@@ -90,7 +90,7 @@ test("an export of other slots does not make the deletion incremental, but a rep
     if (hasReplica) node.backlog.open("replica");
     node.exportTracker.onSlotsLost([slot]);
     node.frame.run(() => node.slotDeletions.step());
-    expect(leftOf(node)).toBe(left);
+    expect(exportedKeyCount(node)).toBe(left);
     expect(log.end).toBe(0);
   }
 });
@@ -129,11 +129,11 @@ test("while writes are paused, the keys are invisible, but nothing is deleted or
   expect(node.frame.run(() => node.slotDeletions.step())).toBe(false);
   node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // Called on every change of slot ownership.
   expect(node.backlog.end).toBe(end);
-  expect(leftOf(node)).toBe(MANY);
+  expect(exportedKeyCount(node)).toBe(MANY);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   expect(peer.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
   node.frame.run(() => node.slotDeletions.step());
-  expect(leftOf(node)).toBeLessThan(MANY);
+  expect(exportedKeyCount(node)).toBeLessThan(MANY);
   // The control record for the lost slot precedes the first DEL in the stream.
   const propagated = Buffer.concat(node.backlog.peekAll(reader)).toString();
   expect(propagated.indexOf(`slotmesh:left ${slot}`)).toBeGreaterThan(0);
@@ -160,7 +160,7 @@ test("a restarted node deletes the keys of the lost slot that its snapshot still
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
-  expect([next.keys.size(0), leftOf(next)]).toEqual([1, MANY]);
+  expect([next.keys.size(0), exportedKeyCount(next)]).toEqual([1, MANY]);
   next.importStaging.recover();
   next.frame.run(() => next.slotDeletions.finish());
   expect(next.keys.total()).toBe(1);
@@ -171,7 +171,7 @@ test("a node that becomes a replica stops deleting and leaves the keys to its ma
   node.exportTracker.onSlotsLost([slot]);
   node.slotDeletions.cancel();
   expect(node.slotDeletions.step()).toBe(false);
-  expect(leftOf(node)).toBe(MANY);
+  expect(exportedKeyCount(node)).toBe(MANY);
 });
 
 test("the remaining keys are deleted at once before the node serves the slot again", () => {
@@ -179,14 +179,14 @@ test("the remaining keys are deleted at once before the node serves the slot aga
   node.backlog.open("test");
   node.exportTracker.onSlotsLost([slot]);
   node.slotDeletions.step();
-  expect(leftOf(node)).toBeGreaterThan(0);
+  expect(exportedKeyCount(node)).toBeGreaterThan(0);
   const served = emptyBitmap();
   addSlot(served, slot - 1);
   node.slotDeletions.finish(served);
-  expect(leftOf(node)).toBeGreaterThan(0);
+  expect(exportedKeyCount(node)).toBeGreaterThan(0);
   addSlot(served, slot);
   node.slotDeletions.finish(served);
-  expect(leftOf(node)).toBe(0);
+  expect(exportedKeyCount(node)).toBe(0);
   expect(node.slotDeletions.step()).toBe(false);
 });
 
@@ -209,7 +209,7 @@ test("keys of the lost slot cause no expiry events", () => {
   node.keys.expireCycle(1e6);
   node.slotDeletions.finish();
   node.changes.handleEvents();
-  expect(leftOf(node)).toBe(0);
+  expect(exportedKeyCount(node)).toBe(0);
   expect(node.changes.expiredKeys).toBe(0);
   expect(listener.takeOutput()).toBe("");
 });
@@ -256,5 +256,5 @@ test("keys of the lost slot are freed before any other key is evicted", () => {
   for (let i = 0; i < 100; i++) peer.ask("SET", `more:${i}`, "v".repeat(1000));
   expect(peer.ask("DBSIZE")).toBe(":201\r\n");
   expect(node.changes.evictedKeys).toBe(0);
-  expect(leftOf(node)).toBeLessThan(MANY);
+  expect(exportedKeyCount(node)).toBeLessThan(MANY);
 });
