@@ -100,15 +100,15 @@ test.each([
     const [node, other] = await pair(start);
     const client = await node.connect();
     const id = await (await other.connect()).text("CLUSTER", "MYID");
-    const madeAt = async (): Promise<readonly number[]> => {
+    const createTimes = async (): Promise<readonly number[]> => {
       const links = (await client.ask("CLUSTER", "LINKS")) as (string | number)[][];
       return links.map((link) => Number(link[link.indexOf("create-time") + 1]));
     };
-    const before = Math.max(...(await madeAt()));
+    const before = Math.max(...(await createTimes()));
     await eventually(() => Date.now() > before + 1, 5000, "the clock has advanced");
     await client.ok("DEBUG", "CLUSTERLINK", "KILL", "ALL", id);
     const areNew = async (): Promise<boolean> => {
-      const times = await madeAt();
+      const times = await createTimes();
       return times.length === 2 && times.every((time) => time > before);
     };
     await eventually(areNew, 20_000, "new links exist in both directions");

@@ -98,7 +98,7 @@ const sameExceptNanAndAddresses: Compare = (theirs, ours) => {
 class Program {
   readonly #lines: string[] = [];
   #names: string[] = ["t", "s", "n"];
-  #made = 0;
+  #variableCount = 0;
 
   constructor(
     private readonly random: Random,
@@ -141,7 +141,7 @@ class Program {
 
   #statement(depth: number): void {
     const { random } = this;
-    const name = `v${this.#made++}`;
+    const name = `v${this.#variableCount++}`;
     random.weighted<void>([
       [
         5,

@@ -37,9 +37,9 @@ async function hurry(sentinels: readonly Server[]): Promise<void> {
 }
 
 /** Restarts a killed server on the same port and with the same data directory. */
-function restart(server: Server, make: Implementation): Promise<Server> {
+function restart(server: Server, implementation: Implementation): Promise<Server> {
   const { port, dir } = server;
-  return make === "redis"
+  return implementation === "redis"
     ? startRedis(scope, {}, { port, dir })
     : startSlotmesh(scope, { "cluster-enabled": "no" }, { port, dir });
 }
@@ -71,22 +71,22 @@ const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers:
   [["redis", "redis", "redis"], ["slotmesh", "slotmesh"]],
 ]; // prettier-ignore
 
-describe.each(GROUPS)("sentinels %p monitoring servers %p", (watchers, makes) => {
+describe.each(GROUPS)("sentinels %p monitoring servers %p", (watchers, serverKinds) => {
   test.concurrent(
     "fail over a master after kill -9, and the master rejoins as a replica",
     async () => {
-      const servers = await startReplicated(scope, makes);
+      const servers = await startReplicated(scope, serverKinds);
       const sentinels = await watch(scope, servers, watchers);
       await hurry(sentinels);
       const [old] = servers;
       const writer = await old!.connect();
       await writer.ok("SET", "key", "value");
-      await writer.ask("WAIT", makes.length - 1, 5000);
+      await writer.ask("WAIT", serverKinds.length - 1, 5000);
       const port = await replaceMaster(sentinels, old!);
       const promoted = servers.find((server) => server.port === port)!;
       await untilSo(promoted, async (client) => (await client.ask("GET", "key")) === "value");
       await untilSo(promoted, async (client) => (await client.ask("SET", "key", "newer")) === "OK");
-      const back = await restart(old!, makes[0]!);
+      const back = await restart(old!, serverKinds[0]!);
       await untilSo(
         back,
         async (client) => (await replicationInfo(client)).get("master_port") === String(port),

@@ -52,9 +52,9 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     const firstPort = await freePortRun(6);
     const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
     const child = start([MAIN, "cluster"], firstPort, tempDir(scope));
-    const made = new AbortController();
+    const ready = new AbortController();
     const write = async (port: number): Promise<void> => {
-      while (!made.signal.aborted) {
+      while (!ready.signal.aborted) {
         try {
           const client = await Client.open(port);
           for (let i = 0; i < 20; i++) await client.ask("SET", `key${i}`, 1);
@@ -68,7 +68,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     try {
       await untilTable(child, ports);
     } finally {
-      made.abort();
+      ready.abort();
       await Promise.all(writing);
     }
     child.kill("SIGINT");

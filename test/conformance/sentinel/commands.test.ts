@@ -12,7 +12,7 @@ import { startRedis, type Server } from "../../support/servers.ts";
 import { type Implementation, MASTER, startSentinel } from "../../support/sentinels.ts";
 
 const scope = fileScope();
-const MAKES: readonly Implementation[] = ["redis", "slotmesh"];
+const IMPLEMENTATIONS: readonly Implementation[] = ["redis", "slotmesh"];
 let master: Server;
 let sentinels: Server[];
 let clients: Client[];
@@ -23,7 +23,9 @@ beforeAll(async () => {
     `sentinel monitor ${MASTER} 127.0.0.1 ${master.port} 2`,
     `sentinel parallel-syncs ${MASTER} 3`,
   ];
-  sentinels = await Promise.all(MAKES.map((make) => startSentinel(scope, make, lines)));
+  sentinels = await Promise.all(
+    IMPLEMENTATIONS.map((implementation) => startSentinel(scope, implementation, lines)),
+  );
   clients = await Promise.all(sentinels.map((sentinel) => sentinel.connect()));
   for (const client of clients) {
     await eventually(

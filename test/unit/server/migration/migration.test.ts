@@ -34,12 +34,12 @@ async function stage(): Promise<Stage> {
  * replied.
  */
 async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Stage> {
-  const made = await stage();
-  const { target, mover, other } = made;
+  const fixture = await stage();
+  const { target, mover, other } = fixture;
   for (const key of keys) other.ask("SET", key, `old ${key}`);
   expect(mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, timeoutMs, "KEYS", ...keys)).toBe("");
   await target.untilReceived(1 + keys.length);
-  return made;
+  return fixture;
 }
 
 async function nextReply(peer: Peer): Promise<string> {
