@@ -283,8 +283,8 @@ test("setting requirepass affects new connections, but not existing ones", () =>
 test("CONFIG REWRITE updates existing lines in place and writes the same new lines as Redis", async () => {
   const lines = ["# mine", "maxclients 100", "", "slave-priority 7", "# last"];
   const found: string[][] = [];
-  for (const begin of [startRedis, startSubject]) {
-    const server = await begin(scope, { "cluster-enabled": "no" }, { config: lines });
+  for (const start of [startRedis, startSubject]) {
+    const server = await start(scope, { "cluster-enabled": "no" }, { config: lines });
     const client = await server.connect();
     await client.ok("CONFIG", "SET", "maxclients", "200", "masterauth", 'a "b"', "repl-timeout", "61");
     await client.ok("CONFIG", "REWRITE");

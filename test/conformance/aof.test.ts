@@ -227,11 +227,11 @@ describe("when the disk is full", () => {
    * fails.
    */
   async function fullPair(flags: Flags): Promise<readonly [Server, Server]> {
-    const start = (begin: Start): Promise<Server> => {
+    const start = (startServer: Start): Promise<Server> => {
       const dir = tempDir(scope);
       mkdirSync(join(dir, "appendonlydir"));
       symlinkSync("/dev/full", join(dir, "appendonlydir", "appendonly.aof.1.incr.aof"));
-      return begin(flags, dir);
+      return startServer(flags, dir);
     };
     return [await start(redis), await start(ours)];
   }

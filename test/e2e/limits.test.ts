@@ -112,18 +112,18 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     const [small, spared, large] = clients as [Client, Client, Client];
     await spared.ok("CLIENT", "NO-EVICT", "on");
     /** Sends an ECHO request without its last byte and CRLF, so that it stays in the query buffer. */
-    const begin = (client: Client, bytes: number): void =>
+    const sendPartialRequest = (client: Client, bytes: number): void =>
       client.write(
         Buffer.concat([Buffer.from(`*2\r\n$4\r\nECHO\r\n$${bytes + 1}\r\n`), Buffer.alloc(bytes, "x")]),
       );
-    begin(small, MIB);
-    begin(spared, 5 * MIB);
+    sendPartialRequest(small, MIB);
+    sendPartialRequest(spared, 5 * MIB);
     await eventually(
       async () => Number((await info(server.port, "memory"))["mem_clients_normal"]) > 6 * MIB,
       10_000,
       "the server has buffered both requests",
     );
-    begin(large, 4 * MIB);
+    sendPartialRequest(large, 4 * MIB);
     await large.untilClosed();
     for (const client of [small, spared]) {
       client.write(Buffer.from("y\r\n"));

@@ -83,9 +83,13 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
   };
   // The proxy lists a slot separately if its owner changed in the second in which the scan began. A new proxy
   // has only just learned all owners, so wait until that second is over.
-  const begins = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
+  const firstCursor = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
   const isListing = (cursor: bigint): boolean => ((cursor >> 14n) & 1n) === 1n;
-  await eventually(async () => !isListing(BigInt(await begins())), 5000, "no slot counts as recently moved");
+  await eventually(
+    async () => !isListing(BigInt(await firstCursor())),
+    5000,
+    "no slot counts as recently moved",
+  );
   let moves = 0;
   let listed = 0;
   const found = await scanned(

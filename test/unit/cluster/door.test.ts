@@ -170,7 +170,7 @@ test("a connection without messages from a known node times out, and a known pee
 });
 
 describe("an oversized frame is rejected from its first 16 bytes:", () => {
-  const begun = (type: number, length: number, count = 0): Buffer => {
+  const frameStart = (type: number, length: number, count = 0): Buffer => {
     const bytes = Buffer.alloc(16);
     bytes.write("RCmb");
     bytes.writeUInt32BE(length, 4);
@@ -180,13 +180,13 @@ describe("an oversized frame is rejected from its first 16 bytes:", () => {
     return bytes;
   };
   test.each([
-    ["a 2 MB PUBLISH from an unknown peer", begun(4, 2 << 20), UNKNOWN_PEER_FRAME_LIMIT],
-    ["a frame of 4 GB", begun(4, 0xffffffff), undefined],
-    ["a PING of 100 MB with three entries", begun(0, 100 << 20, 3), undefined],
-    ["a FAIL of 3000 bytes", begun(3, 3000), undefined],
-    ["an UPDATE of 5000 bytes", begun(7, 5000), undefined],
-    ["a vote request with a trailing byte", begun(5, 2257), undefined],
-    ["an unknown type of 100 MB", begun(77, 100 << 20), undefined],
+    ["a 2 MB PUBLISH from an unknown peer", frameStart(4, 2 << 20), UNKNOWN_PEER_FRAME_LIMIT],
+    ["a frame of 4 GB", frameStart(4, 0xffffffff), undefined],
+    ["a PING of 100 MB with three entries", frameStart(0, 100 << 20, 3), undefined],
+    ["a FAIL of 3000 bytes", frameStart(3, 3000), undefined],
+    ["an UPDATE of 5000 bytes", frameStart(7, 5000), undefined],
+    ["a vote request with a trailing byte", frameStart(5, 2257), undefined],
+    ["an unknown type of 100 MB", frameStart(77, 100 << 20), undefined],
   ])("%s", (_, bytes, limit) => {
     const decoder = new FrameDecoder();
     decoder.frameLimit = limit ?? decoder.frameLimit;
@@ -196,7 +196,7 @@ describe("an oversized frame is rejected from its first 16 bytes:", () => {
 
   test("but a 100 MB PUBLISH from a known peer is accepted", () => {
     const decoder = new FrameDecoder();
-    expect(feed(decoder, begun(4, 100 << 20))).toEqual({ messages: [] });
+    expect(feed(decoder, frameStart(4, 100 << 20))).toEqual({ messages: [] });
     expect(decoder.pendingBytes).toBe(16);
   });
 });
