@@ -64,15 +64,15 @@ export class Conditions {
    * and slots.
    */
   checkPromotionKnown(promoted: EmbeddedNode): UnmetCondition {
-    const checkPromotionKnown = this.#running.find((node) => {
+    const outdated = this.#running.find((node) => {
       const { id, state } = node.cluster;
       const seen = promoted.cluster.state.nodes.get(id);
       const isReached = seen !== undefined && !isSuspectedOrFailed(seen);
       return isReached && !(state.ok && agree(node, promoted));
     });
     return (
-      checkPromotionKnown &&
-      `port ${checkPromotionKnown.port} does not accept port ${promoted.port} as a master yet, or reports cluster_state:fail`
+      outdated &&
+      `port ${outdated.port} does not accept port ${promoted.port} as a master yet, or reports cluster_state:fail`
     );
   }
 
