@@ -192,7 +192,7 @@ export class Cluster implements ClusterApi {
   ownershipOf(slot: number): SlotOwnership {
     const { state } = this;
     const owner = state.slots.owner(slot);
-    if (owner === undefined) return "nobody";
+    if (owner === undefined) return "unassigned";
     if (owner === state.myself) return "self";
     return owner === state.shardMasterOf(state.myself) ? "master" : "other";
   }

@@ -46,7 +46,7 @@ interface Pattern {
 }
 
 /** Who owns a slot, as one node sees it; nobody does where there is no cluster. */
-export type SlotOwnership = "nobody" | "self" | "master" | "other";
+export type SlotOwnership = "unassigned" | "self" | "master" | "other";
 
 /** Of a sharded channel: its slot, and who owned that when it was looked at last. */
 interface ShardChannelSlot {
@@ -69,8 +69,8 @@ function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
       return before === "self";
     case "other":
       return true;
-    case "nobody":
-      return before !== "nobody";
+    case "unassigned":
+      return before !== "unassigned";
     default:
       return now satisfies never;
   }
@@ -93,7 +93,7 @@ export class NodePubSub implements PubSub {
   constructor(private readonly parts: PubSubParts) {}
 
   #ownershipOf(slot: number): SlotOwnership {
-    return this.parts.cluster?.ownershipOf(slot) ?? "nobody";
+    return this.parts.cluster?.ownershipOf(slot) ?? "unassigned";
   }
 
   get channelCount(): number {
