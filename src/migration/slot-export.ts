@@ -244,7 +244,7 @@ export class SlotExport {
       return;
     }
     if (fate === "given") return this.#end("done", "");
-    if (fate === "moot") return this.#end("failed", "this node is no longer a master");
+    if (fate === "notOwner") return this.#end("failed", "this node is no longer a master");
     // A FAIL flag alone is not enough: the target may have been partitioned from the other nodes and be
     // reachable again.
     if (fate === "abandoned" && this.#isUnreachable) return this.#emit({ type: "release", isInDoubt: true });

@@ -189,7 +189,7 @@ export type TransferStatus =
   /** The target appears to be gone, but this node is cut off and cannot be sure. */
   | "unknown"
   /** This node is no longer the master of the slots, so there is nothing for it to decide. */
-  | "moot";
+  | "notOwner";
 
 export function transferStatusOf(
   { nodes, slots, myself, isCurrent }: Readonly<ClusterState>,
@@ -200,7 +200,7 @@ export function transferStatusOf(
   if (!moved.some((slot) => slots.leaving.has(slot))) {
     const owner = slots.owner(moved[0] ?? 0);
     if (owner === target || (isMaster(myself) && owner !== myself)) return "given";
-    return "moot";
+    return "notOwner";
   }
   if (target !== undefined && !hasFailed(target)) return "open";
   return isCurrent ? "abandoned" : "unknown";

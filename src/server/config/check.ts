@@ -119,10 +119,10 @@ async function examine(
       void ignored.set(line.text, { text: printable(line.text), place: placeOf(line), note }),
   });
   if (config.isSentinel) findings.subject = "sentinel";
-  const moot = config.ignoredDirectives();
+  const withoutEffect = config.ignoredDirectives();
   for (const [name, line] of lines) {
     const entry = { text: textOf(config, name), place: placeOf(line) };
-    if (moot.includes(name)) ignored.set(name, { ...entry, note: DESCRIPTIONS[name] });
+    if (withoutEffect.includes(name)) ignored.set(name, { ...entry, note: DESCRIPTIONS[name] });
     else if (config.isDefault(name)) findings.defaultCount++;
     else set.set(name, entry);
   }
