@@ -146,7 +146,7 @@ export class PubSubHub {
     if (message[0] === MINUS) {
       const error = errorText(message);
       if (isNoPasswordError(error)) return;
-      if (this.set.redirects?.follow(error) !== undefined)
+      if (this.set.redirects?.followRedirect(error) !== undefined)
         return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
       return this.#onFeedFailed(feed, new ReplyError(error));
     }

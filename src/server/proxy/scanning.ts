@@ -151,7 +151,7 @@ async function movedKeys(
       const to = local.migrating.get(slot);
       if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.startedAtSeconds))
         continue;
-      const target = to === undefined ? undefined : redirects?.follow(`ASK ${slot} ${to}`)?.shard;
+      const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));
     }
     queriedCount += listings.length;

@@ -220,7 +220,7 @@ class TransactionAttempt {
       if (!this.claimRetry()) return deliverReply(this.receiver, reply);
       return void after(TRY_AGAIN_MS, () => this.send(link));
     }
-    const found = redirects.follow(redirect);
+    const found = redirects.followRedirect(redirect);
     if (found === undefined) return deliverReply(this.receiver, reply);
     // The keys were watched where they are no more: as good as a change.
     if (this.isWatching) {

@@ -101,7 +101,7 @@ export class ClusterShards implements ShardSet, Redirects {
     return links;
   }
 
-  follow(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
+  followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
     const [, kind, slot, host, port] = /^(MOVED|ASK) (\d+) (.*):(\d+)$/.exec(error) ?? [];
     if (kind === undefined || Number(slot) >= SLOT_COUNT) return undefined;
     const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port: Number(port) });

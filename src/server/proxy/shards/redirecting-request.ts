@@ -73,7 +73,7 @@ export class RedirectingRequest implements ReplyReceiver {
       after(TRY_AGAIN_MS, () => this.send());
       return true;
     }
-    const found = this.retryContext.redirects.follow(error);
+    const found = this.retryContext.redirects.followRedirect(error);
     if (found === undefined) return false;
     this.link = this.retryContext.linkTo(found.shard);
     if (found.isAsking) this.link.send(ignoreReply, ASKING);

@@ -44,7 +44,7 @@ export interface ShardSet {
 
 export interface Redirects {
   /** @param error `MOVED 3999 127.0.0.1:6381` or `ASK …`. @returns who has the key; undefined = it says something else */
-  follow(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined;
+  followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined;
   /** Shards and places are others than those that are known: it is to be found out soon. */
   refreshTopology(): void;
 }
