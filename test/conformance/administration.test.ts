@@ -9,13 +9,13 @@ import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Argument, encodeRequest } from "../support/resp.ts";
 import { type Server, startRedis, startSubject } from "../support/servers.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 
-const pair = judged("alone");
+const pair = useServerPair("alone");
 const scope = fileScope();
 
 /** Masks the text that differs between any two servers: addresses, timestamps and client IDs. */
-const blot = (text: string): string =>
+const mask = (text: string): string =>
   text
     .replace(/127\.0\.0\.1:\d+/g, "<address>")
     .replace(/\d{10}\.\d{6}/g, "<time>")
@@ -37,7 +37,7 @@ async function send(client: Client, ...requests: readonly (readonly Argument[])[
     Buffer.concat([...requests, ["PING", "the end"]].map((request) => encodeRequest([...request]))),
   );
   await eventually(() => client.received.includes("the end", before), 5000, "the last reply");
-  return blot(client.received.subarray(before).toString("latin1"));
+  return mask(client.received.subarray(before).toString("latin1"));
 }
 
 test("after the reply to QUIT, the client is not in CLIENT LIST even if it keeps its socket open", () =>
@@ -220,7 +220,7 @@ test("MONITOR shows executed commands, but no passwords and no admin commands", 
       ["CLIENT", "ID"],
     );
     await eventually(() => monitor.received.includes("the end"), 5000, "the last line");
-    return blot(monitor.received.toString("latin1"));
+    return mask(monitor.received.toString("latin1"));
   }));
 
 test("the slow log truncates long requests and redacts passwords", () =>
@@ -237,7 +237,7 @@ test("the slow log truncates long requests and redacts passwords", () =>
     const entries = await client.ask("SLOWLOG", "GET", "10");
     await client.ok("CONFIG", "SET", "slowlog-log-slower-than", "10000", "masterauth", "");
     if (!Array.isArray(entries)) throw new Error("SLOWLOG GET did not return an array");
-    return entries.map((entry: unknown[]) => [entry[3], blot(String(entry[4])), entry[5]]);
+    return entries.map((entry: unknown[]) => [entry[3], mask(String(entry[4])), entry[5]]);
   }));
 
 test("a blocked command is added to the slow log when it is served, but not when it times out", () =>
@@ -330,11 +330,11 @@ test("CLIENT UNBLOCK unblocks WAIT, either like a timeout or with an error", () 
     for (const how of [[], ["TIMEOUT"], ["ERROR"]]) {
       waiting.write(encodeRequest(["WAIT", "3", "0"]));
       let unblocked: unknown = 0;
-      const tries = async (): Promise<boolean> => {
+      const tryUnblock = async (): Promise<boolean> => {
         unblocked = await other.ask("CLIENT", "UNBLOCK", id, ...how);
         return unblocked === 1;
       };
-      await eventually(tries, 5000, "the client is blocked");
+      await eventually(tryUnblock, 5000, "the client is blocked");
       results.push(unblocked, (await waiting.read()).raw.toString());
     }
     results.push(await other.ask("CLIENT", "UNBLOCK", id), await waiting.ask("PING"));

@@ -25,14 +25,14 @@ import { type Flags, type Server, startRedis, startSubject } from "../support/se
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
-const ALONE: Flags = { "cluster-enabled": "no" };
+const STANDALONE: Flags = { "cluster-enabled": "no" };
 const ON: Flags = { appendonly: "yes" };
 
 type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, { ...ON, ...flags }, { dir });
-const ours: Start = (flags, dir) => startSubject(scope, { ...ALONE, ...ON, ...flags }, { dir });
+const ours: Start = (flags, dir) => startSubject(scope, { ...STANDALONE, ...ON, ...flags }, { dir });
 
-const FAR = 4_000_000_000_000;
+const FAR_FUTURE_AT_MS = 4_000_000_000_000;
 
 /** Writes small and large values of every type to several databases, including TTLs and transactions. */
 async function fill(client: Client, round: string): Promise<void> {
@@ -41,7 +41,7 @@ async function fill(client: Client, round: string): Promise<void> {
     await client.pipeline([
       ["SELECT", database],
       ["SET", `string${round}`, "\r\n*1\r\n\0\xff"],
-      ["SET", `expires${round}`, "v", "PXAT", FAR],
+      ["SET", `expires${round}`, "v", "PXAT", FAR_FUTURE_AT_MS],
       ["SET", "passing", "v", "PX", 1],
       ["RPUSH", `list${round}`, "a", "b", 17],
       ["RPUSH", `long${round}`, ...numbers],
@@ -51,7 +51,7 @@ async function fill(client: Client, round: string): Promise<void> {
       ["HSET", `fields${round}`, ...numbers],
       ["ZADD", `zset${round}`, "1.5", "a", "inf", "b"],
       ["ZADD", `scores${round}`, ...numbers.flatMap((member, i) => [i / 3, member])],
-      ["PEXPIREAT", `zset${round}`, FAR],
+      ["PEXPIREAT", `zset${round}`, FAR_FUTURE_AT_MS],
       ["XADD", `stream${round}`, "*", "f", "v"],
       ["XADD", `stream${round}`, "MAXLEN", "~", 1, "*", "f", "w"],
       ["XGROUP", "CREATE", `stream${round}`, "g", 0],
@@ -71,7 +71,7 @@ const digest = (client: Client): Promise<string> => client.text("DEBUG", "DIGEST
 const aofInfo = async (client: Client): Promise<ReadonlyMap<string, string>> =>
   parseInfo(await client.text("INFO", "persistence"));
 
-async function rewritten(client: Client): Promise<void> {
+async function untilRewritten(client: Client): Promise<void> {
   await eventually(async () => (await aofInfo(client)).get("aof_rewrite_in_progress") === "0", 20_000);
   expect((await aofInfo(client)).get("aof_last_bgrewrite_status")).toBe("ok");
 }
@@ -85,7 +85,7 @@ async function untilWritten(client: Client): Promise<void> {
 }
 
 describe("each server loads the AOF that the other wrote", () => {
-  const ways: [string, Start, Start][] = [
+  const directions: [string, Start, Start][] = [
     ["slotmesh to redis-server", ours, redis],
     ["redis-server to slotmesh", redis, ours],
   ];
@@ -94,7 +94,7 @@ describe("each server loads the AOF that the other wrote", () => {
     ["no RDB preamble, with timestamps", { "aof-use-rdb-preamble": "no", "aof-timestamp-enabled": "yes" }],
     ["custom directory and file names", { appenddirname: "other dir", appendfilename: "other.log" }],
   ];
-  const cases = ways.flatMap(([way, from, to]) =>
+  const cases = directions.flatMap(([way, from, to]) =>
     forms.map(([form, flags]) => ({ way, form, from, to, flags })),
   );
 
@@ -104,7 +104,7 @@ describe("each server loads the AOF that the other wrote", () => {
     await fill(client, "a");
     await client.ok("SELECT", 0);
     await client.reply("BGREWRITEAOF");
-    await rewritten(client);
+    await untilRewritten(client);
     await fill(client, "b");
     for (const database of [3, 0]) {
       await client.ok("SELECT", database);
@@ -124,7 +124,7 @@ describe("each server loads the AOF that the other wrote", () => {
     const reader = await to(flags, writer.dir);
     const again = await reader.connect();
     expect(await digest(again)).toBe(expected);
-    expect(await again.ask("PEXPIRETIME", "zseta")).toBe(FAR);
+    expect(await again.ask("PEXPIRETIME", "zseta")).toBe(FAR_FUTURE_AT_MS);
     await again.ok("SET", "more", "x");
     expect(await again.text("DEBUG", "LOADAOF")).toBe("OK");
     expect(await again.ask("GET", "more")).toBe("x");
@@ -193,7 +193,7 @@ test("the same requests produce the same AOF files and the same INFO persistence
     await same(pair, ...request);
   await compare();
   expect(await same(pair, "BGREWRITEAOF")).toBe("+Background append only file rewriting started\r\n");
-  await Promise.all(pair.map(rewritten));
+  await Promise.all(pair.map(untilRewritten));
   await same(pair, "SET", "b", "1");
   await compare();
   await same(pair, "CONFIG", "RESETSTAT");
@@ -204,12 +204,12 @@ test("the same requests produce the same AOF files and the same INFO persistence
   await same(pair, "CONFIG", "SET", "aof-use-rdb-preamble", "no");
   await same(pair, "FLUSHALL");
   await same(pair, "CONFIG", "SET", "appendonly", "yes");
-  await Promise.all(pair.map(rewritten));
+  await Promise.all(pair.map(untilRewritten));
   await same(pair, "SET", "d", "1");
   await compare();
   await same(pair, "CONFIG", "SET", "aof-disable-auto-gc", "yes");
   await same(pair, "BGREWRITEAOF");
-  await Promise.all(pair.map(rewritten));
+  await Promise.all(pair.map(untilRewritten));
   await compare();
   await same(pair, "CONFIG", "SET", "aof-disable-auto-gc", "no");
   await compare();
@@ -350,9 +350,9 @@ describe("startup with damaged or altered AOF files", () => {
     const [theirs, mine] = found;
     expect({ ...mine, output: "" }).toEqual({ ...theirs, output: "" } as typeof mine & object);
     if (mine!.outcome !== "refused") return;
-    const complaint = mine!.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
-    expect(complaint.length).toBe(1);
-    expect(complaint[0]).toMatch(/appendonlydir\/appendonly\.aof/);
+    const errorLines = mine!.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
+    expect(errorLines.length).toBe(1);
+    expect(errorLines[0]).toMatch(/appendonlydir\/appendonly\.aof/);
     expect(mine!.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 

@@ -20,7 +20,7 @@ import { encodeRequest } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
-const ALONE = { "cluster-enabled": "no" };
+const STANDALONE = { "cluster-enabled": "no" };
 const KEYS = 3000;
 /** The tests import the slots from `HALF` upwards. */
 const HALF = SLOT_COUNT / 2;
@@ -99,7 +99,7 @@ class Target {
   }
 }
 
-async function sized(client: Client): Promise<number> {
+async function dbSize(client: Client): Promise<number> {
   return Number(await client.ask("DBSIZE"));
 }
 
@@ -109,7 +109,7 @@ async function sized(client: Client): Promise<number> {
  */
 async function expectSizes(clients: readonly Client[], sizes: readonly number[]): Promise<void> {
   await eventually(async () => {
-    expect(await Promise.all(clients.map(sized))).toEqual([...sizes]);
+    expect(await Promise.all(clients.map(dbSize))).toEqual([...sizes]);
     return true;
   }, 20_000);
 }
@@ -129,7 +129,7 @@ async function expectSame(target: Target, replicas: readonly Client[]): Promise<
 
 /** Attaches two replicas to the target: a redis-server and a slotmesh node. */
 async function attachReplicas(target: Target): Promise<readonly [redis: Client, ours: Client]> {
-  const servers: Server[] = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
+  const servers: Server[] = await Promise.all([startRedis(scope), startSlotmesh(scope, STANDALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, target)));
   return [redis!, ours!];
 }
@@ -161,7 +161,7 @@ function feedImport(
   return copy;
 }
 
-function change(target: Target): void {
+function applyChanges(target: Target): void {
   const { importStaging, dispatcher } = target.node;
   const stream = streamTo(target.node);
   const peer = new Peer(source);
@@ -181,10 +181,10 @@ test("Redis and slotmesh replicas match their master, whether they attach before
   expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
   feedImport(target, half, rdb.length, copy);
   expect(copy.done).toBe(true);
-  change(target);
+  applyChanges(target);
   const replicas = [...early, ...late];
   await expectSame(target, replicas);
-  const own = await sized(target.client);
+  const own = await dbSize(target.client);
   const all = own + source.keys.size(0);
   await expectSizes(replicas, [all, own, all, own]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
@@ -202,7 +202,7 @@ test("a target that crashes before it owns the slots discards the imported keys,
   const replicas = await attachReplicas(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
   feedImport(target, 0, rdb.length);
-  change(target);
+  applyChanges(target);
   await expectSame(target, replicas);
   await target.restart();
   await eventually(
@@ -218,32 +218,32 @@ test("a target that crashes after it owns the slots, but before the commit, comm
   const target = await Target.start();
   const replicas = await attachReplicas(target);
   feedImport(target, 0, rdb.length);
-  change(target);
+  applyChanges(target);
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
   await target.restart();
   expect(target.node.keys.size(IMPORTING_DATABASE)).toBe(0);
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
   await expectSame(target, replicas);
-  await expectSizes([replicas[1]], [await sized(target.client)]);
+  await expectSizes([replicas[1]], [await dbSize(target.client)]);
 }, 120_000);
 
 test("sub-replicas that attach during an import receive the rest of the import", async () => {
   const target = await Target.start();
-  const middle = await startSlotmesh(scope, { ...ALONE, "repl-diskless-sync-delay": 0 });
+  const middle = await startSlotmesh(scope, { ...STANDALONE, "repl-diskless-sync-delay": 0 });
   const replica = await attachReplica(middle, target);
   const half = Math.floor(rdb.length / 2);
   const copy = feedImport(target, 0, half);
   await expectSame(target, [replica]);
-  const servers = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
+  const servers = await Promise.all([startRedis(scope), startSlotmesh(scope, STANDALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, middle)));
   feedImport(target, half, rdb.length, copy);
-  change(target);
+  applyChanges(target);
   await expectSame(target, [replica, redis!, ours!]);
-  await expectSizes([ours!], [await sized(target.client)]);
+  await expectSizes([ours!], [await dbSize(target.client)]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, [replica, redis!, ours!]);
-  await expectSizes([ours!], [await sized(target.client)]);
+  await expectSizes([ours!], [await dbSize(target.client)]);
 }, 120_000);
 
 test("replicas that reconnect during an import continue it with a partial resync", async () => {
@@ -255,17 +255,17 @@ test("replicas that reconnect during an import continue it with a partial resync
   const { fullSyncs } = target.node.stats.totals;
   expect(await target.client.ask("CLIENT", "KILL", "TYPE", "replica")).toBe(2);
   feedImport(target, half, rdb.length, copy);
-  change(target);
+  applyChanges(target);
   await expectSame(target, replicas);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
-  await expectSizes([replicas[1]], [await sized(target.client)]);
+  await expectSizes([replicas[1]], [await dbSize(target.client)]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, replicas);
 }, 120_000);
 
 test("a replica that restarts during an import continues it with a partial resync", async () => {
   const target = await Target.start();
-  const flags = { ...ALONE, save: "3600 1", replicaof: `127.0.0.1 ${target.port}` };
+  const flags = { ...STANDALONE, save: "3600 1", replicaof: `127.0.0.1 ${target.port}` };
   const server = await startSlotmesh(scope, flags);
   const half = Math.floor(rdb.length / 2);
   await expectSame(target, [await server.connect()]);
@@ -274,22 +274,22 @@ test("a replica that restarts during an import continues it with a partial resyn
   const { fullSyncs } = target.node.stats.totals;
   await server.stop("SIGTERM");
   feedImport(target, half, rdb.length, copy);
-  change(target);
+  applyChanges(target);
   const replica = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
   await expectSame(target, [replica]);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
-  await expectSizes([replica], [await sized(target.client)]);
+  await expectSizes([replica], [await dbSize(target.client)]);
   target.node.importStaging.commit(IMPORTED_SLOTS);
   await expectSame(target, [replica]);
-  await expectSizes([replica], [await sized(target.client)]);
+  await expectSizes([replica], [await dbSize(target.client)]);
 }, 120_000);
 
 test("replicas keep the keys of exported slots until the master deletes them, but only Redis replicas count them", async () => {
   const target = await Target.start();
-  const own = await sized(target.client);
+  const own = await dbSize(target.client);
   feedImport(target, 0, rdb.length);
   target.node.importStaging.commit(IMPORTED_SLOTS);
-  const all = await sized(target.client);
+  const all = await dbSize(target.client);
   const early = await attachReplicas(target);
   const { slotDeletions } = target.node;
   slotDeletions.step = () => false;
@@ -322,7 +322,7 @@ test.each(["FLUSHALL", "FLUSHDB"])(
     const target = await Target.start();
     const replicas = await attachReplicas(target);
     const { fullSyncs } = target.node.stats.totals;
-    const own = await sized(target.client);
+    const own = await dbSize(target.client);
     feedImport(target, 0, rdb.length);
     await expectSame(target, replicas);
     await target.client.ok(flush);
@@ -348,7 +348,7 @@ test.each(["yes", "no"])(
     expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
     await eventually(() => !target.node.aof.isRewriting, 10_000, "the AOF rewrite has finished");
     feedImport(target, half, rdb.length, copy);
-    change(target);
+    applyChanges(target);
     target.node.importStaging.commit(IMPORTED_SLOTS.slice(0, 5000));
     const digest = await target.client.ask("DEBUG", "DIGEST");
     target.node.simulateCrash();
@@ -382,9 +382,9 @@ test.each([
     const id = String(await target.client.ask("CLUSTER", "MYID"));
     await eventually(async () => (await replica.client.ask("CLUSTER", "REPLICATE", id)) === "OK", 10_000);
     await expectSame(target, [replica.client]);
-    const own = await sized(target.client);
+    const own = await dbSize(target.client);
     feedImport(target, 0, rdb.length);
-    change(target);
+    applyChanges(target);
     if (hasSlots) await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
     await expectSame(target, [replica.client]);
     const last = hasSlots ? SLOT_COUNT - 1 : HALF - 1;

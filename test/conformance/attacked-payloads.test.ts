@@ -15,14 +15,14 @@ const CASES = 800;
 /** Bytes of the RDB version and the checksum at the end of a payload. */
 const FOOTER = 10;
 
-async function dumped(client: Client, key: string): Promise<Buffer> {
+async function dump(client: Client, key: string): Promise<Buffer> {
   const { value } = await client.reply("DUMP", key);
   if (value.kind !== "bulk") throw new Error(`DUMP ${key}: ${JSON.stringify(value)}`);
   return value.bytes;
 }
 
 /** Returns redis-server's DUMP payloads of strings and collections, in sizes that cover every encoding. */
-async function judgesValues(judge: Client, random: Random): Promise<Buffer[]> {
+async function redisPayloads(judge: Client, random: Random): Promise<Buffer[]> {
   const all: Buffer[] = [];
   for (const count of [1, 3, 30, 150, 600]) {
     const words = Array.from({ length: count }, (_, i) => `${i}${"x".repeat(random.below(70))}`);
@@ -39,7 +39,7 @@ async function judgesValues(judge: Client, random: Random): Promise<Buffer[]> {
     for (const request of requests) {
       await judge.reply("DEL", "seed");
       await judge.reply(...request);
-      all.push(await dumped(judge, "seed"));
+      all.push(await dump(judge, "seed"));
     }
   }
   return all;
@@ -52,22 +52,22 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
   ]);
   const [subject, judge] = await Promise.all([ours.connect(), theirs.connect()]);
   await seeded(async (random) => {
-    const attack = new RestoreFuzzer(random.below(2 ** 31));
-    const values = await judgesValues(judge, random);
+    const fuzzer = new RestoreFuzzer(random.below(2 ** 31));
+    const values = await redisPayloads(judge, random);
     const pick = (): Buffer => {
       const value = random.pick(values);
       return value.subarray(0, value.length - FOOTER);
     };
     let accepted = 0;
     for (let i = 0; i < CASES; i++) {
-      const wrong = i % 2 === 0 ? attack.payload(i) : payload(mutated(random, pick(), pick()));
-      const answer = await subject.ask("RESTORE", "k", 0, wrong, "REPLACE");
+      const corrupted = i % 2 === 0 ? fuzzer.payload(i) : payload(mutated(random, pick(), pick()));
+      const answer = await subject.ask("RESTORE", "k", 0, corrupted, "REPLACE");
       if (answer !== "OK") {
         expect(String(answer)).toMatch(/Bad data format|does not support modules/);
         continue;
       }
       accepted++;
-      const again = await dumped(subject, "k");
+      const again = await dump(subject, "k");
       expect(await judge.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
       const digest = await judge.ask("DEBUG", "DIGEST-VALUE", "k");
       expect(await subject.ask("DEBUG", "DIGEST-VALUE", "k")).toEqual(digest);

@@ -9,7 +9,7 @@ import { listenToStream, type StreamListener } from "../support/stream-listener.
 
 const scope = fileScope();
 /** An absolute expiry time far in the future, so that both servers report the same time. */
-const AT = 4_000_000_000_000;
+const FAR_FUTURE_AT_MS = 4_000_000_000_000;
 const KEY = "big";
 /** slotmesh restores payloads incrementally if they are larger than this many bytes. */
 const BIG = 262_144;
@@ -40,14 +40,14 @@ const VALUES: Readonly<Record<string, (random: Random) => readonly (readonly Arg
   "compressible string": (random) => [
     ["SET", KEY, Buffer.from(Array.from({ length: 300_000 }, () => `${random.below(90)} word `).join(""))],
   ],
-  list: (random) => portions("RPUSH", texts(random, 30_000)),
+  list: (random) => inBatches("RPUSH", texts(random, 30_000)),
   "list of long elements": (random) => [
     ["RPUSH", KEY, ...Array.from({ length: 20 }, () => random.bytes(random.between(10, 90_000)))],
   ],
-  hash: (random) => portions("HSET", texts(random, 24_000)),
-  set: (random) => portions("SADD", texts(random, 20_000)),
+  hash: (random) => inBatches("HSET", texts(random, 24_000)),
+  set: (random) => inBatches("SADD", texts(random, 20_000)),
   "sorted set": (random) =>
-    portions(
+    inBatches(
       "ZADD",
       texts(random, 14_000).flatMap((member) => [random.below(500) / 4, member]),
     ),
@@ -59,7 +59,7 @@ function texts(random: Random, count: number): string[] {
 }
 
 /** Splits a command with many arguments into requests of at most 2000 arguments. */
-function portions(command: string, words: readonly (string | number)[]): Argument[][] {
+function inBatches(command: string, words: readonly (string | number)[]): Argument[][] {
   return Array.from({ length: Math.ceil(words.length / 2000) }, (_, i) =>
     [command, KEY].concat(words.slice(i * 2000, (i + 1) * 2000).map(String)),
   );
@@ -80,7 +80,7 @@ for (const [name, make] of Object.entries(VALUES))
       await digest();
       await expectEqual("RESTORE", "copy", 0, payload, "REPLACE");
       await expectEqual("PTTL", "copy");
-      await expectEqual("RESTORE", "copy", AT, payload, "ABSTTL", "REPLACE", "IDLETIME", 77);
+      await expectEqual("RESTORE", "copy", FAR_FUTURE_AT_MS, payload, "ABSTTL", "REPLACE", "IDLETIME", 77);
       await expectEqual("PEXPIRETIME", "copy");
       await digest();
       // An expiry time in the past deletes the key.
@@ -102,8 +102,8 @@ for (const [name, make] of Object.entries(VALUES))
       // and mask the time.
       const relative = await expectEqual("RESTORE", "copy", 3_600_000, payload, "REPLACE");
       expect(relative).toBe("+OK\r\n");
-      const moments = await Promise.all([judge, subject].map(({ client }) => client.ask("PTTL", "copy")));
-      for (const ms of moments) expect(Number(ms)).toBeWithin(3_500_000, 3_600_001);
+      const ttls = await Promise.all([judge, subject].map(({ client }) => client.ask("PTTL", "copy")));
+      for (const ms of ttls) expect(Number(ms)).toBeWithin(3_500_000, 3_600_001);
       const records = await Promise.all([judge.next(), subject.next()]);
       const plain = records.map((record) => record.replaceAll(/\$13\r\n\d{13}\r\n/g, "AT "));
       expect(plain[1] === plain[0]).toBe(true);

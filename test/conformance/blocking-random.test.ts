@@ -6,10 +6,10 @@ import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Random, seeded } from "../support/random.ts";
 import type { Server } from "../support/servers.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 import type { Words } from "./harness/party.ts";
 
-const pair = judged("alone");
+const pair = useServerPair("alone");
 const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? 1000);
 const CLIENTS = 6;
 const KEYS = ["a", "b", "c", "d"];
@@ -52,7 +52,7 @@ function blockingRequest(random: Random): Words {
   ])();
 }
 
-function changeOf(random: Random): Words {
+function writeRequest(random: Random): Words {
   const key = (): string => random.pick(KEYS);
   const values = (): string[] =>
     Array.from({ length: random.between(1, 3) }, () => String(random.below(100)));
@@ -167,8 +167,8 @@ function stepOf(random: Random): Step {
   const nothing = { who, wait: undefined, changes: [], unblocks: false };
   if (random.chance(0.4)) return { ...nothing, wait: blockingRequest(random) };
   if (random.chance(0.05)) return { ...nothing, unblocks: true };
-  if (random.chance(0.8)) return { ...nothing, changes: [changeOf(random)] };
-  const inside = Array.from({ length: random.between(1, 4) }, () => changeOf(random));
+  if (random.chance(0.8)) return { ...nothing, changes: [writeRequest(random)] };
+  const inside = Array.from({ length: random.between(1, 4) }, () => writeRequest(random));
   return { ...nothing, changes: [["MULTI"], ...inside, ["EXEC"]] };
 }
 

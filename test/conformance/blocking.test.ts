@@ -1,18 +1,25 @@
 // Tests blocking commands. Each scenario runs with several connections against redis-server and against
 // slotmesh, and each connection must receive the same bytes from both.
 import { describe, test } from "bun:test";
-import { type Judged, judged } from "./harness/conformance.ts";
-import { sameInBoth } from "./harness/dialogue.ts";
-import { Party, type Words } from "./harness/party.ts";
+import { type ServerPair, useServerPair } from "./harness/conformance.ts";
+import { expectSameInBothProtocols } from "./harness/dialogue.ts";
+import { ClientGroup, type Words } from "./harness/party.ts";
 
-const pair = judged("alone");
-const clustered = judged("cluster");
+const pair = useServerPair("alone");
+const clustered = useServerPair("cluster");
 
 const words = (line: string): Words => line.split(" ");
 const all = (lines: string): Words[] => lines.split("; ").map(words);
 
-const same = (dialogue: (party: Party) => Promise<void>, servers: Judged = pair.servers): Promise<void> =>
-  sameInBoth(servers, (protocol) => ({ a: protocol, b: protocol, c: protocol, d: 2 }), dialogue);
+const same = (
+  dialogue: (group: ClientGroup) => Promise<void>,
+  servers: ServerPair = pair.servers,
+): Promise<void> =>
+  expectSameInBothProtocols(
+    servers,
+    (protocol) => ({ a: protocol, b: protocol, c: protocol, d: 2 }),
+    dialogue,
+  );
 
 const TIMEOUTS = [
   "0",
@@ -41,7 +48,7 @@ const TIMEOUTS = [
 
 describe("blocking commands that return immediately", () => {
   test("available elements are popped, and wrong types and invalid arguments are rejected", () =>
-    same(async (party) => {
+    same(async (group) => {
       for (const lines of [
         "RPUSH l 1 2 3 4 5 6 7 8; BLPOP l 0; BRPOP l 0; BLPOP n l m 0; BLMPOP 0 1 l LEFT; BLMPOP 0 2 n l RIGHT COUNT 2; LRANGE l 0 -1",
         "BLMOVE l m LEFT RIGHT 0; BLMOVE l m RIGHT LEFT 0; LRANGE m 0 -1; BRPOPLPUSH m m 0; BRPOPLPUSH m l 0; BLMPOP 0 2 l m LEFT COUNT 10; DBSIZE",
@@ -53,18 +60,18 @@ describe("blocking commands that return immediately", () => {
         "BLMPOP 0 1 l LEFT COUNT; BLMPOP 0 1 l LEFT COUNT x; BLMPOP 0 3 l LEFT; BLMPOP 0 1 l LEFT COUNT 1 COUNT 1; BLMPOP 0 1 l LEFT BY 1; BZMPOP 0 1 z LEFT; BZMPOP 0 1 z MIN COUNT -1; BZMPOP 0 9 z MIN",
         "BLPOP; BLPOP l; BZPOPMIN z; BLMOVE l m LEFT RIGHT; BRPOPLPUSH l m; BLMPOP 0 1 l; BZMPOP 0 1",
       ])
-        await party.send("a", ...all(lines));
+        await group.send("a", ...all(lines));
     }));
 
   for (const name of ["BLPOP n", "BZPOPMAX n", "BRPOPLPUSH n m", "BLMOVE n m LEFT RIGHT"])
     test(`${name}: unusual and invalid timeouts are parsed as in Redis`, () =>
-      same(async (party) => {
-        for (const timeout of TIMEOUTS) await party.send("a", ["MULTI"], [...words(name), timeout], ["EXEC"]);
+      same(async (group) => {
+        for (const timeout of TIMEOUTS) await group.send("a", ["MULTI"], [...words(name), timeout], ["EXEC"]);
       }));
 
   test("commands do not block inside a transaction", () =>
-    same(async (party) => {
-      await party.send(
+    same(async (group) => {
+      await group.send(
         "a",
         ...all(
           "MULTI; BLPOP n 0; BRPOPLPUSH n m 0; BLMOVE n m LEFT LEFT 1; BLMPOP 0 1 n LEFT; BZPOPMIN n 0; BZMPOP 0 1 n MIN; WAIT 3 0; EXEC",
@@ -90,29 +97,29 @@ describe("a blocked client", () => {
   ] as const;
   for (const [wait, write] of waits) {
     test(`${wait} is served by ${write}`, () =>
-      same(async (party) => {
-        await party.block("a", words(wait), ["PING"], ["GET", "nope"]);
-        await party.send("b", words(write), ["TYPE", "k"], ["TYPE", "m"], ["DBSIZE"]);
-        await party.send("a", ["LRANGE", "m", "0", "-1"]);
+      same(async (group) => {
+        await group.block("a", words(wait), ["PING"], ["GET", "nope"]);
+        await group.send("b", words(write), ["TYPE", "k"], ["TYPE", "m"], ["DBSIZE"]);
+        await group.send("a", ["LRANGE", "m", "0", "-1"]);
       }));
 
     test(`${wait} ignores other types and short-lived keys, and is served by RENAME, COPY, SWAPDB and MOVE`, () =>
-      same(async (party) => {
+      same(async (group) => {
         const isList = write.startsWith("RPUSH");
-        await party.block("a", words(wait));
-        await party.send("b", ["SET", "k", "1"], ["DEL", "k"], ["HSET", "k", "f", "1"], ["DEL", "k"]);
-        await party.send("b", words(isList ? "ZADD k 1 a" : "RPUSH k a"), ["DEL", "k"]);
-        await party.send("b", ["MULTI"], words(write), ["DEL", "k"], ["EXEC"]);
-        await party.send("b", ["MULTI"], words(write), ["SET", "k", "1"], ["EXEC"], ["DEL", "k"]);
-        await party.send("b", words(write.replace(" k ", " other ")), ["RENAME", "other", "k"]);
-        await party.settled();
-        await party.send("b", ["FLUSHALL"]);
-        await party.block("a", words(wait));
-        await party.send("b", words(write.replace(" k ", " other ")), ["COPY", "other", "k"]);
-        await party.settled();
-        await party.send("b", ["FLUSHALL"]);
-        await party.block("a", words(wait));
-        await party.send(
+        await group.block("a", words(wait));
+        await group.send("b", ["SET", "k", "1"], ["DEL", "k"], ["HSET", "k", "f", "1"], ["DEL", "k"]);
+        await group.send("b", words(isList ? "ZADD k 1 a" : "RPUSH k a"), ["DEL", "k"]);
+        await group.send("b", ["MULTI"], words(write), ["DEL", "k"], ["EXEC"]);
+        await group.send("b", ["MULTI"], words(write), ["SET", "k", "1"], ["EXEC"], ["DEL", "k"]);
+        await group.send("b", words(write.replace(" k ", " other ")), ["RENAME", "other", "k"]);
+        await group.untilBlockedCount();
+        await group.send("b", ["FLUSHALL"]);
+        await group.block("a", words(wait));
+        await group.send("b", words(write.replace(" k ", " other ")), ["COPY", "other", "k"]);
+        await group.untilBlockedCount();
+        await group.send("b", ["FLUSHALL"]);
+        await group.block("a", words(wait));
+        await group.send(
           "b",
           ["SELECT", "1"],
           words(write),
@@ -120,8 +127,8 @@ describe("a blocked client", () => {
           ["FLUSHALL"],
           ["SELECT", "0"],
         );
-        await party.block("a", words(wait));
-        await party.send(
+        await group.block("a", words(wait));
+        await group.send(
           "b",
           ["SELECT", "1"],
           words(write),
@@ -132,28 +139,28 @@ describe("a blocked client", () => {
       }));
 
     test(`${wait} is unblocked by its timeout and by CLIENT UNBLOCK`, () =>
-      same(async (party) => {
+      same(async (group) => {
         const short = wait.replace(/ 0$/, " 0.01").replace(/MPOP 0/, "MPOP 0.01");
-        await party.send("a", words(short), ["PING"]);
-        await party.block("a", words(wait), ["PING"]);
-        await party.send("b", ["CLIENT", "UNBLOCK", "$a"], ["CLIENT", "UNBLOCK", "$a"], words(write), [
+        await group.send("a", words(short), ["PING"]);
+        await group.block("a", words(wait), ["PING"]);
+        await group.send("b", ["CLIENT", "UNBLOCK", "$a"], ["CLIENT", "UNBLOCK", "$a"], words(write), [
           "DEL",
           "k",
         ]);
-        await party.block("a", words(wait), ["PING"]);
-        await party.send("b", ["CLIENT", "UNBLOCK", "$a", "TIMEOUT"]);
-        await party.block("a", words(wait), ["PING"]);
-        await party.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"]);
-        await party.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"], ["CLIENT", "UNBLOCK", "9999"]);
+        await group.block("a", words(wait), ["PING"]);
+        await group.send("b", ["CLIENT", "UNBLOCK", "$a", "TIMEOUT"]);
+        await group.block("a", words(wait), ["PING"]);
+        await group.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"]);
+        await group.send("b", ["CLIENT", "UNBLOCK", "$a", "ERROR"], ["CLIENT", "UNBLOCK", "9999"]);
       }));
   }
 });
 
 describe("several blocked clients", () => {
   test("clients are served in the order in which they blocked", () =>
-    same(async (party) => {
-      for (const name of ["b", "a", "c"]) await party.block(name, words("BLPOP k 0"));
-      await party.send(
+    same(async (group) => {
+      for (const name of ["b", "a", "c"]) await group.block(name, words("BLPOP k 0"));
+      await group.send(
         "d",
         words("RPUSH k 1 2"),
         words("LLEN k"),
@@ -163,15 +170,15 @@ describe("several blocked clients", () => {
     }));
 
   test("clients can block on the same key for a list and for a sorted set", () =>
-    same(async (party) => {
-      await party.block("a", words("BZPOPMIN k 0"));
-      await party.block("b", words("BLPOP k 0"));
-      await party.block("c", words("BZPOPMAX k 0"));
-      await party.send("d", words("RPUSH k 1"), words("ZADD k 1 a 2 b"), words("EXISTS k"));
+    same(async (group) => {
+      await group.block("a", words("BZPOPMIN k 0"));
+      await group.block("b", words("BLPOP k 0"));
+      await group.block("c", words("BZPOPMAX k 0"));
+      await group.send("d", words("RPUSH k 1"), words("ZADD k 1 a 2 b"), words("EXISTS k"));
     }));
 
   const BEFORE = ["XADD k 0-1 f v", "XGROUP CREATE k g 0 MKSTREAM", "RPUSH k 1", "SET k 1"] as const;
-  const OVER = [
+  const OVERWRITES = [
     "ZRANGESTORE k z 0 -1",
     "ZUNIONSTORE k 1 z",
     "RENAME z k",
@@ -183,32 +190,32 @@ describe("several blocked clients", () => {
     [other, true] as const,
   ]);
   test("overwriting a key with another type serves clients as in Redis, with and without a blocked XREAD on another key", () =>
-    same(async (party) => {
+    same(async (group) => {
       for (const before of BEFORE) {
-        for (const over of OVER) {
-          for (const [other, isAtOnce] of OTHERS) {
-            await party.send("d", ["FLUSHALL"], ...all("ZADD z 1 1 2 2"));
-            await party.block("a", words(over.startsWith("SORT") ? "BLPOP k 0" : "BZPOPMIN k 0"));
-            await party.block("b", words(other));
-            const first = [words(before), words(over)];
-            await party.send("d", ...(isAtOnce ? [["MULTI"], ...first, ["EXEC"]] : first));
-            await party.send("d", ...all("TYPE k; DEL k z; ZADD k 1 1; DEL k; RPUSH k 1; DEL k"));
-            await party.send("d", ...all("XADD other 0-1 f v; DEL other; RPUSH other 1"));
+        for (const overwrite of OVERWRITES) {
+          for (const [other, isInTransaction] of OTHERS) {
+            await group.send("d", ["FLUSHALL"], ...all("ZADD z 1 1 2 2"));
+            await group.block("a", words(overwrite.startsWith("SORT") ? "BLPOP k 0" : "BZPOPMIN k 0"));
+            await group.block("b", words(other));
+            const first = [words(before), words(overwrite)];
+            await group.send("d", ...(isInTransaction ? [["MULTI"], ...first, ["EXEC"]] : first));
+            await group.send("d", ...all("TYPE k; DEL k z; ZADD k 1 1; DEL k; RPUSH k 1; DEL k"));
+            await group.send("d", ...all("XADD other 0-1 f v; DEL other; RPUSH other 1"));
           }
         }
       }
     }));
 
   test("keys are served in the order in which they were created", () =>
-    same(async (party) => {
-      await party.block("a", words("BLPOP k1 k2 k3 0"));
-      await party.send(
+    same(async (group) => {
+      await group.block("a", words("BLPOP k1 k2 k3 0"));
+      await group.send(
         "d",
         ...all("MULTI; RPUSH k3 c; RPUSH k1 a; RPUSH k2 b; EXEC; EXISTS k1 k2 k3 k l m; FLUSHALL"),
       );
-      await party.block("a", words("BLPOP k1 k2 k3 0"));
-      await party.block("b", words("BLPOP k2 k3 0"));
-      await party.send(
+      await group.block("a", words("BLPOP k1 k2 k3 0"));
+      await group.block("b", words("BLPOP k2 k3 0"));
+      await group.send(
         "d",
         ...all(
           "MULTI; RPUSH k2 b; RPUSH k3 c; RPUSH k1 a; LPUSH k2 z; EXEC; EXISTS k1 k2 k3 k l m; FLUSHALL",
@@ -217,152 +224,152 @@ describe("several blocked clients", () => {
     }));
 
   test("a served BLMOVE serves the client that is blocked on its destination", () =>
-    same(async (party) => {
-      await party.block("a", words("BLMOVE k l LEFT RIGHT 0"));
-      await party.block("b", words("BLMOVE l m LEFT RIGHT 0"));
-      await party.block("c", words("BLPOP m 0"));
-      await party.send("d", ...all("RPUSH k 1 2; EXISTS k l m; LRANGE k 0 -1; FLUSHALL"));
-      await party.block("a", words("BRPOPLPUSH k k 0"));
-      await party.block("b", words("BLPOP k 0"));
-      await party.send("d", ...all("RPUSH k 1; EXISTS k; FLUSHALL"));
-      await party.block("a", words("BLMOVE k s LEFT RIGHT 0"));
-      await party.block("b", words("BLPOP k 0"));
-      await party.send("d", ...all("SET s 1; RPUSH k 1 2; LRANGE k 0 -1"));
+    same(async (group) => {
+      await group.block("a", words("BLMOVE k l LEFT RIGHT 0"));
+      await group.block("b", words("BLMOVE l m LEFT RIGHT 0"));
+      await group.block("c", words("BLPOP m 0"));
+      await group.send("d", ...all("RPUSH k 1 2; EXISTS k l m; LRANGE k 0 -1; FLUSHALL"));
+      await group.block("a", words("BRPOPLPUSH k k 0"));
+      await group.block("b", words("BLPOP k 0"));
+      await group.send("d", ...all("RPUSH k 1; EXISTS k; FLUSHALL"));
+      await group.block("a", words("BLMOVE k s LEFT RIGHT 0"));
+      await group.block("b", words("BLPOP k 0"));
+      await group.send("d", ...all("SET s 1; RPUSH k 1 2; LRANGE k 0 -1"));
     }));
 
   test("a client that disconnects or is killed is not served", () =>
-    same(async (party) => {
-      await party.block("a", words("BLPOP k 0"));
-      await party.block("b", words("BLPOP k 0"));
-      await party.block("c", words("BLPOP k 0"));
-      await party.disconnect("a");
-      await party.send("d", ["CLIENT", "KILL", "ID", "$b"]);
-      await party.send("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
+    same(async (group) => {
+      await group.block("a", words("BLPOP k 0"));
+      await group.block("b", words("BLPOP k 0"));
+      await group.block("c", words("BLPOP k 0"));
+      await group.disconnect("a");
+      await group.send("d", ["CLIENT", "KILL", "ID", "$b"]);
+      await group.send("d", words("RPUSH k 1 2"), words("LRANGE k 0 -1"));
     }));
 
   test("CLIENT REPLY applies to blocked commands, and pipelined requests run after the client is unblocked", () =>
-    same(async (party) => {
-      await party.block("a", words("CLIENT REPLY OFF"), words("BLPOP k 0"), words("CLIENT REPLY ON"));
-      await party.block(
+    same(async (group) => {
+      await group.block("a", words("CLIENT REPLY OFF"), words("BLPOP k 0"), words("CLIENT REPLY ON"));
+      await group.block(
         "b",
         words("CLIENT REPLY SKIP"),
         words("BLPOP k 0"),
         words("BLPOP k 0"),
         words("PING"),
       );
-      await party.send("d", words("RPUSH k 1 2 3 4"));
-      await party.settled();
-      await party.send("d", words("LRANGE k 0 -1"));
+      await group.send("d", words("RPUSH k 1 2 3 4"));
+      await group.untilBlockedCount();
+      await group.send("d", words("LRANGE k 0 -1"));
     }));
 
   test("a write pipelined after a blocking command serves other blocked clients", () =>
-    same(async (party) => {
-      await party.block("a", words("BLPOP k 0"), words("RPUSH l 1"), words("BLPOP m 0"));
-      await party.block("b", words("BLPOP l 0"), words("RPUSH m 2"));
-      await party.send("d", words("RPUSH k 0"));
-      await party.settled();
+    same(async (group) => {
+      await group.block("a", words("BLPOP k 0"), words("RPUSH l 1"), words("BLPOP m 0"));
+      await group.block("b", words("BLPOP l 0"), words("RPUSH m 2"));
+      await group.send("d", words("RPUSH k 0"));
+      await group.untilBlockedCount();
     }));
 
   test("serving a blocked client invalidates watched and tracked keys", () =>
-    same(async (party) => {
-      await party.join("e", 3);
-      await party.send("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
-      await party.block("a", words("BLMOVE k l LEFT LEFT 0"));
-      await party.pipeline("b", ...all("WATCH l; MULTI; PING"));
-      await party.pipeline("c", ...all("WATCH k; MULTI; PING"));
-      await party.send("d", words("RPUSH k 1"));
-      await party.pipeline("b", ["EXEC"]);
-      await party.pipeline("c", ["EXEC"]);
-      await party.send("e", ...all("LRANGE l 0 -1"));
-      await party.block("a", words("BLPOP k 0"));
-      await party.pipeline("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
+    same(async (group) => {
+      await group.connect("e", 3);
+      await group.send("e", ...all("CLIENT TRACKING ON; LRANGE k 0 -1; LRANGE l 0 -1"));
+      await group.block("a", words("BLMOVE k l LEFT LEFT 0"));
+      await group.pipeline("b", ...all("WATCH l; MULTI; PING"));
+      await group.pipeline("c", ...all("WATCH k; MULTI; PING"));
+      await group.send("d", words("RPUSH k 1"));
+      await group.pipeline("b", ["EXEC"]);
+      await group.pipeline("c", ["EXEC"]);
+      await group.send("e", ...all("LRANGE l 0 -1"));
+      await group.block("a", words("BLPOP k 0"));
+      await group.pipeline("b", ...all("WATCH k; MULTI; RPUSH k 1; PING; EXEC"));
     }));
 
   test("serving a blocked client publishes keyspace notifications", () =>
-    same(async (party) => {
-      await party.join("e", 2);
-      await party.send("d", ...all("CONFIG SET notify-keyspace-events KEA"));
-      await party.subscribe("e", ["PSUBSCRIBE", "__key*"]);
-      await party.block("a", words("BLMOVE k l LEFT LEFT 0"));
-      await party.block("b", words("BZMPOP 0 1 z MIN"));
-      await party.block("c", words("BLPOP l 0"));
-      await party.send(
+    same(async (group) => {
+      await group.connect("e", 2);
+      await group.send("d", ...all("CONFIG SET notify-keyspace-events KEA"));
+      await group.subscribe("e", ["PSUBSCRIBE", "__key*"]);
+      await group.block("a", words("BLMOVE k l LEFT LEFT 0"));
+      await group.block("b", words("BZMPOP 0 1 z MIN"));
+      await group.block("c", words("BLPOP l 0"));
+      await group.send(
         "d",
         ...all("MULTI; RPUSH k 1 2; ZADD z 1 a; EXEC; BLPOP k 0; RPUSH m 1; BLMPOP 0 1 m LEFT"),
       );
-      await party.send("d", ["CONFIG", "SET", "notify-keyspace-events", ""]);
-      await party.subscribe("e", ["PUNSUBSCRIBE"]);
+      await group.send("d", ["CONFIG", "SET", "notify-keyspace-events", ""]);
+      await group.subscribe("e", ["PUNSUBSCRIBE"]);
     }));
 
   test("INFO statistics and MONITOR report blocked commands as in Redis", () =>
-    same(async (party) => {
-      await party.join("m", 2);
-      await party.send("d", ["CONFIG", "RESETSTAT"]);
-      await party.send("m", ["MONITOR"]);
-      await party.block("a", words("BLPOP k 0"));
-      await party.block("b", words("BLMOVE k s LEFT LEFT 0"));
-      await party.count("blocked_clients:");
-      await party.send("d", ...all("SET s 1; RPUSH k 1 2"));
-      await party.count("blocked_clients:");
+    same(async (group) => {
+      await group.connect("m", 2);
+      await group.send("d", ["CONFIG", "RESETSTAT"]);
+      await group.send("m", ["MONITOR"]);
+      await group.block("a", words("BLPOP k 0"));
+      await group.block("b", words("BLMOVE k s LEFT LEFT 0"));
+      await group.recordInfo("blocked_clients:");
+      await group.send("d", ...all("SET s 1; RPUSH k 1 2"));
+      await group.recordInfo("blocked_clients:");
       for (const name of ["blpop", "blmove", "lpop", "lmove"])
-        await party.count(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
-      await party.count("errorstat_WRONGTYPE");
-      await party.send("m", ["PING"]);
+        await group.recordInfo(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
+      await group.recordInfo("errorstat_WRONGTYPE");
+      await group.send("m", ["PING"]);
       // Remove the harness's own polling from the MONITOR output: the number of polls depends on the
       // machine's load.
-      party.blot(/\+\d+\.\d+ \[\d+ [\d.:]+\] "(CLIENT" "LIST|INFO)".*?\\r\\n/g, "");
-      party.blot(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
+      group.mask(/\+\d+\.\d+ \[\d+ [\d.:]+\] "(CLIENT" "LIST|INFO)".*?\\r\\n/g, "");
+      group.mask(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
     }));
 });
 
 describe("blocked clients and changes of the server's state", () => {
   test("a list that expires before the end of the transaction that created it does not serve a client", () =>
-    same(async (party) => {
-      await party.block("a", ["BLPOP", "l", "0"]);
-      await party.pipeline("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
-      await party.recordMatch(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
-      await party.pipeline("b", ...all("EXISTS l; RPUSH l 2"));
-      await party.settled();
+    same(async (group) => {
+      await group.block("a", ["BLPOP", "l", "0"]);
+      await group.pipeline("b", ...all("MULTI; RPUSH l 1; PEXPIRE l 20; DEBUG SLEEP 0.05; EXEC"));
+      await group.recordMatch(["CLIENT", "LIST", "ID", "$a"], /(flags=\S+)/);
+      await group.pipeline("b", ...all("EXISTS l; RPUSH l 2"));
+      await group.untilBlockedCount();
     }));
 
   test("CLIENT PAUSE WRITE lets blocked clients time out, and delays the writes that would serve them", () =>
-    same(async (party) => {
-      await party.block("a", words("BLPOP k 1"));
-      await party.send("d", words("CLIENT PAUSE 100000 WRITE"));
-      await party.settled();
-      await party.send("d", words("CLIENT UNPAUSE"));
-      await party.block("a", words("BLPOP k 0"));
-      await party.send("d", words("CLIENT PAUSE 100000 WRITE"));
-      await party.block("b", words("RPUSH k 1"));
-      await party.send("d", words("CLIENT UNPAUSE"));
-      await party.settled();
+    same(async (group) => {
+      await group.block("a", words("BLPOP k 1"));
+      await group.send("d", words("CLIENT PAUSE 100000 WRITE"));
+      await group.untilBlockedCount();
+      await group.send("d", words("CLIENT UNPAUSE"));
+      await group.block("a", words("BLPOP k 0"));
+      await group.send("d", words("CLIENT PAUSE 100000 WRITE"));
+      await group.block("b", words("RPUSH k 1"));
+      await group.send("d", words("CLIENT UNPAUSE"));
+      await group.untilBlockedCount();
     }));
 
   test("blocked clients are disconnected when the server becomes a replica", () =>
-    same(async (party) => {
-      await party.block("a", words("BLPOP k 0"));
-      await party.block("b", words("WAIT 5 0"));
-      await party.send("d", words("REPLICAOF 127.0.0.1 1"));
-      await party.closed("a");
-      await party.closed("b");
-      await party.send("d", words("REPLICAOF NO ONE"));
+    same(async (group) => {
+      await group.block("a", words("BLPOP k 0"));
+      await group.block("b", words("WAIT 5 0"));
+      await group.send("d", words("REPLICAOF 127.0.0.1 1"));
+      await group.untilClosed("a");
+      await group.untilClosed("b");
+      await group.send("d", words("REPLICAOF NO ONE"));
     }));
 
   test("clients are unblocked when their slot is unassigned or the cluster goes down", () =>
-    same(async (party) => {
-      await party.send("d", words("CONFIG SET cluster-require-full-coverage no"));
-      await party.block("a", words("BLPOP k 0"));
-      await party.block("b", words("BZPOPMIN l 0"));
-      await party.send("d", words("CLUSTER DELSLOTS 7629"));
-      await party.settled(1);
-      await party.send("d", words("CLUSTER ADDSLOTS 7629"), words("ZADD l 1 a"));
-      await party.send("d", words("CONFIG SET cluster-require-full-coverage yes"));
-      await party.block("a", words("BLPOP k 0"));
-      await party.block("b", words("BLMOVE {k}1 k LEFT LEFT 0"));
-      await party.send("d", words("CLUSTER DELSLOTS 1"));
-      await party.settled();
-      await party.send("d", words("CLUSTER ADDSLOTS 1"));
-      await party.send(
+    same(async (group) => {
+      await group.send("d", words("CONFIG SET cluster-require-full-coverage no"));
+      await group.block("a", words("BLPOP k 0"));
+      await group.block("b", words("BZPOPMIN l 0"));
+      await group.send("d", words("CLUSTER DELSLOTS 7629"));
+      await group.untilBlockedCount(1);
+      await group.send("d", words("CLUSTER ADDSLOTS 7629"), words("ZADD l 1 a"));
+      await group.send("d", words("CONFIG SET cluster-require-full-coverage yes"));
+      await group.block("a", words("BLPOP k 0"));
+      await group.block("b", words("BLMOVE {k}1 k LEFT LEFT 0"));
+      await group.send("d", words("CLUSTER DELSLOTS 1"));
+      await group.untilBlockedCount();
+      await group.send("d", words("CLUSTER ADDSLOTS 1"));
+      await group.send(
         "a",
         words("BLPOP k l 0"),
         words("BLMOVE k l LEFT LEFT 0"),

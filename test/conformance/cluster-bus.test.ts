@@ -18,7 +18,7 @@ async function cli(port: number, ...args: string[]): Promise<string> {
 /** The redis-server processes by port, for the tests that stop one. */
 const servers = new Map<number, Server>();
 
-async function startReal(): Promise<number> {
+async function startRedisNode(): Promise<number> {
   const flags = {
     "cluster-enabled": "yes",
     "cluster-node-timeout": 2000,
@@ -43,7 +43,7 @@ async function startBus(): Promise<BusNode> {
 }
 
 /** Normalizes CLUSTER NODES: removes the `myself` flag and the ping and pong times, and sorts the lines. */
-function normal(text: string): string {
+function normalize(text: string): string {
   return text
     .trim()
     .split("\n")
@@ -55,25 +55,29 @@ function normal(text: string): string {
     .join("\n");
 }
 
-async function views(reals: readonly number[], ours: readonly BusNode[]): Promise<string[]> {
-  const theirs = await Promise.all(reals.map((port) => cli(port, "cluster", "nodes")));
-  return [...theirs, ...ours.map((node) => describeNodes(node.machine.state))].map(normal);
+async function views(redisPorts: readonly number[], ours: readonly BusNode[]): Promise<string[]> {
+  const theirs = await Promise.all(redisPorts.map((port) => cli(port, "cluster", "nodes")));
+  return [...theirs, ...ours.map((node) => describeNodes(node.machine.state))].map(normalize);
 }
 
-async function agree(reals: readonly number[], ours: readonly BusNode[], nodes: number): Promise<string> {
+async function agree(
+  redisPorts: readonly number[],
+  ours: readonly BusNode[],
+  nodes: number,
+): Promise<string> {
   return eventually(async () => {
-    const seen = await views(reals, ours);
+    const seen = await views(redisPorts, ours);
     const [first] = seen;
     if (new Set(seen).size === 1 && first?.split("\n").length === nodes) return first;
     throw new Error(`the nodes disagree:\n${[...new Set(seen)].join("\n---\n")}`);
   }, LIMIT_MS);
 }
 
-async function makeMixed(): Promise<{ reals: number[]; ours: BusNode[] }> {
-  const reals = [await startReal(), await startReal(), await startReal()];
+async function makeMixed(): Promise<{ redisPorts: number[]; ours: BusNode[] }> {
+  const redisPorts = [await startRedisNode(), await startRedisNode(), await startRedisNode()];
   const ours = [await startBus(), await startBus(), await startBus()];
   const epochOf = (i: number): string => `${i + 1}`;
-  for (const [i, port] of reals.entries()) {
+  for (const [i, port] of redisPorts.entries()) {
     await cli(port, "cluster", "addslotsrange", `${i * 2000}`, `${i * 2000 + 1999}`);
     await cli(port, "cluster", "set-config-epoch", epochOf(i));
   }
@@ -82,82 +86,82 @@ async function makeMixed(): Promise<{ reals: number[]; ours: BusNode[] }> {
     node.ask({ type: "addSlots", ranges: [{ start, end: i === 1 ? 16_383 : start + 4999 }] });
     node.ask({ type: "setConfigEpoch", epoch: i + 4 });
   }
-  for (const port of reals.slice(1)) await cli(port, "cluster", "meet", "127.0.0.1", `${reals[0]}`);
+  for (const port of redisPorts.slice(1)) await cli(port, "cluster", "meet", "127.0.0.1", `${redisPorts[0]}`);
   for (const node of ours)
-    node.ask({ type: "meet", ip: "127.0.0.1", port: reals[0]!, busPort: reals[0]! + 10_000 });
-  await agree(reals, ours, 6);
-  return { reals, ours };
+    node.ask({ type: "meet", ip: "127.0.0.1", port: redisPorts[0]!, busPort: redisPorts[0]! + 10_000 });
+  await agree(redisPorts, ours, 6);
+  return { redisPorts, ours };
 }
 
 test("three Redis nodes and three slotmesh nodes converge on one view, including role changes and slot migrations", async () => {
-  const { reals, ours } = await makeMixed();
+  const { redisPorts, ours } = await makeMixed();
   const [first, second, third] = ours;
   await eventually(
-    async () => (await cli(reals[0]!, "cluster", "info")).includes("cluster_state:ok"),
+    async () => (await cli(redisPorts[0]!, "cluster", "info")).includes("cluster_state:ok"),
     LIMIT_MS,
   );
   await eventually(() => ours.every((node) => node.machine.state.ok), LIMIT_MS);
 
   // A slotmesh node becomes the replica of a Redis master.
-  const realId = await cli(reals[0]!, "cluster", "myid");
+  const realId = await cli(redisPorts[0]!, "cluster", "myid");
   expect(third!.ask({ type: "replicate", node: realId })).toEqual({ status: "OK" });
-  const text = await agree(reals, ours, 6);
+  const text = await agree(redisPorts, ours, 6);
   expect(text).toContain(`slave ${realId}`);
 
   // Migrate a slot from a slotmesh node to a Redis node and back, using only SETSLOT.
-  const target = await cli(reals[1]!, "cluster", "myid");
+  const target = await cli(redisPorts[1]!, "cluster", "myid");
   const source = first!.machine.state.myself.id;
-  expect(await cli(reals[1]!, "cluster", "setslot", "6000", "importing", source)).toBe("OK");
+  expect(await cli(redisPorts[1]!, "cluster", "setslot", "6000", "importing", source)).toBe("OK");
   expect(first!.ask({ type: "setSlot", slot: 6000, to: "migrating", node: target })).toEqual({
     status: "OK",
   });
-  expect(await cli(reals[1]!, "cluster", "setslot", "6000", "node", target)).toBe("OK");
+  expect(await cli(redisPorts[1]!, "cluster", "setslot", "6000", "node", target)).toBe("OK");
   expect(first!.ask({ type: "setSlot", slot: 6000, to: "node", node: target })).toEqual({ status: "OK" });
-  await agree(reals, ours, 6);
+  await agree(redisPorts, ours, 6);
   expect(second!.machine.state.slots.owner(6000)?.id).toBe(target);
   first!.ask({ type: "setSlot", slot: 6000, to: "importing", node: target });
-  await cli(reals[1]!, "cluster", "setslot", "6000", "migrating", source);
+  await cli(redisPorts[1]!, "cluster", "setslot", "6000", "migrating", source);
   first!.ask({ type: "setSlot", slot: 6000, to: "node", node: source });
-  await cli(reals[1]!, "cluster", "setslot", "6000", "node", source);
-  await agree(reals, ours, 6);
+  await cli(redisPorts[1]!, "cluster", "setslot", "6000", "node", source);
+  await agree(redisPorts, ours, 6);
   expect(second!.machine.state.slots.owner(6000)?.id).toBe(source);
   for (const node of ours) expect(node.malformedCount).toBe(0);
 });
 
 test("all nodes mark a stopped slotmesh node as FAIL, and remove it after CLUSTER FORGET", async () => {
-  const { reals, ours } = await makeMixed();
+  const { redisPorts, ours } = await makeMixed();
   const [first, second, third] = ours;
   first!.stop();
   const dead = first!.machine.state.myself.id;
   const allViewsShow = async (flag: string): Promise<boolean> =>
-    (await views(reals, [second!, third!])).every((view) =>
+    (await views(redisPorts, [second!, third!])).every((view) =>
       view.split("\n").some((line) => line.startsWith(dead) && line.includes(flag)),
     );
   await eventually(() => allViewsShow(" master,fail "), LIMIT_MS);
   await eventually(
-    async () => (await cli(reals[0]!, "cluster", "info")).includes("cluster_state:fail"),
+    async () => (await cli(redisPorts[0]!, "cluster", "info")).includes("cluster_state:fail"),
     LIMIT_MS,
   );
-  for (const port of reals) expect(await cli(port, "cluster", "forget", dead)).toBe("OK");
+  for (const port of redisPorts) expect(await cli(port, "cluster", "forget", dead)).toBe("OK");
   for (const node of [second!, third!])
     expect(node.ask({ type: "forget", node: dead })).toEqual({ status: "OK" });
-  await agree(reals, [second!, third!], 5);
+  await agree(redisPorts, [second!, third!], 5);
 });
 
 test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async () => {
-  const { reals, ours } = await makeMixed();
+  const { redisPorts, ours } = await makeMixed();
   const [first, second, third] = ours;
   const idOf = (node: BusNode | undefined): string => node!.machine.state.myself.id;
   await eventually(() => ours.every((node) => node.machine.state.ok), LIMIT_MS);
 
   // A slotmesh node replicates a Redis master, which is then killed. Two Redis masters and two slotmesh
   // masters can vote.
-  const dying = await cli(reals[0]!, "cluster", "myid");
+  const dying = await cli(redisPorts[0]!, "cluster", "myid");
   third!.ask({ type: "replicate", node: dying });
-  await agree(reals, ours, 6);
-  await servers.get(reals[0]!)!.stop("SIGKILL");
+  await agree(redisPorts, ours, 6);
+  await servers.get(redisPorts[0]!)!.stop("SIGKILL");
   await eventually(() => third!.machine.state.slots.owner(0)?.id === idOf(third), LIMIT_MS);
-  const left = reals.slice(1);
+  const left = redisPorts.slice(1);
   await eventually(
     async () => (await cli(left[0]!, "cluster", "info")).includes("cluster_state:ok"),
     LIMIT_MS,
@@ -171,7 +175,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   for (const node of ours) node.ask({ type: "forget", node: dying });
 
   // A Redis node replicates a slotmesh master, which is then stopped.
-  const fresh = await startReal();
+  const fresh = await startRedisNode();
   await cli(fresh, "cluster", "meet", "127.0.0.1", `${left[0]}`);
   await agree([...left, fresh], ours, 6);
   expect(await cli(fresh, "cluster", "replicate", idOf(first))).toBe("OK");
@@ -184,7 +188,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
 });
 
 test("Redis ignores the PING extension that offers compact frames, which is sent once per link", async () => {
-  const port = await startReal();
+  const port = await startRedisNode();
   const node = await startBus();
   node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
   await agree([port], [node], 2);

@@ -13,13 +13,13 @@ const MESSAGE = "m".repeat(400_000);
 
 async function pair(start: (flags: Flags) => Promise<Server>): Promise<readonly [Server, Server]> {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 30_000 };
-  const [talker, sleeper] = await Promise.all([start(flags), start(flags)]);
-  const client = await talker!.connect();
+  const [sender, sleeper] = await Promise.all([start(flags), start(flags)]);
+  const client = await sender!.connect();
   await client.ok("CLUSTER", "MEET", "127.0.0.1", sleeper!.port);
   const linked = async (): Promise<boolean> =>
     ((await client.ask("CLUSTER", "LINKS")) as unknown[]).length === 2;
   await eventually(linked, 20_000, "the links in both directions exist");
-  return [talker!, sleeper!];
+  return [sender!, sleeper!];
 }
 
 /** Returns the total bytes in the send buffers of a node's links, according to CLUSTER LINKS. */
@@ -37,8 +37,8 @@ test.each([
 ])(
   "%s closes the link of a peer that does not read",
   async (_, start) => {
-    const [talker, sleeper] = await pair(start);
-    const client = await talker.connect();
+    const [sender, sleeper] = await pair(start);
+    const client = await sender.connect();
     sleeper.child.kill("SIGSTOP");
     const publish = async (): Promise<void> => {
       await client.ask("PUBLISH", "news", MESSAGE);
@@ -78,15 +78,15 @@ test.each([
 
 test("the send buffer limit is checked after each message that a transaction publishes", async () => {
   const flags = { "cluster-link-sendbuf-limit": "1mb" };
-  const [talker, sleeper] = await pair((others) => startSlotmesh(scope, { ...others, ...flags }));
-  const client = await talker.connect();
+  const [sender, sleeper] = await pair((others) => startSlotmesh(scope, { ...others, ...flags }));
+  const client = await sender.connect();
   sleeper.child.kill("SIGSTOP");
   await client.ok("MULTI");
   for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more than the kernel buffers
   await client.ask("EXEC");
   const closing = /Freeing cluster link \((\d+) bytes queued\)/;
-  await eventually(() => closing.test(talker.child.output), 20_000, "the link was closed");
-  const [, bytes] = closing.exec(talker.child.output)!;
+  await eventually(() => closing.test(sender.child.output), 20_000, "the link was closed");
+  const [, bytes] = closing.exec(sender.child.output)!;
   expect(Number(bytes)).toBeLessThan(LIMIT + MESSAGE.length * 2);
   sleeper.child.kill("SIGCONT");
 }, 60_000);

@@ -27,12 +27,12 @@ const WORDS = [
 ] as const; // prettier-ignore
 
 /** Returns true for a CLUSTER MEET with an address and a port, which starts a handshake if it is accepted. */
-const isTalk = (words: readonly string[]): boolean => words[0]!.toLowerCase() === "meet" && words.length >= 3;
+const isMeet = (words: readonly string[]): boolean => words[0]!.toLowerCase() === "meet" && words.length >= 3;
 
 function draw(random: Random): string[] {
   const number = (): string => random.pick(NUMBERS);
-  const some = (make: () => string, most: number): string[] =>
-    Array.from({ length: random.below(most + 1) }, make);
+  const some = (make: () => string, maxCount: number): string[] =>
+    Array.from({ length: random.below(maxCount + 1) }, make);
   const any = (): string =>
     random.pick([number(), random.pick(IDS), random.pick(WORDS), random.pick(ADDRESSES)]);
   const name = (text: string): string => (random.chance(0.1) ? text.toUpperCase() : text);
@@ -93,7 +93,7 @@ test("random CLUSTER requests are accepted or rejected as in Redis, with the sam
       expect(replies[1], `step ${n}: ${printRequest(["CLUSTER", ...words])}`).toBe(replies[0]!);
       // An accepted MEET adds a node, which would make later replies depend on timing. Reset to remove that
       // node.
-      if (isTalk(words) && replies[0]!.startsWith("+OK")) {
+      if (isMeet(words) && replies[0]!.startsWith("+OK")) {
         for (const { client } of sides) await client.ask("CLUSTER", "RESET");
       }
     }

@@ -14,7 +14,7 @@ import { redisFamilies } from "../support/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../support/resp.ts";
 import { startRedis } from "../support/servers.ts";
 import { TextArena, TextArgs } from "../support/text-args.ts";
-import { judgedRows, laterRows } from "./harness/judged-rows.ts";
+import { redis70Rows, newerRows } from "./harness/judged-rows.ts";
 
 const scope = fileScope();
 let redis: Record<2 | 3, Client>;
@@ -102,7 +102,7 @@ async function expectSame(table: CommandTable, protocol: 2 | 3, ...words: string
 }
 
 test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand that both servers have", async () => {
-  for (const row of judgedRows) {
+  for (const row of redis70Rows) {
     for (const protocol of row.subcommands.length > 0 ? ([3] as const) : ([2, 3] as const)) {
       for (const form of ["INFO", "DOCS"]) {
         const { value } = await redis[protocol].reply("COMMAND", form, row.fullName);
@@ -114,7 +114,7 @@ test("COMMAND INFO and COMMAND DOCS match Redis for every command and subcommand
   }
 });
 
-const AN_OPERATORS = [
+const ADMIN_COMMAND_INFO = [
   ["admin", "stale", "no_async_loading"],
   0,
   0,
@@ -129,12 +129,12 @@ const AN_OPERATORS = [
  * Expected COMMAND INFO of the commands that Redis 7.0.15 lacks, as in the Redis or Valkey version that
  * introduced them.
  */
-const LATER: Readonly<Record<string, readonly Plain[]>> = {
-  "cluster|cancelslotmigrations": [2, ...AN_OPERATORS],
-  "cluster|getslotmigrations": [2, ...AN_OPERATORS],
-  "cluster|migrateslots": [-4, ...AN_OPERATORS],
-  "cluster|migration": [-4, ...AN_OPERATORS],
-  "cluster|syncslots": [-4, ...AN_OPERATORS],
+const NEWER_COMMANDS: Readonly<Record<string, readonly Plain[]>> = {
+  "cluster|cancelslotmigrations": [2, ...ADMIN_COMMAND_INFO],
+  "cluster|getslotmigrations": [2, ...ADMIN_COMMAND_INFO],
+  "cluster|migrateslots": [-4, ...ADMIN_COMMAND_INFO],
+  "cluster|migration": [-4, ...ADMIN_COMMAND_INFO],
+  "cluster|syncslots": [-4, ...ADMIN_COMMAND_INFO],
   "cluster|slot-stats": [-4, ["loading", "stale"], 0, 0, 0, ["@slow"], ["nondeterministic_output", "request_policy:all_shards"], [], []],
   waitaof: [4, ["noscript"], 0, 0, 0, ["@slow", "@connection"], ["request_policy:all_shards", "response_policy:agg_min"], [], []],
   "client|no-touch": [3, ["noscript", "loading", "stale"], 0, 0, 0, ["@slow", "@connection"], [], [], []],
@@ -142,8 +142,8 @@ const LATER: Readonly<Record<string, readonly Plain[]>> = {
 }; // prettier-ignore
 
 test("commands newer than Redis 7.0 have the COMMAND INFO of the release that introduced them", () => {
-  const described = laterRows.map(({ fullName }) => plain(ask(commandTable, 2, "COMMAND", "INFO", fullName)));
-  expect(described).toEqual(Object.entries(LATER).map(([name, fields]) => [[name, ...fields]]));
+  const described = newerRows.map(({ fullName }) => plain(ask(commandTable, 2, "COMMAND", "INFO", fullName)));
+  expect(described).toEqual(Object.entries(NEWER_COMMANDS).map(([name, fields]) => [[name, ...fields]]));
 });
 
 test("slotmesh has all Redis commands except those of ACL and MODULE", async () => {
@@ -151,8 +151,8 @@ test("slotmesh has all Redis commands except those of ACL and MODULE", async () 
   const ours = new Set(texts(ask(commandTable, 2, "COMMAND", "LIST")));
   const missing = [...theirs].filter((name) => !ours.has(name));
   expect(new Set(missing.map((name) => name.split("|")[0]))).toEqual(new Set(["acl", "module"]));
-  const beyond = [...ours].filter((name) => !theirs.has(name));
-  expect(beyond.toSorted()).toEqual(laterRows.map(({ fullName }) => fullName).toSorted());
+  const extra = [...ours].filter((name) => !theirs.has(name));
+  expect(extra.toSorted()).toEqual(newerRows.map(({ fullName }) => fullName).toSorted());
 });
 
 test("the command table can represent the metadata of every Redis command", async () => {
@@ -195,7 +195,7 @@ test("the other COMMAND subcommands reply as Redis does, given the same command 
     for (const words of lists) {
       const { value } = await redis[protocol].reply(...words);
       const ours = ask(table, protocol, ...words);
-      expect(inOneOrder(ours, words), words.join(" ")).toEqual(inOneOrder(value, words));
+      expect(comparableSorted(ours, words), words.join(" ")).toEqual(comparableSorted(value, words));
     }
     const help = ask(table, protocol, "COMMAND", "HELP");
     const { value } = await redis[protocol].reply("COMMAND", "HELP");
@@ -208,7 +208,7 @@ test("the other COMMAND subcommands reply as Redis does, given the same command 
  * Normalizes a reply, and sorts it if it is from COMMAND LIST, which redis-server returns in hash table
  * order.
  */
-function inOneOrder(value: Value, words: readonly string[]): Plain {
+function comparableSorted(value: Value, words: readonly string[]): Plain {
   const tree = comparable(value);
   if (words[1] !== "LIST" || value.kind !== "array") return tree;
   return sorted(tree);
@@ -250,7 +250,7 @@ test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command"
   for (const request of requests) {
     if (commandTable.named(request[0] ?? "") !== undefined) await expectSameKeys(commandTable, request);
   }
-  for (const { fullName, command, subcommands } of judgedRows) {
+  for (const { fullName, command, subcommands } of redis70Rows) {
     if (subcommands.length > 0) continue;
     const shortest = Math.max(Math.abs(command.arity), 2);
     for (let count = shortest - 1; count < shortest + 4; count++) {
@@ -261,12 +261,12 @@ test("COMMAND GETKEYS returns the same keys as Redis for every slotmesh command"
   }
 });
 
-const judgedNames = new Set(judgedRows.map(({ fullName }) => fullName));
+const redis70Names = new Set(redis70Rows.map(({ fullName }) => fullName));
 
 /** Returns a command description with only the subcommands that both slotmesh and Redis 7.0 have. */
 function withSharedSubcommands(value: Value): Value {
   const isShared = (name: Value | undefined): boolean =>
-    name?.kind !== "bulk" || !name.bytes.includes("|") || judgedNames.has(name.bytes.toString());
+    name?.kind !== "bulk" || !name.bytes.includes("|") || redis70Names.has(name.bytes.toString());
   if (value.kind === "map") {
     const pairs = value.pairs.filter(([key]) => isShared(key));
     return { kind: "map", pairs: pairs.map(([key, item]) => [key, withSharedSubcommands(item)]) };

@@ -174,7 +174,7 @@ describe("a binary password", () => {
    * Starts a server whose configuration file sets `requirepass` to `PASSWORD`. Returns a client that has not
    * authenticated yet.
    */
-  async function guarded(
+  async function startWithPassword(
     command: readonly string[],
   ): Promise<{ file: string; port: number; client: Client }> {
     const dir = tempDir(scope);
@@ -200,7 +200,7 @@ describe("a binary password", () => {
   test("works in a configuration file, AUTH, CONFIG GET and CONFIG REWRITE", async () => {
     const results = [];
     for (const command of [["redis-server"], SLOTMESH_COMMAND]) {
-      const { file, client } = await guarded(command);
+      const { file, client } = await startWithPassword(command);
       results.push([
         await client.ask("PING"),
         await client.ask("AUTH", bytes('\xff\xfe"\0')),
@@ -247,8 +247,8 @@ describe("a binary password", () => {
       const servers = await both();
       const more = await both();
       const [replicaServer, masterServer] = [servers[replica]!, more[master]!];
-      const boss = await masterServer.connect();
-      await boss.ok("CONFIG", "SET", "requirepass", PASSWORD);
+      const masterClient = await masterServer.connect();
+      await masterClient.ok("CONFIG", "SET", "requirepass", PASSWORD);
       const client = await replicaServer.connect();
       await client.ok("CONFIG", "SET", "masterauth", PASSWORD);
       await client.ok("REPLICAOF", "127.0.0.1", masterServer.port);

@@ -7,7 +7,7 @@ import { plain } from "../support/resp.ts";
 import { startSlotmesh, startRedis, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
-const ALONE = { "cluster-enabled": "no" };
+const STANDALONE = { "cluster-enabled": "no" };
 
 test("DEBUG replies as Redis does, apart from allocation sizes", async () => {
   const answers = async (server: Server): Promise<string[]> => {
@@ -33,14 +33,14 @@ test("DEBUG replies as Redis does, apart from allocation sizes", async () => {
     );
   };
   const [theirs, ours] = await Promise.all([
-    startRedis(scope, ALONE).then(answers),
-    startSlotmesh(scope, ALONE).then(answers),
+    startRedis(scope, STANDALONE).then(answers),
+    startSlotmesh(scope, STANDALONE).then(answers),
   ]);
   expect(ours).toEqual(theirs);
 });
 
 test("an idle connection counts towards client memory", async () => {
-  const client = await (await startSlotmesh(scope, ALONE)).connect();
+  const client = await (await startSlotmesh(scope, STANDALONE)).connect();
   const normal = async (): Promise<number> =>
     Number(/mem_clients_normal:(\d+)/.exec(await client.text("INFO", "memory"))?.[1]);
   const one = await normal();
@@ -62,7 +62,7 @@ test("watched keys and subscriptions count towards client memory", async () => {
     const left = await bytes();
     return [...after.map((now, i) => now > before[i]! + 50_000), left[0]! < after[0]!];
   };
-  const servers = await Promise.all([startRedis(scope, ALONE), startSlotmesh(scope, ALONE)]);
+  const servers = await Promise.all([startRedis(scope, STANDALONE), startSlotmesh(scope, STANDALONE)]);
   expect(await Promise.all(servers.map(grown))).toEqual([
     [true, true, true],
     [true, true, true],

@@ -86,7 +86,7 @@ const BUILDERS: Readonly<Record<string, (random: Random, count: number) => Argum
   ],
 };
 
-const ROW_ENCODINGS = ["listpack", "intset", "quicklist"];
+const PACKED_ENCODINGS = ["listpack", "intset", "quicklist"];
 
 async function restoreBothWays(): Promise<void> {
   const payload = await bytesOf(judge, "DUMP", "key");
@@ -99,7 +99,7 @@ async function restoreBothWays(): Promise<void> {
   const digest = await textOf(judge, "DEBUG", "DIGEST-VALUE", "key");
   expect(await textOf(subject, "DEBUG", "DIGEST-VALUE", "key")).toBe(digest);
   const ours = await bytesOf(subject, "DUMP", "key");
-  if (ROW_ENCODINGS.some((name) => encoding.includes(name)))
+  if (PACKED_ENCODINGS.some((name) => encoding.includes(name)))
     expect(ours.equals(await bytesOf(judge, "DUMP", "restored"))).toBe(true);
   expect(await textOf(judge, "RESTORE", "copy", 0, ours, "REPLACE")).toBe("+OK\r\n");
   expect(await textOf(judge, "DEBUG", "DIGEST-VALUE", "copy")).toBe(digest);

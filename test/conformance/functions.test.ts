@@ -11,16 +11,16 @@ import { type Server, startRedis, startSubject } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
-let judgeServer: Server;
+let redisServer: Server;
 let subjectServer: Server;
 const clients: { judge: Client; subject: Client }[] = [];
 
 beforeAll(async () => {
-  judgeServer = await startRedis(scope, { "enable-debug-command": "yes" });
+  redisServer = await startRedis(scope, { "enable-debug-command": "yes" });
   subjectServer = await startSubject(scope, { "enable-debug-command": "yes", "cluster-enabled": "no" });
   for (const protocol of [2, 3] as const)
     clients.push({
-      judge: await judgeServer.connect({ protocol }),
+      judge: await redisServer.connect({ protocol }),
       subject: await subjectServer.connect({ protocol }),
     });
 }, 60_000);
@@ -46,7 +46,7 @@ async function same(...request: Argument[]): Promise<Buffer> {
 
 const bulk = (raw: Buffer): Buffer => raw.subarray(raw.indexOf("\r\n") + 2, -2);
 const library = (code: string, name = "lib"): string => `#!lua name=${name}\n${code}`;
-const one = (body: string, name = "f"): string =>
+const registerFunction = (body: string, name = "f"): string =>
   `redis.register_function('${name}', function(keys, args) ${body} end)`;
 
 describe("FUNCTION LOAD accepts and rejects the same libraries as Redis", () => {
@@ -85,7 +85,7 @@ describe("FUNCTION LOAD accepts and rejects the same libraries as Redis", () => 
     library("redis.register_function('f', function() end, {})"),
     library("redis.register_function('a b', function() end)"),
     library("redis.register_function('', function() end)"),
-    library(`${one("return 1")} ${one("return 2")}`),
+    library(`${registerFunction("return 1")} ${registerFunction("return 2")}`),
     library("redis.register_function({})"),
     library("redis.register_function{function_name='f'}"),
     library("redis.register_function{callback=function() end}"),
@@ -137,7 +137,7 @@ describe("a function runs in the same Lua environment as in Redis", () => {
     "return {redis.REDIS_VERSION, redis.sha1hex('x')}",
     "return redis.call('fcall', 'f', 0)",
   ])("%s", async (body) => {
-    await same("FUNCTION", "LOAD", "REPLACE", library(`${one(body)}`));
+    await same("FUNCTION", "LOAD", "REPLACE", library(`${registerFunction(body)}`));
     await same("FCALL", "F", 1, "k", "a", "b\0\xff");
     await same("FCALL_RO", "f", 1, "k", "a", "b");
     await same("GET", "k");
@@ -147,8 +147,8 @@ describe("a function runs in the same Lua environment as in Redis", () => {
   test("a library's functions share its locals, and cannot use a saved register_function after loading", async () => {
     const code = library(
       `local count, register = 0, redis.register_function
-       ${one("count = count + 1 return {count, type(redis.call)}")}
-       ${one("register('h', function() end)", "g")}`,
+       ${registerFunction("count = count + 1 return {count, type(redis.call)}")}
+       ${registerFunction("register('h', function() end)", "g")}`,
     );
     await same("FUNCTION", "LOAD", code);
     await same("FCALL", "f", 0);
@@ -171,7 +171,7 @@ describe("a function runs in the same Lua environment as in Redis", () => {
 });
 
 test("invalid and unusual FCALL and FUNCTION requests get Redis's replies", async () => {
-  await same("FUNCTION", "LOAD", library(one("return 1")));
+  await same("FUNCTION", "LOAD", library(registerFunction("return 1")));
   for (const request of [
     ["FCALL"],
     ["FCALL", "f"],
@@ -182,10 +182,10 @@ test("invalid and unusual FCALL and FUNCTION requests get Redis's replies", asyn
     ["FUNCTION"],
     ["FUNCTION", "LOAD"],
     ["FUNCTION", "LOAD", "REPLACE"],
-    ["FUNCTION", "LOAD", "FOO", library(one("return 1"))],
-    ["FUNCTION", "LOAD", library(one("return 1"))],
-    ["FUNCTION", "LOAD", library(one("return 1"), "other")],
-    ["FUNCTION", "LOAD", library(one("return 1", "F"), "other")],
+    ["FUNCTION", "LOAD", "FOO", library(registerFunction("return 1"))],
+    ["FUNCTION", "LOAD", library(registerFunction("return 1"))],
+    ["FUNCTION", "LOAD", library(registerFunction("return 1"), "other")],
+    ["FUNCTION", "LOAD", library(registerFunction("return 1", "F"), "other")],
     ["FUNCTION", "DELETE", "nosuch"],
     ["FUNCTION", "DELETE", "LIB"],
     ["FUNCTION", "FLUSH", "x"],
@@ -209,7 +209,9 @@ test("invalid and unusual FCALL and FUNCTION requests get Redis's replies", asyn
 
 describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
   const code = library(
-    one("return 1 -- and a remark that is long enough to be compressed, enough to be compressed"),
+    registerFunction(
+      "return 1 -- and a remark that is long enough to be compressed, enough to be compressed",
+    ),
   );
 
   test("payloads are identical to Redis's, and are restored with every policy", async () => {
@@ -219,7 +221,7 @@ describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
     await same("FUNCTION", "RESTORE", dumped);
     await same("FUNCTION", "RESTORE", dumped, "REPLACE");
     await same("FUNCTION", "FLUSH");
-    await same("FUNCTION", "LOAD", "REPLACE", library(one("return 2"), "other"));
+    await same("FUNCTION", "LOAD", "REPLACE", library(registerFunction("return 2"), "other"));
     await same("FUNCTION", "RESTORE", dumped);
     await same("FUNCTION", "RESTORE", dumped, "REPLACE");
     await same("FCALL", "f", 0);
@@ -242,10 +244,10 @@ describe("FUNCTION DUMP and FUNCTION RESTORE", () => {
 });
 
 test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and is stopped by FUNCTION KILL", async () => {
-  await same("FUNCTION", "LOAD", library(one("while true do end")));
+  await same("FUNCTION", "LOAD", library(registerFunction("while true do end")));
   await same("CONFIG", "SET", "busy-reply-threshold", 20);
   const results: string[][] = [];
-  for (const server of [judgeServer, subjectServer]) {
+  for (const server of [redisServer, subjectServer]) {
     const caller = await server.connect();
     const observer = await server.connect();
     const text = async (...request: string[]): Promise<string> =>
@@ -268,7 +270,7 @@ test("a long-running function causes BUSY errors, appears in FUNCTION STATS, and
 });
 
 test("functions survive FLUSHALL and DEBUG RELOAD", async () => {
-  await same("FUNCTION", "LOAD", "REPLACE", library(one("return 'here'")));
+  await same("FUNCTION", "LOAD", "REPLACE", library(registerFunction("return 'here'")));
   await same("FLUSHALL");
   await same("FCALL", "f", 0);
   await same("DEBUG", "RELOAD");
@@ -280,7 +282,7 @@ test("functions survive FLUSHALL and DEBUG RELOAD", async () => {
 
 test("each server loads functions from the other's RDB and AOF files", async () => {
   const kinds = [startRedis, startSubject];
-  const code = library(one("return 'from the file'"));
+  const code = library(registerFunction("return 'from the file'"));
   for (const [write, read] of [kinds, kinds.toReversed()] as const)
     for (const flags of [
       { save: "" },
@@ -296,7 +298,7 @@ test("each server loads functions from the other's RDB and AOF files", async () 
           async () => (await client.text("INFO")).includes("aof_rewrite_in_progress:0"),
           10_000,
         );
-        await client.text("FUNCTION", "LOAD", library(one("return 'later'", "g"), "other"));
+        await client.text("FUNCTION", "LOAD", library(registerFunction("return 'later'", "g"), "other"));
       } else await client.ok("SAVE");
       await writer.stop();
       const reader = await read!(scope, { ...flags, "cluster-enabled": "no" }, { dir: writer.dir });
@@ -309,7 +311,7 @@ test("each server loads functions from the other's RDB and AOF files", async () 
 
 test("redis-cli --functions-rdb fetches the functions but no keys", async () => {
   const source = await subjectServer.connect();
-  await source.text("FUNCTION", "LOAD", "REPLACE", library(one("return 'fetched'")));
+  await source.text("FUNCTION", "LOAD", "REPLACE", library(registerFunction("return 'fetched'")));
   await source.ok("SET", "key", "value");
   const dir = tempDir(scope);
   const command = ["redis-cli", "-p", String(subjectServer.port), "--functions-rdb", join(dir, "dump.rdb")];
@@ -326,7 +328,7 @@ test("Redis and slotmesh replicas receive functions in a full sync and in the re
     library(
       `redis.register_function{function_name='f', callback=function() return '${text}' end, flags={'no-writes'}}`,
     );
-  for (const master of [judgeServer, subjectServer]) {
+  for (const master of [redisServer, subjectServer]) {
     const client = await master.connect();
     for (const start of [startRedis, startSubject]) {
       const server = await start(scope, { "cluster-enabled": "no" });
@@ -350,14 +352,16 @@ test("a full sync replaces the libraries only after the running function has end
     "redis.register_function{function_name='endless', callback=function() while true do end end, flags={'no-writes'}}";
   const server = await startSubject(scope, { "cluster-enabled": "no", "busy-reply-threshold": 20 });
   const [replica, caller] = [await server.connect(), await server.connect()];
-  await (await judgeServer.connect()).text("FUNCTION", "LOAD", "REPLACE", library(one("return 1")));
+  await (
+    await redisServer.connect()
+  ).text("FUNCTION", "LOAD", "REPLACE", library(registerFunction("return 1")));
   await replica.text("FUNCTION", "LOAD", library(endless, "mine"));
-  const master = await judgeServer.connect();
+  const master = await redisServer.connect();
   const handshakes = async (): Promise<number> =>
     (await master.text("CLIENT", "LIST")).split("cmd=ping").length;
   const before = await handshakes();
   const ended = caller.pipeline([
-    ["REPLICAOF", "127.0.0.1", judgeServer.port],
+    ["REPLICAOF", "127.0.0.1", redisServer.port],
     ["FCALL", "endless", 0],
   ]);
   await eventually(async () => (await handshakes()) > before, 10_000, "the replica has connected");

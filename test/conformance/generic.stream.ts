@@ -17,7 +17,7 @@ const PATTERNS: readonly Argument[] = [
 const DATABASES = ["0", "1", "2", "15", "16", "-1", "abc", "", "2147483648", "9223372036854775808"] as const;
 
 /** Returns a time argument for the EXPIRE family of commands: far in the future, in the past, or invalid. */
-function moment(random: Random, command: string): Argument {
+function expiryArgument(random: Random, command: string): Argument {
   const isSeconds = command === "EXPIRE" || command === "EXPIREAT";
   const far = (command.endsWith("AT") ? 4_000_000_000 : 0) + farSeconds(random);
   return random.weighted<Argument>([
@@ -36,7 +36,7 @@ function expireStep(random: Random): Draw {
     [2, () => [random.pick(["NX", "XX", "GT", "LT"]), random.pick(["NX", "XX", "GT", "LT"])]],
     [1, () => [random.pick(["nosuch", "", "EX", "a\0b", "ÿ", "x\r\ny"])]],
   ]);
-  return [[command, key(random), moment(random, command), ...options]];
+  return [[command, key(random), expiryArgument(random, command), ...options]];
 }
 
 function scanOptions(random: Random): Argument[] {
@@ -105,7 +105,7 @@ function refusedScan(random: Random): Draw {
  */
 function expiring(random: Random, mode: Mode): Probe {
   const name = `{a}expiring:${random.below(1000)}`;
-  const born: readonly Argument[] = random.pick([
+  const create: readonly Argument[] = random.pick([
     ["SET", name, "v", "PX", 1],
     ["PSETEX", name, 1, "v"],
     ["SET", name, "v", "EXAT", 1],
@@ -120,24 +120,24 @@ function expiring(random: Random, mode: Mode): Probe {
   ]; // prettier-ignore
   const access = random.pick(accesses);
   return {
-    name: `${born.join(" ")}, then ${access.join(" ")}`,
+    name: `${create.join(" ")}, then ${access.join(" ")}`,
     find: async (client) => {
-      await client.ok(...born);
+      await client.ok(...create);
       // Wait without accessing the key, so that the command under test is the first to find it expired.
-      const watched = await untilTtlElapsed(client, name);
+      const waitResult = await untilTtlElapsed(client, name);
       const after = await client.reply(...access);
       const ttl = await client.reply("TTL", name);
       await client.reply("DEL", name, `${name}2`);
-      return `${watched} ${after.raw.toString("latin1")} ${ttl.raw.toString("latin1")}`;
+      return `${waitResult} ${after.raw.toString("latin1")} ${ttl.raw.toString("latin1")}`;
     },
   };
 }
 
 /** Waits until a 1 ms TTL has elapsed on the server's clock, by polling a second key with that TTL. */
 async function untilTtlElapsed(client: Client, name: string): Promise<string> {
-  const twin = `${name}:twin`;
-  await client.ok("SET", twin, "v", "PX", 1);
-  await eventually(async () => (await client.ask("EXISTS", twin)) === 0, 10_000, `${twin} expires`);
+  const timerKey = `${name}:twin`;
+  await client.ok("SET", timerKey, "v", "PX", 1);
+  await eventually(async () => (await client.ask("EXISTS", timerKey)) === 0, 10_000, `${timerKey} expires`);
   return "gone";
 }
 

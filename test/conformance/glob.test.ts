@@ -54,7 +54,7 @@ function pair(random: Random): readonly [text: Buffer, pattern: Buffer] {
 
 test("random patterns match the same keys as in Redis", async () => {
   await seeded(async (random) => {
-    let fitting = 0;
+    let matchCount = 0;
     for (let done = 0; done < PAIRS; done += BATCH) {
       const pairs = Array.from({ length: BATCH }, () => pair(random));
       const requests = pairs.flatMap(([text, pattern]) => [
@@ -74,10 +74,10 @@ test("random patterns match the same keys as in Redis", async () => {
             `pattern "${printable(pattern)}", text "${printable(text)}": slotmesh ${ours}, Redis ${theirs}`,
           );
         }
-        if (theirs) fitting++;
+        if (theirs) matchCount++;
       });
     }
-    expect(fitting).toBeGreaterThan(PAIRS / 20);
+    expect(matchCount).toBeGreaterThan(PAIRS / 20);
   });
 });
 

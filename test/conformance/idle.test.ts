@@ -8,7 +8,7 @@ import { type Server, startRedis, startSubject } from "../support/servers.ts";
 const scope = fileScope();
 
 /** The requests that each client sends before it becomes idle. */
-const SILENT: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
+const IDLE_CLIENTS: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
   nothing: [],
   "a request": [["PING"]],
   "a transaction": [["MULTI"]],
@@ -36,7 +36,7 @@ const SILENT: Readonly<Record<string, readonly (readonly (string | number)[])[]>
  */
 async function survivors(server: Server): Promise<string[]> {
   const clients = new Map<string, Client>();
-  for (const [who, requests] of Object.entries(SILENT)) {
+  for (const [who, requests] of Object.entries(IDLE_CLIENTS)) {
     const client = await server.connect();
     for (const request of requests) client.write(encodeRequest(request));
     clients.set(who, client);

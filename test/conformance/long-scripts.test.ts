@@ -20,7 +20,7 @@ beforeAll(async () => {
     });
 }, 60_000);
 
-const MEANWHILE = [
+const BUSY_REQUESTS = [
   "GET a",
   "PING",
   "SET a 1",
@@ -53,7 +53,7 @@ async function repliesWhileBusy(
       "the server replies BUSY",
     );
     const lines: string[] = [];
-    for (const line of [...MEANWHILE, ...finalRequests]) lines.push(`${line}: ${await text(line)}`);
+    for (const line of [...BUSY_REQUESTS, ...finalRequests]) lines.push(`${line}: ${await text(line)}`);
     release(i);
     lines.push((await answer).raw.toString(), await text("SCRIPT KILL"), await text("GET a"));
     all.push(lines);

@@ -7,7 +7,7 @@ import { eventually } from "../support/eventually.ts";
 import { type RunningProxy, serverLines, startProxy } from "../support/proxy.ts";
 import { Random, seeded } from "../support/random.ts";
 import { type Server, startSlotmesh, startRedis, startSubject } from "../support/servers.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 import { type Listening, showTranscript, transcribe } from "./harness/transcript.ts";
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
@@ -53,7 +53,7 @@ const INPUTS: readonly string[] = [
 ]; // prettier-ignore
 
 /** Inputs that stop in the middle of a request. The client then half-closes the connection. */
-const CUT_OFF: readonly string[] = [
+const TRUNCATED_INPUTS: readonly string[] = [
   "*", "*1", "*1\r", "*1\r\n", "*1\r\n$", "*1\r\n$4", "*1\r\n$4\r", "*1\r\n$4\r\n", "*1\r\n$4\r\nPI", "*1\r\n$4\r\nPING", "*1\r\n$4\r\nPING\r",
   "PING", "PING\r", "ECHO \"", `${PING}*1\r\n$4\r\nPI`, `PING\r\n${PING}PIN`, "*2\r\n$4\r\nECHO\r\n$536870912\r\nx", "*1048576\r\n$1\r\na\r\n",
   // Oversized lines with no terminator.
@@ -65,13 +65,13 @@ const CUT_OFF: readonly string[] = [
 
 for (const mode of ["alone", "cluster"] as const) {
   describe(`malformed input, ${mode}`, () => {
-    const pair = judged(mode);
+    const pair = useServerPair(mode);
 
     test.each(INPUTS.map((input) => [title(input), input]))("%s", async (_, input) => {
       await sameTranscript(pair.servers, input, false);
     });
 
-    test.each(CUT_OFF.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
+    test.each(TRUNCATED_INPUTS.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
       await sameTranscript(pair.servers, input, true);
     });
   });
@@ -91,7 +91,7 @@ describe("malformed input, through the proxy", () => {
     await sameTranscript({ theirs: judge, ours: proxy }, input, false);
   });
 
-  test.each(CUT_OFF.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
+  test.each(TRUNCATED_INPUTS.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
     await sameTranscript({ theirs: judge, ours: proxy }, input, true);
   });
 });
@@ -130,23 +130,23 @@ describe("protocol limits before authentication", () => {
 describe("random bytes", () => {
   const scope = fileScope();
   const STREAMS = 3000;
-  const TOGETHER = 50;
+  const CONCURRENCY = 50;
 
   test("the node keeps serving after thousands of connections send garbage", async () => {
     const server = await startSlotmesh(scope);
     const witness = await server.connect();
     await witness.ok("SET", "witness", "untouched");
     await seeded(async (random) => {
-      for (let sent = 0; sent < STREAMS; sent += TOGETHER) {
-        await Promise.all(Array.from({ length: TOGETHER }, () => throwAt(server, garbage(random))));
+      for (let sent = 0; sent < STREAMS; sent += CONCURRENCY) {
+        await Promise.all(Array.from({ length: CONCURRENCY }, () => sendAndClose(server, garbage(random))));
         expect(await witness.ask("PING")).toBe("PONG");
       }
     });
     expect(server.child.isRunning).toBe(true);
     expect(await witness.ask("GET", "witness")).toBe("untouched");
-    const forgotten = async (): Promise<boolean> =>
+    const isOnlyClient = async (): Promise<boolean> =>
       (await witness.text("INFO", "clients")).includes("connected_clients:1\r\n");
-    await eventually(forgotten, 5000, "all other clients have disconnected");
+    await eventually(isOnlyClient, 5000, "all other clients have disconnected");
   }, 180_000);
 });
 
@@ -167,7 +167,7 @@ function garbage(random: Random): Buffer {
     ],
     [
       3,
-      () => damaged(random, Buffer.from(PING + request("SET", "noise", "x".repeat(random.below(50))) + PING)),
+      () => corrupt(random, Buffer.from(PING + request("SET", "noise", "x".repeat(random.below(50))) + PING)),
     ],
     [
       1,
@@ -179,13 +179,13 @@ function garbage(random: Random): Buffer {
   ]);
 }
 
-function damaged(random: Random, bytes: Buffer): Buffer {
+function corrupt(random: Random, bytes: Buffer): Buffer {
   for (let i = random.between(1, 4); i > 0; i--) bytes[random.below(bytes.length)] = random.below(256);
   return random.chance(0.3) ? bytes.subarray(0, random.below(bytes.length)) : bytes;
 }
 
 /** Sends the bytes on a new connection, half-closes it, and waits until the server closes it. */
-async function throwAt(server: Server, bytes: Buffer): Promise<void> {
+async function sendAndClose(server: Server, bytes: Buffer): Promise<void> {
   const client = await Client.open(server.port);
   client.write(bytes);
   client.finish();

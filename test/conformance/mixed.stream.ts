@@ -75,14 +75,15 @@ function drawMixed(random: Random, mode: Mode): Step {
  */
 const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut"]);
 
-const isMeantToDiffer = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
+const hasIntendedDifference = ({ args }: Request): boolean => DIFFERING.has(String(args[0]).toLowerCase());
 
 /** Generates a MULTI/EXEC transaction from requests whose replies must be byte-identical on both servers. */
 function transaction(random: Random, mode: Mode): Step {
   const requests: (readonly Argument[])[] = [];
   for (let tries = random.between(1, 8); tries > 0; tries--) {
     const step = drawMixed(random, mode);
-    if (!isProbe(step) && step.compare === undefined && !isMeantToDiffer(step)) requests.push(step.args);
+    if (!isProbe(step) && step.compare === undefined && !hasIntendedDifference(step))
+      requests.push(step.args);
   }
   return {
     name: `MULTI of ${requests.map((args) => args.map(String).join(" ")).join("; ")}`,

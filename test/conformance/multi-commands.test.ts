@@ -8,12 +8,12 @@ import { eventually } from "../support/eventually.ts";
 import { encodeRequest, printable, type Reply, type Value } from "../support/resp.ts";
 import { TESTED_RUNTIME } from "../support/runtimes.ts";
 import type { Server } from "../support/servers.ts";
-import { type Judged, judged } from "./harness/conformance.ts";
-import { judgedRows } from "./harness/judged-rows.ts";
+import { type ServerPair, useServerPair } from "./harness/conformance.ts";
+import { redis70Rows } from "./harness/judged-rows.ts";
 
 type Words = readonly string[];
 
-const pairs = { alone: judged("alone"), cluster: judged("cluster") };
+const pairs = { alone: useServerPair("alone"), cluster: useServerPair("cluster") };
 
 /**
  * Requests that block, or that affect the connection, the server or the transaction. Their replies are
@@ -70,7 +70,7 @@ async function receivedBytes(server: Server, request: Words, protocol: 2 | 3): P
   }
 }
 
-const LAST = printable(Buffer.from("$7\r\nthe end\r\n"), Infinity);
+const LAST_REPLY = printable(Buffer.from("$7\r\nthe end\r\n"), Infinity);
 
 /**
  * Runs transactions on one connection and returns the replies after HELLO. Reconnects if the server closes
@@ -90,7 +90,7 @@ class TransactionRunner {
     const replies: Reply[] = [];
     try {
       await client.read();
-      while (replies.length === 0 || printable(replies.at(-1)!.raw, Infinity) !== LAST)
+      while (replies.length === 0 || printable(replies.at(-1)!.raw, Infinity) !== LAST_REPLY)
         replies.push(await client.read());
     } catch (error) {
       if (!client.isClosed) throw error;
@@ -124,23 +124,24 @@ function resultsOf({ value }: Reply): unknown {
 function requestsOf({ id, fullName }: Row): string[][] {
   const name = fullName.split("|");
   const arity = commandTable.arity[id]!;
-  const most = Math.abs(arity) - name.length;
+  const minArgs = Math.abs(arity) - name.length;
   const fill = (count: number, word: string): string[] => [...name, ...Array<string>(count).fill(word)];
-  const wrong = arity > 0 ? fill(most + 1, "k") : fill(Math.max(0, most - 1), "k");
-  return [fill(most, "k"), fill(most, "1"), wrong];
+  const wrong = arity > 0 ? fill(minArgs + 1, "k") : fill(Math.max(0, minArgs - 1), "k");
+  return [fill(minArgs, "k"), fill(minArgs, "1"), wrong];
 }
 
 /**
  * Skipped on Node.js, where MEMORY PURGE cannot return memory to the operating system and replies with an
  * error.
  */
-const CANNOT = TESTED_RUNTIME === "node" ? "memory|purge" : "";
+const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
-const rows = judgedRows.filter(
-  ({ fullName, command }) => command.run !== undefined && !EXCLUDED.test(fullName) && fullName !== CANNOT,
+const rows = redis70Rows.filter(
+  ({ fullName, command }) =>
+    command.run !== undefined && !EXCLUDED.test(fullName) && fullName !== UNSUPPORTED,
 );
 
-async function sameBytes({ theirs, ours }: Judged, protocol: 2 | 3): Promise<void> {
+async function sameBytes({ theirs, ours }: ServerPair, protocol: 2 | 3): Promise<void> {
   for (const form of FORMS) {
     const [expected, found] = await Promise.all(
       [theirs, ours].map((server) => receivedBytes(server, form.split(" "), protocol)),
@@ -153,14 +154,14 @@ async function sameBytes({ theirs, ours }: Judged, protocol: 2 | 3): Promise<voi
  * Setup requests that reset the key `1` before each transaction. Some commands give that key a TTL of a
  * second or less, so it could otherwise have expired on one server and not yet on the other.
  */
-const NOTHING_THERE: Words = ["DEL", "1"];
-const TEXT_THERE: Words = ["SET", "1", "v"];
+const DELETE_KEY: Words = ["DEL", "1"];
+const SET_KEY: Words = ["SET", "1", "v"];
 
-async function sameKinds({ theirs, ours }: Judged, protocol: 2 | 3): Promise<void> {
+async function sameReplyTypes({ theirs, ours }: ServerPair, protocol: 2 | 3): Promise<void> {
   const runners = [theirs, ours].map((server) => new TransactionRunner(server, protocol));
   try {
     for (const request of rows.flatMap(requestsOf)) {
-      for (const before of request.includes("1") ? [NOTHING_THERE, TEXT_THERE] : [NOTHING_THERE]) {
+      for (const before of request.includes("1") ? [DELETE_KEY, SET_KEY] : [DELETE_KEY]) {
         const [expected, found] = await Promise.all(runners.map((runner) => runner.ask(request, before)));
         expect({ before, request, replies: found!.map(resultsOf) }).toEqual({
           before,
@@ -185,7 +186,7 @@ for (const mode of ["alone", "cluster"] as const) {
 
       test(
         "every command in the table gets the same reply types and errors",
-        () => sameKinds(pairs[mode].servers, protocol),
+        () => sameReplyTypes(pairs[mode].servers, protocol),
         60_000,
       );
     });

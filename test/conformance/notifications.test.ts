@@ -3,12 +3,12 @@
 // commands.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
-import { judged } from "./harness/conformance.ts";
-import { sameDialogue } from "./harness/dialogue.ts";
+import { useServerPair } from "./harness/conformance.ts";
+import { expectSameDialogue } from "./harness/dialogue.ts";
 import type { Words } from "./harness/party.ts";
 
-const pair = judged("alone");
-const clustered = judged("cluster");
+const pair = useServerPair("alone");
+const clustered = useServerPair("cluster");
 
 beforeAll(async () => {
   for (const { servers } of [pair, clustered])
@@ -95,7 +95,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
  * Commands for which redis-server sends notifications to the calling client both before and after the reply,
  * or inside it. slotmesh sends them all on one side, so the order cannot be compared.
  */
-const BOTH_SIDES: ReadonlySet<string> = new Set(
+const NOTIFY_AROUND_REPLY: ReadonlySet<string> = new Set(
   `mget zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop lmove rpoplpush blmove brpoplpush spop sinterstore sunionstore
   sdiffstore zinterstore zunionstore zdiffstore zrangestore`.split(/\s+/),
 );
@@ -103,23 +103,23 @@ const BOTH_SIDES: ReadonlySet<string> = new Set(
 describe("keyspace notifications", () => {
   for (const [name, script] of Object.entries(SCRIPTS)) {
     test(`${name}: a separate subscriber receives the same events`, () =>
-      sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-        await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
-        await party.send("writer", ...requests(script));
+      expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
+        await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send("writer", ...requests(script));
       }));
     test(`${name}: the writing client receives events and replies in the same order`, () =>
-      sameDialogue(pair.servers, { writer: 3 }, async (party) => {
-        await party.send("writer", ["PSUBSCRIBE", "__key*__:*"]);
-        await party.send(
+      expectSameDialogue(pair.servers, { writer: 3 }, async (group) => {
+        await group.send("writer", ["PSUBSCRIBE", "__key*__:*"]);
+        await group.send(
           "writer",
-          ...requests(script).filter(([word]) => !BOTH_SIDES.has(word!.toLowerCase())),
+          ...requests(script).filter(([word]) => !NOTIFY_AROUND_REPLY.has(word!.toLowerCase())),
         );
       }));
   }
 
   test("RESTORE emits the same events with each option", () =>
-    sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
-      for (const who of ["listener", "writer"]) await party.send(who, ["PSUBSCRIBE", "__key*__:*"]);
+    expectSameDialogue(pair.servers, { listener: 2, writer: 3 }, async (group) => {
+      for (const who of ["listener", "writer"]) await group.send(who, ["PSUBSCRIBE", "__key*__:*"]);
       for (const more of [
         ["0"],
         ["0"],
@@ -130,12 +130,12 @@ describe("keyspace notifications", () => {
         ["1000000"],
         ["1000000", "IDLETIME", "5", "REPLACE"],
       ])
-        await party.send("writer", ["RESTORE", "r", more[0]!, DUMPED, ...more.slice(1)], ["GET", "r"]);
+        await group.send("writer", ["RESTORE", "r", more[0]!, DUMPED, ...more.slice(1)], ["GET", "r"]);
     }));
 
   test("keys that expire on access emit the same events", () =>
-    sameDialogue(pair.servers, { listener: 2, writer: 3 }, async (party) => {
-      for (const who of ["listener", "writer"]) await party.send(who, ["PSUBSCRIBE", "__key*__:*"]);
+    expectSameDialogue(pair.servers, { listener: 2, writer: 3 }, async (group) => {
+      for (const who of ["listener", "writer"]) await group.send(who, ["PSUBSCRIBE", "__key*__:*"]);
       const accesses = [
         "GET k",
         "EXISTS a k",
@@ -147,25 +147,25 @@ describe("keyspace notifications", () => {
         "RENAME a k",
       ];
       for (const access of accesses) {
-        await party.send("writer", ["SET", "a", "1"], ["SET", "k", "v", "PX", "20"]);
-        await party.outlasts(20);
-        await party.send("writer", access.split(" "), ["FLUSHALL"]);
+        await group.send("writer", ["SET", "a", "1"], ["SET", "k", "v", "PX", "20"]);
+        await group.untilElapsed(20);
+        await group.send("writer", access.split(" "), ["FLUSHALL"]);
       }
     }));
 
   test("cluster mode emits the same events", () =>
-    sameDialogue(clustered.servers, { listener: 2, writer: 2 }, async (party) => {
-      await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
-      await party.send(
+    expectSameDialogue(clustered.servers, { listener: 2, writer: 2 }, async (group) => {
+      await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await group.send(
         "writer",
         ...requests("SET {a}1 v;RENAME {a}1 {a}2;COPY {a}2 {a}3;DEL {a}2 {a}3;GET {a}2"),
       );
     }));
 
   test("a transaction emits events in the order of its changes", () =>
-    sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-      await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
-      await party.send(
+    expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
+      await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      await group.send(
         "writer",
         ...requests("MULTI;SET k v;INCR i;GETDEL k;LPUSH l a;LPOP l;GET n;DEL i;EXEC"),
       );
@@ -178,11 +178,11 @@ test("the scripts cover every write command", () => {
       .flatMap(requests)
       .map(([name]) => name!.toLowerCase()),
   );
-  const elsewhere = new Set(["restore", "restore-asking", "migrate", "pfdebug"]);
+  const testedElsewhere = new Set(["restore", "restore-asking", "migrate", "pfdebug"]);
   const missing = commandTable.commands
     .filter(({ command }) => command.flags.includes("write"))
     .map(({ fullName }) => fullName)
-    .filter((name) => !scripted.has(name) && !elsewhere.has(name));
+    .filter((name) => !scripted.has(name) && !testedElsewhere.has(name));
   expect(missing).toEqual([]);
 });
 
@@ -210,25 +210,25 @@ describe("notify-keyspace-events", () => {
   ];
   for (const value of [...classes, "Q", "KEQ", "K E"])
     test(`'${value}'`, () =>
-      sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-        await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+      expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
+        await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
         // Reset to KEA first: when redis-server rolls back a rejected value, it loses the `n` flag if `A` is
         // also set.
-        await party.send("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
-        await party.send(
+        await group.send("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
+        await group.send(
           "writer",
           ...requests("SET k v EX 100;GET none;LPUSH l a;SADD s a;HSET h a 1;ZADD z 1 a;DEL k l s h z"),
         );
       }));
 
   test("controls whether expired events are emitted", () =>
-    sameDialogue(pair.servers, { listener: 2, writer: 2 }, async (party) => {
-      await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+    expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
+      await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
       for (const value of ["Ex", "KEA", "KEg"]) {
-        await party.send("writer", choose(value), ["SET", "k", "v", "PX", "20"]);
-        await party.outlasts(20);
-        await party.send("writer", ["GET", "k"]);
+        await group.send("writer", choose(value), ["SET", "k", "v", "PX", "20"]);
+        await group.untilElapsed(20);
+        await group.send("writer", ["GET", "k"]);
       }
-      await party.send("writer", choose("KEAmn"));
+      await group.send("writer", choose("KEAmn"));
     }));
 });

@@ -11,7 +11,7 @@ import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
 const FILES = join(import.meta.dir, "../support/dumps");
-const ALONE = { "cluster-enabled": "no" };
+const STANDALONE = { "cluster-enabled": "no" };
 
 function dirWith(file: string): string {
   const dir = tempDir(scope);
@@ -29,7 +29,7 @@ test("dump.rdb files from all Redis versions load with the same data", async () 
   const files = readdirSync(FILES).filter((file) => file.startsWith("redis-"));
   expect(files.length).toBe(8);
   for (const file of files) {
-    const server = await startSlotmesh(scope, ALONE, { dir: dirWith(file) });
+    const server = await startSlotmesh(scope, STANDALONE, { dir: dirWith(file) });
     expect([file, await digest(server)]).toEqual([file, expected]);
     await server.stop();
   }

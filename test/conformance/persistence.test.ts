@@ -20,11 +20,11 @@ import {
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
-const ALONE: Flags = { "cluster-enabled": "no" };
+const STANDALONE: Flags = { "cluster-enabled": "no" };
 
 type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, flags, { dir });
-const slotmesh: Start = (flags, dir) => startSlotmesh(scope, { ...ALONE, ...flags }, { dir });
+const slotmesh: Start = (flags, dir) => startSlotmesh(scope, { ...STANDALONE, ...flags }, { dir });
 
 /** Writes strings in every RDB string encoding to several databases, some with a TTL. */
 async function fill(client: Client): Promise<void> {
@@ -40,7 +40,7 @@ async function fill(client: Client): Promise<void> {
   }
 }
 
-async function everything(client: Client): Promise<string[]> {
+async function readAllKeys(client: Client): Promise<string[]> {
   const found: string[] = [];
   for (const database of [0, 3, 15]) {
     await client.ok("SELECT", database);
@@ -59,12 +59,12 @@ describe("RDB files are interchangeable with redis-server's", () => {
     ["without compression and checksum", { rdbcompression: "no", rdbchecksum: "no" }],
     ["custom dbfilename", { dbfilename: "other.rdb" }],
   ];
-  const ways: [string, Start, Start][] = [
+  const directions: [string, Start, Start][] = [
     ["slotmesh to redis-server", slotmesh, redis],
     ["redis-server to slotmesh", redis, slotmesh],
     ["slotmesh to slotmesh", slotmesh, slotmesh],
   ];
-  const cases = ways.flatMap(([direction, from, to]) =>
+  const cases = directions.flatMap(([direction, from, to]) =>
     forms.map(([form, flags]) => ({ direction, form, from, to, flags })),
   );
 
@@ -73,12 +73,12 @@ describe("RDB files are interchangeable with redis-server's", () => {
     const writer = await from({ ...flags, save: "3600 1" }, dir);
     const client = await writer.connect();
     await fill(client);
-    const expected = await everything(client);
+    const expected = await readAllKeys(client);
     await writer.stop();
     const reader = await to(flags, dir);
     const again = await reader.connect();
     expect(await lastLoaded(again)).toBe(`rdb_last_load_keys_loaded:${expected.length}`);
-    expect(await everything(again)).toEqual(expected);
+    expect(await readAllKeys(again)).toEqual(expected);
   });
 
   test("redis-check-rdb accepts a slotmesh file", async () => {
@@ -163,7 +163,7 @@ describe("SAVE, BGSAVE and SHUTDOWN reply like Redis", () => {
     const flags = { save: "3600 1000" };
     const servers = [
       await startRedis(scope, flags),
-      await startSubject(scope, { ...ALONE, ...flags }),
+      await startSubject(scope, { ...STANDALONE, ...flags }),
     ] as const;
     const pair = await Promise.all(servers.map((server) => server.connect()));
     const words = [["SAVE"], ["SAVE", "x"], ["BGSAVE", "x"], ["BGSAVE", "SCHEDULE", "x"], ["LASTSAVE", "x"]];
@@ -189,7 +189,7 @@ describe("SAVE, BGSAVE and SHUTDOWN reply like Redis", () => {
     const flags = { save: "3600 1" };
     const servers = [
       await startRedis(scope, flags),
-      await startSubject(scope, { ...ALONE, ...flags }),
+      await startSubject(scope, { ...STANDALONE, ...flags }),
     ] as const;
     const pair = await Promise.all(servers.map((server) => server.connect()));
     // Make saves fail: not even root can rename a file over a non-empty directory.
@@ -251,11 +251,11 @@ describe("an RDB file that cannot be loaded aborts startup and is left unchanged
     const result = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
     expect(result.code).toBe(1);
     expect(readFileSync(path).equals(before)).toBe(true);
-    const complaint = result.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
-    expect(complaint.length).toBe(1);
-    expect(complaint[0]).toContain(path);
+    const errorLines = result.output.split("\n").filter((line) => line.startsWith("slotmesh: "));
+    expect(errorLines.length).toBe(1);
+    expect(errorLines[0]).toContain(path);
     expect(result.output).not.toMatch(/\bat .*\.ts:\d+/);
-    return complaint[0]!;
+    return errorLines[0]!;
   }
 
   test("truncated file, wrong checksum, wrong signature or unknown version", async () => {
@@ -322,7 +322,7 @@ describe("a restart from an RDB file allows a partial resync", () => {
     await untilLinked(again);
     await writes.ok("SET", "after", 1);
     await untilCaughtUp(writes, again);
-    expect(await everything(again)).toEqual(await everything(writes));
+    expect(await readAllKeys(again)).toEqual(await readAllKeys(writes));
     expect(await syncs(writes, "sync_full")).toBe(1);
     expect(await syncs(writes, "sync_partial_ok")).toBe(1);
   });
@@ -339,13 +339,13 @@ describe("a restart from an RDB file allows a partial resync", () => {
     await untilCaughtUp(writes, reads);
     await first.stop();
     const start = startMaster === redis ? startRedis : startSlotmesh;
-    const own = startMaster === redis ? {} : ALONE;
+    const own = startMaster === redis ? {} : STANDALONE;
     const second = await start(scope, { ...own, ...flags }, { dir: first.dir, port: first.port });
     const again = await second.connect();
     await untilLinked(reads);
     await again.ok("SET", "after", 1);
     await untilCaughtUp(again, reads);
-    expect(await everything(reads)).toEqual(await everything(again));
+    expect(await readAllKeys(reads)).toEqual(await readAllKeys(again));
     expect(await syncs(again, "sync_full")).toBe(0);
     expect(await syncs(again, "sync_partial_ok")).toBe(1);
     expect((await replicationInfo(again)).get("master_replid")).toBe(

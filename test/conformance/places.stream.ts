@@ -45,7 +45,7 @@ const size = (random: Random): string =>
     [0.2, () => random.pick(["-1", "x", "inf", ""])],
   ]);
 
-function shown(random: Random): string[] {
+function withOptions(random: Random): string[] {
   const options = ["WITHCOORD", "WITHDIST", "WITHHASH"].filter(() => random.chance(0.4));
   return random.shuffle(options).map((word) => mixCase(random, word));
 }
@@ -69,18 +69,19 @@ function search(random: Random): string[] {
   return random.shuffle(parts).flat();
 }
 
-const stored = (random: Random): string[] =>
+const storeOption = (random: Random): string[] =>
   random.pick([[], [], ["STORE", key(random)], ["STOREDIST", key(random)]]);
 
 /** Half of the Earth's circumference in m, km, ft and mi. */
-const FARTHEST = [1, 1000, 0.3048, 1609.34].map((metres) => (Math.PI * 6_372_797.560856) / metres);
+const MAX_DISTANCES = [1, 1000, 0.3048, 1609.34].map((metres) => (Math.PI * 6_372_797.560856) / metres);
 
 /**
  * Returns the allowed difference between the two servers' results for a distance. Normally only the last of
  * 17 digits may differ. The tolerance is larger for nearly antipodal points, where the arcsine is steep.
  */
-const slackOf = (distance: number): number =>
-  distance * (FARTHEST.some((farthest) => Math.abs(distance / farthest - 1) < 0.05) ? 1e-8 : 4e-15);
+const toleranceOf = (distance: number): number =>
+  distance *
+  (MAX_DISTANCES.some((maxDistance) => Math.abs(distance / maxDistance - 1) < 0.05) ? 1e-8 : 4e-15);
 
 /**
  * Requires the same members in the same order, but allows scores (stored distances) to differ in the last
@@ -90,7 +91,7 @@ export const nearScores: Compare = (theirs, ours) => {
   const [a, b] = [theirs, ours].map(({ raw }) => raw.toString("latin1").split("\r\n"));
   const isNear = (x: string, y: string): boolean => {
     const [p, q] = [Number(x), Number(y)];
-    return x === y || Math.abs(p - q) <= slackOf(Math.abs(p)) || (/^[$,]/.test(x) && /^[$,]/.test(y));
+    return x === y || Math.abs(p - q) <= toleranceOf(Math.abs(p)) || (/^[$,]/.test(x) && /^[$,]/.test(y));
   };
   if (a!.length === b!.length && a!.every((line, i) => isNear(line, b![i]!))) return undefined;
   return sameBytes(theirs, ours) ?? "the scores differ by more than the tolerance";
@@ -108,13 +109,13 @@ export function geoStep(random: Random, _mode: Mode): Step {
     [8, () => [["GEODIST", key(random), member(random), member(random), ...random.pick([[], [unit(random)]])]]],
     [8, () => [["GEOHASH", key(random), member(random), member(random)]]],
     [8, () => [["GEOPOS", key(random), member(random), member(random)]]],
-    [24, () => [["GEOSEARCH", key(random), ...search(random), ...shown(random)]]],
+    [24, () => [["GEOSEARCH", key(random), ...search(random), ...withOptions(random)]]],
     [8, () => [["GEOSEARCHSTORE", key(random), key(random), ...search(random), ...random.pick([[], [], ["STOREDIST"], random.chance(0.1) ? ["WITHDIST"] : []])]]],
-    [6, () => [["GEORADIUS", key(random), ...position(random), size(random), unit(random), ...shown(random), ...order(random)]]],
-    [4, () => [["GEORADIUS", key(random), ...position(random), size(random), unit(random), ...order(random), ...stored(random)]]],
-    [4, () => [["GEORADIUS_RO", key(random), ...position(random), size(random), unit(random), ...shown(random), ...order(random)]]],
-    [6, () => [["GEORADIUSBYMEMBER", key(random), member(random), size(random), unit(random), ...shown(random), ...order(random)]]],
-    [3, () => [["GEORADIUSBYMEMBER", key(random), member(random), size(random), unit(random), ...order(random), ...stored(random)]]],
+    [6, () => [["GEORADIUS", key(random), ...position(random), size(random), unit(random), ...withOptions(random), ...order(random)]]],
+    [4, () => [["GEORADIUS", key(random), ...position(random), size(random), unit(random), ...order(random), ...storeOption(random)]]],
+    [4, () => [["GEORADIUS_RO", key(random), ...position(random), size(random), unit(random), ...withOptions(random), ...order(random)]]],
+    [6, () => [["GEORADIUSBYMEMBER", key(random), member(random), size(random), unit(random), ...withOptions(random), ...order(random)]]],
+    [3, () => [["GEORADIUSBYMEMBER", key(random), member(random), size(random), unit(random), ...order(random), ...storeOption(random)]]],
     [3, () => [["GEORADIUSBYMEMBER_RO", key(random), member(random), size(random), unit(random), ...order(random)]]],
     [3, () => [["ZRANGE", key(random), "0", "-1", "WITHSCORES"], nearScores]],
     [1, () => [["OBJECT", "ENCODING", key(random)]]],

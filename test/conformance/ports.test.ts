@@ -167,24 +167,28 @@ test("changing the port in cluster mode keeps the bus port, and peers learn the 
     startRedis(scope, { "cluster-enabled": "yes" }),
     startSlotmesh(scope),
   ]);
-  const [there, here] = [await peer.connect(), await node.connect()];
-  await here.ok("CLUSTER", "MEET", "127.0.0.1", peer.port);
-  const id = await here.text("CLUSTER", "MYID");
-  const lineThere = async (): Promise<string> =>
-    (await there.text("CLUSTER", "NODES")).split("\n").find((line) => line.startsWith(id)) ?? "";
-  await eventually(async () => (await lineThere()).includes(" connected"), 15_000, "the handshake completes");
+  const [peerClient, nodeClient] = [await peer.connect(), await node.connect()];
+  await nodeClient.ok("CLUSTER", "MEET", "127.0.0.1", peer.port);
+  const id = await nodeClient.text("CLUSTER", "MYID");
+  const lineOnPeer = async (): Promise<string> =>
+    (await peerClient.text("CLUSTER", "NODES")).split("\n").find((line) => line.startsWith(id)) ?? "";
+  await eventually(
+    async () => (await lineOnPeer()).includes(" connected"),
+    15_000,
+    "the handshake completes",
+  );
   const port = await freePort();
-  await here.ok("CONFIG", "SET", "port", port);
+  await nodeClient.ok("CONFIG", "SET", "port", port);
   const idAndAddress = `${id} 127.0.0.1:${port}@${node.port + 10_000}`;
   await eventually(
-    async () => (await lineThere()).startsWith(idAndAddress),
+    async () => (await lineOnPeer()).startsWith(idAndAddress),
     15_000,
     "the peer lists the new port",
   );
   await eventually(
-    async () => (await lineThere()).includes(" connected"),
+    async () => (await lineOnPeer()).includes(" connected"),
     15_000,
     "the peer's bus link is connected",
   );
-  expect(await here.text("CLUSTER", "NODES")).toContain(idAndAddress);
+  expect(await nodeClient.text("CLUSTER", "NODES")).toContain(idAndAddress);
 });

@@ -86,11 +86,11 @@ const FORMATS = [
  * reversed after `string.reverse`.
  */
 const sameExceptNanAndAddresses: Compare = (theirs, ours) => {
-  const settled = ({ value }: Reply): string =>
+  const normalize = ({ value }: Reply): string =>
     JSON.stringify(plain(value))
       .replaceAll("-nan", "nan")
       .replaceAll(/: 0x[0-9a-f]+|[0-9a-f]+x0 :/gi, ": an address");
-  const isEquivalent = /nan|: an address/.test(settled(theirs)) && settled(theirs) === settled(ours);
+  const isEquivalent = /nan|: an address/.test(normalize(theirs)) && normalize(theirs) === normalize(ours);
   return isEquivalent ? undefined : sameBytes(theirs, ours);
 };
 

@@ -8,17 +8,17 @@ import { isProbe, type Generator, type Probe, type Step } from "./harness/step.t
 import { mixedStep } from "./mixed.stream.ts";
 
 /** Average number of steps between reloads. */
-const STEPS = 500;
+const STEPS_PER_RELOAD = 500;
 
 /** Reloads the dataset and returns the key count, the reload's reply and the digest of every key. */
-async function reloaded(client: Client, how: "RELOAD" | "LOADAOF"): Promise<string> {
+async function reloadAndDigest(client: Client, how: "RELOAD" | "LOADAOF"): Promise<string> {
   const done = await client.reply("DEBUG", how);
   const keys = (await keysOf(client)).toSorted(Buffer.compare);
   const digests = await client.reply("DEBUG", "DIGEST-VALUE", ...keys);
   return [keys.length, done.raw, digests.raw].join(" ");
 }
 
-const FROM_DUMP: Probe = { name: "DEBUG RELOAD", find: (client) => reloaded(client, "RELOAD") };
+const FROM_DUMP: Probe = { name: "DEBUG RELOAD", find: (client) => reloadAndDigest(client, "RELOAD") };
 
 /** Reloads from the AOF. The first use enables appendonly, which then stays on. */
 const FROM_AOF: Probe = {
@@ -28,7 +28,7 @@ const FROM_AOF: Probe = {
     const isRewriteDone = async (): Promise<boolean> =>
       /aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0/.test(await client.text("INFO", "persistence"));
     await eventually(isRewriteDone, 10_000, "the initial AOF rewrite finishes");
-    return reloaded(client, "LOADAOF");
+    return reloadAndDigest(client, "LOADAOF");
   },
 };
 
@@ -36,19 +36,19 @@ const FROM_AOF: Probe = {
  * Returns true if the step checks element order. A hashtable-encoded hash that is small enough is reloaded as
  * a listpack, with its fields in unspecified order.
  */
-const isAboutOrder = (step: Step): boolean => isProbe(step) && step.name.endsWith("in order");
+const dependsOnOrder = (step: Step): boolean => isProbe(step) && step.name.endsWith("in order");
 
 /**
  * Returns true if the step, which may be a transaction, contains BITFIELD with OVERFLOW FAIL. redis-server
  * grows the string before the write. If the write then overflows, the string stays longer, but the change is
  * not written to the AOF.
  */
-const isUnlogged = (step: Step): boolean =>
+const mayBeMissingFromAof = (step: Step): boolean =>
   /bitfield .*fail/is.test(isProbe(step) ? step.name : step.args.map(String).join(" "));
 
-function reloadedBy(reload: Probe, isExcluded: (step: Step) => boolean): Generator {
+function withReloads(reload: Probe, isExcluded: (step: Step) => boolean): Generator {
   return (random, mode) => {
-    if (random.chance(1 / STEPS)) return reload;
+    if (random.chance(1 / STEPS_PER_RELOAD)) return reload;
     let step = mixedStep(random, mode);
     while (isExcluded(step)) step = mixedStep(random, mode);
     return step;
@@ -57,5 +57,5 @@ function reloadedBy(reload: Probe, isExcluded: (step: Step) => boolean): Generat
 
 // The two kinds of reload are not mixed: after DEBUG RELOAD slotmesh writes a new AOF base file, while
 // redis-server keeps appending.
-export const fromDumpStep = reloadedBy(FROM_DUMP, isAboutOrder);
-export const fromAofStep = reloadedBy(FROM_AOF, (step) => isAboutOrder(step) || isUnlogged(step));
+export const fromDumpStep = withReloads(FROM_DUMP, dependsOnOrder);
+export const fromAofStep = withReloads(FROM_AOF, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));

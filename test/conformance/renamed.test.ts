@@ -20,7 +20,7 @@ const config = [
   "rename-command more evenmore",
 ];
 
-let parties: readonly StreamListener[] = [];
+let listeners: readonly StreamListener[] = [];
 let servers: readonly Server[] = [];
 
 beforeAll(async () => {
@@ -29,12 +29,12 @@ beforeAll(async () => {
     startRedis(scope, flags, { config }),
     startSlotmesh(scope, { ...flags, "cluster-enabled": "no" }, { config }),
   ]);
-  parties = await Promise.all(servers.map((server) => listenToStream(scope, server)));
+  listeners = await Promise.all(servers.map((server) => listenToStream(scope, server)));
 }, 60_000);
 
 /** Runs `dialogue` against both servers, asserts that the results are equal, and returns the result. */
-async function same<T>(dialogue: (party: StreamListener) => Promise<T>): Promise<T> {
-  const [wanted, got] = await Promise.all(parties.map(dialogue));
+async function same<T>(dialogue: (listener: StreamListener) => Promise<T>): Promise<T> {
+  const [wanted, got] = await Promise.all(listeners.map(dialogue));
   expect(got).toEqual(wanted);
   return got!;
 }
@@ -100,7 +100,7 @@ test("commands propagate under the name that the client used, and rewritten comm
 
 test("MONITOR shows the name that the client used", async () => {
   await same(async ({ client }) => {
-    const monitor = await servers[parties.findIndex((party) => party.client === client)]!.connect();
+    const monitor = await servers[listeners.findIndex((listener) => listener.client === client)]!.connect();
     await monitor.ok("MONITOR");
     await client.reply("Fetch", "a");
     const { raw: seen } = await monitor.read();

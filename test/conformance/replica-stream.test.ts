@@ -11,18 +11,18 @@ const scope = fileScope();
  * Absolute expiry time far in the future, in Unix milliseconds. Both servers propagate the same timestamp for
  * it.
  */
-const AT = 4_000_000_000_000;
+const FAR_FUTURE_AT_MS = 4_000_000_000_000;
 const SHORT_MS = 20;
 
-const parties: StreamListener[] = [];
+const listeners: StreamListener[] = [];
 
 beforeAll(async () => {
   const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 3600 };
   const servers = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
   for (const server of servers) {
-    const party = await listenToStream(scope, server);
-    await party.client.ok("DEBUG", "SET-ACTIVE-EXPIRE", "0");
-    parties.push(party);
+    const listener = await listenToStream(scope, server);
+    await listener.client.ok("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+    listeners.push(listener);
   }
 }, 60_000);
 
@@ -34,7 +34,7 @@ const scripts = [
   "MULTI; SET a 1; LPUSH a x; SET b 2; EXEC; SET c 3",
   "MULTI; PUBLISH c m; EXEC; MULTI; PUBLISH c m; SET a 1; EXEC",
   "MULTI; SELECT 3; SET a 1; SELECT 0; SET b 2; EXEC; MULTI; SELECT 4; SET a 1; EXEC; SELECT 0; SET a 2",
-  `SET a 1 PXAT ${AT}; GETEX a PERSIST; GETEX a PXAT ${AT}; PEXPIREAT a ${AT + 1}; EXPIREAT a 4000000001; PERSIST a`,
+  `SET a 1 PXAT ${FAR_FUTURE_AT_MS}; GETEX a PERSIST; GETEX a PXAT ${FAR_FUTURE_AT_MS}; PEXPIREAT a ${FAR_FUTURE_AT_MS + 1}; EXPIREAT a 4000000001; PERSIST a`,
   "RPUSH l 1 2 3 4; LMPOP 1 l LEFT COUNT 2; LMOVE l m LEFT RIGHT; RPOPLPUSH l m; BLPOP m 0; BLMOVE m n LEFT RIGHT 0",
   "ZADD z 1 a 2 b 3 c; ZPOPMIN z; ZMPOP 1 z MAX COUNT 1; BZPOPMIN z 0; ZADD z NX 1 a; ZADD z XX 1 a; ZINCRBY z 2 a",
   "SADD s 1; SMOVE s t 1; SPOP t; SADD s 1 2 3; SPOP s 3; SADD s 1; SPOP s 0; SINTERSTORE u s s; SDIFFSTORE u s s",
@@ -48,7 +48,7 @@ const scripts = [
   `SET e 1 PX ${SHORT_MS}; SET f 1; ~; SCAN 0; SCAN 0`,
   `SET e 1 PX ${SHORT_MS}; ~; GET e; GET e`,
   `SET e 1 PX ${SHORT_MS}; ~; INCR e; INCR e`,
-  `HSET e a 1; PEXPIREAT e ${AT}; PERSIST e; HSET e b 2; DEL e`,
+  `HSET e a 1; PEXPIREAT e ${FAR_FUTURE_AT_MS}; PERSIST e; HSET e b 2; DEL e`,
   `SET e 1 PX ${SHORT_MS}; SET f 1 PX ${SHORT_MS}; ~; MGET e f`,
   `SET e 1 PX ${SHORT_MS}; SET f 1 PX ${SHORT_MS}; ~; DEL e f`,
   `SET e 1 PX ${SHORT_MS}; SET f 1 PX ${SHORT_MS}; ~; MULTI; INCR e; GET f; EXEC`,
@@ -73,7 +73,7 @@ const withoutTimes = (propagated: string): string =>
 
 test.each(scripts)("%s", async (script) => {
   const propagated: string[] = [];
-  for (const { client, next } of parties) {
+  for (const { client, next } of listeners) {
     for (const line of script.split("; ")) {
       const untilMs = Date.now() + SHORT_MS * 2;
       if (line === "~") await eventually(() => Date.now() > untilMs, 15_000, "the short TTLs elapse");

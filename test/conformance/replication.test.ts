@@ -8,16 +8,16 @@ import { replicationInfo, untilLinked } from "../support/replication.ts";
 import { type Server, startRedis, startSubject } from "../support/servers.ts";
 
 const scope = fileScope();
-let judgeServer: Server;
+let redisServer: Server;
 let subjectServer: Server;
 let judge: Client;
 let subject: Client;
 
 beforeAll(async () => {
   const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
-  judgeServer = await startRedis(scope, flags);
+  redisServer = await startRedis(scope, flags);
   subjectServer = await startSubject(scope, flags);
-  judge = await judgeServer.connect();
+  judge = await redisServer.connect();
   subject = await subjectServer.connect();
 }, 60_000);
 

@@ -3,11 +3,11 @@
 // slots. The requests are sent inside MULTI, where they are routed but not executed.
 import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../support/random.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 import { SLOT } from "./harness/ends.ts";
-import { judgedRows } from "./harness/judged-rows.ts";
+import { redis70Rows } from "./harness/judged-rows.ts";
 
-const pair = judged("cluster");
+const pair = useServerPair("cluster");
 
 beforeAll(async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
@@ -63,7 +63,7 @@ const word = (random: Random): string =>
     [2, () => random.pick(COUNTS)],
   ]);
 
-const rows = judgedRows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
+const rows = redis70Rows.filter(({ command }) => (command.keys?.length ?? 0) > 0);
 
 /**
  * Generates requests with random arguments for every command that takes keys.

@@ -3,20 +3,20 @@
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import type { Argument } from "../support/resp.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 
-const pair = judged("cluster");
+const pair = useServerPair("cluster");
 const clients: Client[] = [];
 
 /** The unassigned slot, which key `a` hashes to. */
-const ELSEWHERE = 15495;
+const UNASSIGNED_SLOT = 15495;
 
 beforeAll(async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const client = await server.connect();
     clients.push(client);
     await client.ok("CONFIG", "SET", "cluster-require-full-coverage", "no");
-    await client.ok("CLUSTER", "DELSLOTS", ELSEWHERE);
+    await client.ok("CLUSTER", "DELSLOTS", UNASSIGNED_SLOT);
   }
 }, 60_000);
 
@@ -24,7 +24,7 @@ const GETS = "return {redis.call('get', 'b'), redis.call('get', 'c')}";
 
 test("key a hashes to the unassigned slot", async () => {
   for (const client of clients) {
-    expect(await client.ask("CLUSTER", "KEYSLOT", "a")).toBe(ELSEWHERE);
+    expect(await client.ask("CLUSTER", "KEYSLOT", "a")).toBe(UNASSIGNED_SLOT);
   }
 });
 

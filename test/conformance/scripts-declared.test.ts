@@ -4,12 +4,12 @@
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import type { Argument } from "../support/resp.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 
-const pair = judged("alone");
+const pair = useServerPair("alone");
 const clients: Client[] = [];
 
-const DECLARED = [
+const FLAG_SETS = [
   undefined,
   "",
   "no-writes",
@@ -32,7 +32,7 @@ const library: string[] = ["#!lua name=declared"];
 beforeAll(async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) clients.push(await server.connect());
   for (const [name, body] of Object.entries(BODIES))
-    for (const flags of DECLARED) {
+    for (const flags of FLAG_SETS) {
       const text = textOf(flags, body);
       requests.push(["EVAL", text, 0], ["EVAL_RO", text, 0]);
       if (flags === "nosuch") continue;

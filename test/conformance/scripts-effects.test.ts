@@ -5,9 +5,9 @@ import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { startRedis, startSubject } from "../support/servers.ts";
 import { listenToStream, type StreamListener } from "../support/stream-listener.ts";
-import { judged } from "./harness/conformance.ts";
-import { sameInBoth } from "./harness/dialogue.ts";
-import type { Party, Words } from "./harness/party.ts";
+import { useServerPair } from "./harness/conformance.ts";
+import { expectSameInBothProtocols } from "./harness/dialogue.ts";
+import type { ClientGroup, Words } from "./harness/party.ts";
 
 const SETS = "redis.call('set','a',1) redis.call('set','b',2)";
 
@@ -16,7 +16,7 @@ const run = (script: string, ...keys: string[]): Words => ["EVAL", script, Strin
 
 describe("script effects replication", () => {
   const scope = fileScope();
-  const parties: StreamListener[] = [];
+  const listeners: StreamListener[] = [];
 
   beforeAll(async () => {
     const flags = {
@@ -25,7 +25,7 @@ describe("script effects replication", () => {
       "repl-ping-replica-period": 3600,
     };
     const servers = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
-    for (const server of servers) parties.push(await listenToStream(scope, server));
+    for (const server of servers) listeners.push(await listenToStream(scope, server));
   }, 60_000);
 
   test.each<readonly [string, readonly Words[]]>([
@@ -85,7 +85,7 @@ describe("script effects replication", () => {
     ],
   ])("%s", async (_, requests) => {
     const propagated: string[] = [];
-    for (const { client, next } of parties) {
+    for (const { client, next } of listeners) {
       for (const request of requests) await client.reply(...request);
       propagated.push(await next());
       await client.reply("FLUSHALL");
@@ -95,17 +95,17 @@ describe("script effects replication", () => {
   });
 });
 
-const pair = judged("alone");
-const same = (dialogue: (party: Party) => Promise<void>): Promise<void> =>
-  sameInBoth(pair.servers, (protocol) => ({ a: protocol, b: protocol, c: 2 }), dialogue);
+const pair = useServerPair("alone");
+const same = (dialogue: (group: ClientGroup) => Promise<void>): Promise<void> =>
+  expectSameInBothProtocols(pair.servers, (protocol) => ({ a: protocol, b: protocol, c: 2 }), dialogue);
 
 describe("script effects on clients", () => {
   test("a script runs inside a transaction, and its writes abort another client's WATCH", () =>
-    same(async (party) => {
-      await party.pipeline("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
-      await party.pipeline("b", run(SETS));
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline("a", ["WATCH", "a"], ["MULTI"], ["GET", "a"]);
+      await group.pipeline("b", run(SETS));
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline(
         "a",
         ["MULTI"],
         run("return redis.call('incr','a')"),
@@ -113,7 +113,7 @@ describe("script effects on clients", () => {
         ["GET", "a"],
         ["EXEC"],
       );
-      await party.pipeline(
+      await group.pipeline(
         "a",
         ["MULTI"],
         run("return redis.call('select','3')"),
@@ -124,68 +124,68 @@ describe("script effects on clients", () => {
     }));
 
   test("blocked clients are served after the script ends", () =>
-    same(async (party) => {
-      await party.block("b", ["BLPOP", "queue", "0"]);
-      await party.pipeline("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
+    same(async (group) => {
+      await group.block("b", ["BLPOP", "queue", "0"]);
+      await group.pipeline("a", run("redis.call('rpush','queue',1,2) return redis.call('llen','queue')"), [
         "LRANGE",
         "queue",
         "0",
         "-1",
       ]);
-      await party.settled();
+      await group.untilBlockedCount();
     }));
 
   test("a script's writes emit keyspace notifications", () =>
-    same(async (party) => {
-      await party.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
-      await party.pipeline("b", ["PSUBSCRIBE", "__key*"]);
-      await party.pipeline("a", run(`${SETS} redis.call('del','a') return redis.call('get','a')`));
-      await party.settled();
-      await party.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
+    same(async (group) => {
+      await group.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", "KEA"]);
+      await group.pipeline("b", ["PSUBSCRIBE", "__key*"]);
+      await group.pipeline("a", run(`${SETS} redis.call('del','a') return redis.call('get','a')`));
+      await group.untilBlockedCount();
+      await group.pipeline("c", ["CONFIG", "SET", "notify-keyspace-events", ""]);
     }));
 
   test("a script's reads are tracked and its writes send invalidations", () =>
-    same(async (party) => {
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline(
         "b",
         ["HELLO", "3"],
         ["CLIENT", "TRACKING", "ON"],
         run("return redis.call('get',KEYS[1])", "a"),
       );
-      await party.pipeline("a", run(SETS));
-      await party.settled();
-      await party.pipeline("b", ["EVAL_RO", "return redis.call('get','b')", "1", "c"]);
-      await party.pipeline("a", run(SETS), run("redis.call('set','c',2)"));
-      await party.settled();
+      await group.pipeline("a", run(SETS));
+      await group.untilBlockedCount();
+      await group.pipeline("b", ["EVAL_RO", "return redis.call('get','b')", "1", "c"]);
+      await group.pipeline("a", run(SETS), run("redis.call('set','c',2)"));
+      await group.untilBlockedCount();
     }));
 
   test("SELECT and redis.setresp in a script do not affect the caller", () =>
-    same(async (party) => {
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline(
         "a",
         run("redis.setresp(3) redis.call('select',2) redis.call('set','x',1)"),
         ["GET", "x"],
         ["HGETALL", "h"],
       );
-      await party.send("a", ["CLIENT", "REPLY", "SKIP"], run("return redis.call('set','y',1)"), ["GET", "y"]);
+      await group.send("a", ["CLIENT", "REPLY", "SKIP"], run("return redis.call('set','y',1)"), ["GET", "y"]);
     }));
 
   test("MONITOR and the slow log show scripts as Redis does", () =>
-    same(async (party) => {
-      party.blot(/\+[\d.]+ \[(\d+) [\d.:]+\]/g, "<$1>");
-      party.blot(/\+[\d.]+ (?=\[\d+ lua\])/g, "");
-      party.blot(/\*6(?:\\r\\n:\d+){3}/g, "*6");
-      party.blot(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "<address>");
-      await party.send("b", ["MONITOR"]);
-      await party.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
-      await party.pipeline(
+    same(async (group) => {
+      group.mask(/\+[\d.]+ \[(\d+) [\d.:]+\]/g, "<$1>");
+      group.mask(/\+[\d.]+ (?=\[\d+ lua\])/g, "");
+      group.mask(/\*6(?:\\r\\n:\d+){3}/g, "*6");
+      group.mask(/\$\d+\\r\\n127\.0\.0\.1:\d+/g, "<address>");
+      await group.send("b", ["MONITOR"]);
+      await group.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "0"], ["SLOWLOG", "RESET"]);
+      await group.pipeline(
         "a",
         ["CLIENT", "SETNAME", "caller"],
         run(SETS),
         ["MULTI"],
         run("redis.call('select', 1) redis.call('get', 'a')"),
       );
-      await party.pipeline(
+      await group.pipeline(
         "a",
         ["EXEC"],
         run("redis.call('x')"),
@@ -194,23 +194,23 @@ describe("script effects on clients", () => {
         ["EVALSHA", "x", "0"],
         ["FCALL", "x", "0"],
       );
-      await party.send("a", ["SLOWLOG", "GET", "-1"]);
-      await party.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "10000"]);
+      await group.send("a", ["SLOWLOG", "GET", "-1"]);
+      await group.send("c", ["CONFIG", "SET", "slowlog-log-slower-than", "10000"]);
     }));
 
   test("commandstats and errorstats count scripts and the commands that they call", () =>
-    same(async (party) => {
-      await party.pipeline("c", ["CONFIG", "RESETSTAT"]);
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline("c", ["CONFIG", "RESETSTAT"]);
+      await group.pipeline(
         "a",
         run(SETS),
         run("return redis.pcall('incr','none','x')"),
         run("redis.call('lpush','a',1)"),
         run("error('x')"),
       );
-      await party.recordMatch(["INFO", "commandstats"], /(cmdstat_set:calls=\d+)/);
-      await party.recordMatch(["INFO", "commandstats"], /(cmdstat_eval:calls=\d+)/);
-      await party.recordMatch(["INFO", "errorstats"], /(errorstat_WRONGTYPE:count=\d+)/);
+      await group.recordMatch(["INFO", "commandstats"], /(cmdstat_set:calls=\d+)/);
+      await group.recordMatch(["INFO", "commandstats"], /(cmdstat_eval:calls=\d+)/);
+      await group.recordMatch(["INFO", "errorstats"], /(errorstat_WRONGTYPE:count=\d+)/);
     }));
 });
 

@@ -60,7 +60,7 @@ function pairsOf({ value: reply }: Reply): string | undefined {
  * Returns the values to try for a directive. Redis accepts an announced IP address that contains a space, and
  * slotmesh rejects it.
  */
-const possible = (name: string): readonly string[] =>
+const valuesFor = (name: string): readonly string[] =>
   name.endsWith("-announce-ip") ? VALUES.filter((text) => !text.includes(" ")) : VALUES;
 
 function setting(random: Random): [string, string] {
@@ -69,7 +69,7 @@ function setting(random: Random): [string, string] {
   const limits =
     name === "client-output-buffer-limit"
       ? VALUES.filter((text) => !/normal -?[1-9]/.test(text))
-      : possible(name);
+      : valuesFor(name);
   return [mixCase(random, name), random.pick(DANGEROUS.has(name) ? SAFE_FOR_DANGEROUS : limits)];
 }
 
@@ -123,7 +123,7 @@ function serverStep(random: Random): Step {
     [1, () => [["SWAPDB", random.pick(["0", "1", "x", "99"]), random.pick(["0", "1", "x", "-1"])]]],
     [1, () => [["LOLWUT", "VERSION", random.pick(["x", "1.5", "4", "5", "6"]), ...random.pick([[], ["20"], ["x"], ["1", "-1"], ["1", "x"], ["9", "2", "3"], ["9", "2", "x"], ["9", "2", "3", "x"]])]]],
   ]); // prettier-ignore
-  const sent = compare === undefined ? mangleUnlessDeadly(random, args) : args;
+  const sent = compare === undefined ? mangleIfSafe(random, args) : args;
   return { args: sent, ...(compare === undefined ? {} : { compare }) };
 }
 
@@ -131,7 +131,7 @@ function serverStep(random: Random): Step {
  * Randomly corrupts a request, except for commands where that is unsafe. For example, SHUTDOWN could lose its
  * invalid arguments and stop both servers, and LATENCY HISTOGRAM without arguments reports real timings.
  */
-function mangleUnlessDeadly(random: Random, args: readonly Argument[]): readonly Argument[] {
+function mangleIfSafe(random: Random, args: readonly Argument[]): readonly Argument[] {
   const kept = ["SHUTDOWN", "CONFIG", "MEMORY", "SLOWLOG", "DEBUG", "LATENCY"];
   return kept.includes(String(args[0])) ? args : mangle(random, args);
 }

@@ -1,22 +1,22 @@
 // Compares slotmesh with redis-server on random set commands. See sets.stream.ts.
 import { expect, test } from "bun:test";
-import { conformance, judged } from "./harness/conformance.ts";
+import { conformance, useServerPair } from "./harness/conformance.ts";
 import { setStep } from "./sets.stream.ts";
 
 conformance("sets", setStep, { steps: 5000 });
 
-const pair = judged("alone");
+const pair = useServerPair("alone");
 
 test("after SPOP with a count, a set of integers becomes an intset exactly when it does in Redis", async () => {
   const limits = [0, 3, 8, 512];
   const requests = limits.flatMap((before) =>
-    limits.flatMap((behind) =>
+    limits.flatMap((after) =>
       [2, 4, 9, 13, 60].flatMap((size) =>
         [1, 3, 8, 11, 12, 50, 59].flatMap((count) => [
           ["DEL", "set"],
           ["CONFIG", "SET", "set-max-intset-entries", before],
           ["SADD", "set", ...Array.from({ length: size }, (_, i) => i)],
-          ["CONFIG", "SET", "set-max-intset-entries", behind],
+          ["CONFIG", "SET", "set-max-intset-entries", after],
           ["SPOP", "set", count],
           ["OBJECT", "ENCODING", "set"],
         ]),

@@ -136,11 +136,11 @@ function sortStep(random: Random): Draw {
  * Returns true if the request reads a set without sorting it, in which case the order can differ between
  * servers.
  */
-function showsSetUnsorted(args: readonly Argument[]): boolean {
+function readsSetUnsorted(args: readonly Argument[]): boolean {
   const words = args.map(String);
-  const isOf = (i: number): boolean =>
+  const isNoSortAt = (i: number): boolean =>
     words[i]?.toUpperCase() === "BY" && words[i + 1]?.includes("*") === false;
-  return words.some((word, i) => i === 1 && word.startsWith("{t}s")) && words.some((_, i) => isOf(i));
+  return words.some((word, i) => i === 1 && word.startsWith("{t}s")) && words.some((_, i) => isNoSortAt(i));
 }
 
 export function sortingStep(random: Random, mode: Mode): Step {
@@ -161,6 +161,6 @@ export function sortingStep(random: Random, mode: Mode): Step {
   // Do not mangle SADD: sets are recognized by their key name, so a set must not be created under another
   // name.
   const sent = args[0] === "SADD" ? [...args] : mangle(random, args).filter((arg) => String(arg) !== "\0");
-  if (showsSetUnsorted(sent)) return { args: sent, compare: sameCount };
+  if (readsSetUnsorted(sent)) return { args: sent, compare: sameCount };
   return { args: sent, ...(compare === undefined ? {} : { compare }) };
 }

@@ -126,7 +126,7 @@ function rangeBounds(random: Random, kind: string): Argument[] {
   return [end(random), end(random)];
 }
 
-function anyRange(random: Random, isShown: boolean): Argument[] {
+function anyRange(random: Random, allowsWithScores: boolean): Argument[] {
   const kind = random.pick(["rank", "byscore", "bylex"]);
   const name = kind === "bylex" ? lexKey(random) : key(random);
   const options = [
@@ -135,7 +135,7 @@ function anyRange(random: Random, isShown: boolean): Argument[] {
     ...(random.chance(0.05) ? [random.pick(["REV", "BYSCORE", "BYLEX", "WITHSCORES", "LIMIT"])] : []),
   ];
   const limits = kind !== "rank" || random.chance(0.05) ? limit(random) : [];
-  const scores = isShown && (kind !== "bylex" || random.chance(0.1)) ? withScores(random) : [];
+  const scores = allowsWithScores && (kind !== "bylex" || random.chance(0.1)) ? withScores(random) : [];
   return [name, ...rangeBounds(random, kind), ...random.shuffle([options, limits, scores]).flat()];
 }
 
@@ -194,8 +194,8 @@ function intersectionSize(random: Random): Draw {
  * Compares the cursor and the member-score pairs of a ZSCAN reply, ignoring order. Other replies must be
  * byte-identical.
  */
-const scanned: Compare = (theirs, ours) => {
-  const [a, b] = [shownBy(theirs), shownBy(ours)];
+const sameScanReply: Compare = (theirs, ours) => {
+  const [a, b] = [formatScanReply(theirs), formatScanReply(ours)];
   if (a === undefined || b === undefined) return sameBytes(theirs, ours);
   return a === b ? undefined : "the cursor or the members differ";
 };
@@ -203,7 +203,7 @@ const scanned: Compare = (theirs, ours) => {
 /**
  * Formats a ZSCAN reply as its cursor followed by the sorted pairs. Returns undefined for any other reply.
  */
-function shownBy({ value }: Reply): string | undefined {
+function formatScanReply({ value }: Reply): string | undefined {
   if (value.kind !== "array" || value.items.length !== 2) return undefined;
   const [cursor, elements] = value.items.map((item) => plain(item));
   if (!Array.isArray(elements)) return undefined;
@@ -225,13 +225,13 @@ function scan(random: Random): Draw {
   // Partial results depend on the hash table, so scan only with a COUNT that covers everything. Otherwise
   // send an invalid cursor.
   return options.length === 0 || !String(options[0]).toLowerCase().startsWith("c")
-    ? [["ZSCAN", key(random), "x"], scanned]
-    : [["ZSCAN", key(random), cursor, ...options], scanned];
+    ? [["ZSCAN", key(random), "x"], sameScanReply]
+    : [["ZSCAN", key(random), cursor, ...options], sameScanReply];
 }
 
-const nearly = (random: Random, few: readonly string[], step: () => Draw): Draw => {
+const withOccasionalExtraArg = (random: Random, extras: readonly string[], step: () => Draw): Draw => {
   const [args, compare] = step();
-  return random.chance(0.05) ? [[...args, random.pick(few)]] : compare === undefined ? [args] : [args, compare];
+  return random.chance(0.05) ? [[...args, random.pick(extras)]] : compare === undefined ? [args] : [args, compare];
 }; // prettier-ignore
 
 export function sortedSetStep(random: Random): Step {
@@ -254,7 +254,7 @@ export function sortedSetStep(random: Random): Step {
     [2, () => [["ZREMRANGEBYRANK", key(random), rank(random), rank(random)]]],
     [2, () => [["ZREMRANGEBYSCORE", key(random), bound(random), bound(random)]]],
     [2, () => [["ZREMRANGEBYLEX", lexKey(random), lexBound(random), lexBound(random)]]],
-    [6, () => nearly(random, ["x", "1"], () => [[random.pick(["ZPOPMIN", "ZPOPMAX"]), key(random), ...(random.chance(0.5) ? [random.pick(COUNTS)] : [])]])],
+    [6, () => withOccasionalExtraArg(random, ["x", "1"], () => [[random.pick(["ZPOPMIN", "ZPOPMAX"]), key(random), ...(random.chance(0.5) ? [random.pick(COUNTS)] : [])]])],
     [3, () => popSeveral(random)],
     [5, () => randomMembers(random)],
     [12, () => combine(random)],
@@ -276,16 +276,16 @@ export function sortedSetStep(random: Random): Step {
   // Do not mangle CONFIG, ZSCAN or a ZADD to a `lexKey`: scans must stay comparable, and those keys must keep
   // a single score.
   const isKept = args[0] === "CONFIG" || (args[0] === "ZADD" && String(args[1]).startsWith("{z}lex"));
-  if (isKept || compare === scanned) return { args, ...(compare === undefined ? {} : { compare }) };
+  if (isKept || compare === sameScanReply) return { args, ...(compare === undefined ? {} : { compare }) };
   const mangled = mangle(random, args);
-  return { args: isDefined(mangled) ? mangled : args, ...(compare === undefined ? {} : { compare }) };
+  return { args: hasDefinedResult(mangled) ? mangled : args, ...(compare === undefined ? {} : { compare }) };
 }
 
 /**
  * Returns false if the request is a lexicographic range on a key whose scores may differ, which has an
  * undefined result.
  */
-function isDefined(args: readonly Argument[]): boolean {
+function hasDefinedResult(args: readonly Argument[]): boolean {
   const words = args.map((arg) => String(arg).toLowerCase());
   if (!words[0]?.includes("lex") && !words.includes("bylex")) return true;
   return words[words[0] === "zrangestore" ? 2 : 1]?.startsWith("{z}lex") ?? true;

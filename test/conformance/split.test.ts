@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { Random, seeded } from "../support/random.ts";
 import { type Argument, encodeRequest } from "../support/resp.ts";
-import { judged } from "./harness/conformance.ts";
+import { useServerPair } from "./harness/conformance.ts";
 import { integer, key, mangle, value } from "./harness/values.ts";
 
 /** Generates a mix of multibulk and inline requests. None of them causes a protocol error. */
@@ -42,7 +42,7 @@ function cuts(random: Random, length: number): number[] {
 
 for (const mode of ["alone", "cluster"] as const) {
   describe(`request framing, ${mode}`, () => {
-    const pair = judged(mode);
+    const pair = useServerPair(mode);
 
     test("requests split at random offsets get the same replies", async () => {
       await seeded(async (random) => {
@@ -94,7 +94,7 @@ for (const mode of ["alone", "cluster"] as const) {
 }
 
 describe("a large value", () => {
-  const pair = judged("cluster");
+  const pair = useServerPair("cluster");
 
   test("a 64 MiB value survives a SET and GET round trip", async () => {
     const big = Buffer.alloc(64 * 1024 * 1024);

@@ -3,7 +3,7 @@
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { around, lengthOf, textOf } from "./harness/sizes.ts";
-import { exceptIdle, exceptMoments } from "./harness/moments.ts";
+import { exceptIdle, exceptTimestamps } from "./harness/moments.ts";
 import type { Probe, Step } from "./harness/step.ts";
 import { integer, key as anyKey, mangle, mixCase } from "./harness/values.ts";
 
@@ -81,13 +81,13 @@ const count = (random: Random): Argument[] =>
   random.chance(0.5) ? [mixCase(random, "count"), random.pick(COUNTS)] : [];
 
 /** Returns a MAXLEN or MINID clause, optionally with `=`, `~` and LIMIT. */
-function trimming(random: Random, least: (random: Random) => string): Argument[] {
+function trimming(random: Random, minId: (random: Random) => string): Argument[] {
   const sign = random.pick([[], ["="], ["~"], ["~"]]);
   const limit = random.chance(0.3)
     ? [mixCase(random, "limit"), random.pick(["0", "1", "3", "10", "1000", "-1", "x"])]
     : [];
   const isLength = random.chance(0.6);
-  const threshold = isLength ? random.pick(["0", "1", "2", "5", "8", "20", "50", "-1", "x"]) : least(random);
+  const threshold = isLength ? random.pick(["0", "1", "2", "5", "8", "20", "50", "-1", "x"]) : minId(random);
   return [mixCase(random, isLength ? "maxlen" : "minid"), ...sign, threshold, ...limit];
 }
 
@@ -167,8 +167,8 @@ function readGroup(random: Random): Argument[] {
     random.chance(0.1) ? [mixCase(random, "block"), random.pick(["1", "2"])] : [],
     random.chance(0.15) ? [mixCase(random, "noack")] : [],
   ]);
-  const whose = random.chance(0.98) ? [mixCase(random, "group"), group(random), consumer(random)] : [];
-  return ["XREADGROUP", ...whose, ...options.flat(), "STREAMS", ...keys, ...ids];
+  const consumerArgs = random.chance(0.98) ? [mixCase(random, "group"), group(random), consumer(random)] : [];
+  return ["XREADGROUP", ...consumerArgs, ...options.flat(), "STREAMS", ...keys, ...ids];
 }
 
 const position = (random: Random): string =>
@@ -229,15 +229,15 @@ function pending(random: Random): Argument[] {
   const start = ["XPENDING", key(random), group(random)];
   if (random.chance(0.4)) return start;
   const idle = random.chance(0.3) ? [mixCase(random, "idle"), random.pick(["0", "100000000", "x"])] : [];
-  const whose = random.chance(0.3) ? [consumer(random)] : [];
-  return [...start, ...idle, bound(random, "-"), bound(random, "+"), random.pick(COUNTS), ...whose];
+  const consumerArgs = random.chance(0.3) ? [consumer(random)] : [];
+  return [...start, ...idle, bound(random, "-"), bound(random, "+"), random.pick(COUNTS), ...consumerArgs];
 }
 
 /**
  * Returns true if the request may auto-generate an ID. If mangled, such a request could create a stream with
  * a clock-based ID.
  */
-const choosesId = (args: readonly Argument[]): boolean => args.includes("*");
+const autoGeneratesId = (args: readonly Argument[]): boolean => args.includes("*");
 
 /** Returns true if a mangled request could block for more than a few milliseconds, or forever. */
 const waitsLong = (args: readonly Argument[]): boolean =>
@@ -254,8 +254,8 @@ const claimsByAge = (args: readonly Argument[]): boolean =>
 function timeDependentStep(random: Random): Step {
   return random.weighted<Step>([
     [3, () => ({ args: pending(random), compare: exceptIdle })],
-    [2, () => ({ args: ["XINFO", "CONSUMERS", key(random), group(random)], compare: exceptMoments("idle") })],
-    [2, () => ({ args: ["XINFO", "STREAM", key(random), mixCase(random, "full"), ...count(random)], compare: exceptMoments() })],
+    [2, () => ({ args: ["XINFO", "CONSUMERS", key(random), group(random)], compare: exceptTimestamps("idle") })],
+    [2, () => ({ args: ["XINFO", "STREAM", key(random), mixCase(random, "full"), ...count(random)], compare: exceptTimestamps() })],
   ]); // prettier-ignore
 }
 
@@ -271,7 +271,7 @@ function timeDependentStep(random: Random): Step {
  *
  * This cannot happen as long as new nodes are preallocated at least as large as earlier ones.
  */
-function resized(random: Random): Probe {
+function resizeNodes(random: Random): Probe {
   const bytes = random.pick([1, 60, 200, 4096, 4096, 0]);
   const preallocatedBytes = (limit: number): number => (limit === 0 ? 4096 : limit);
   return {
@@ -286,7 +286,7 @@ function resized(random: Random): Probe {
 }
 
 export function streamStep(random: Random): Step {
-  if (random.chance(0.003)) return resized(random);
+  if (random.chance(0.003)) return resizeNodes(random);
   if (random.chance(0.08)) return timeDependentStep(random);
   const args = random.weighted<Argument[]>([
     [30, () => add(random)],
@@ -315,7 +315,11 @@ export function streamStep(random: Random): Step {
     [0.5, () => ["CONFIG", "SET", "stream-node-max-entries", random.pick(["1", "2", "5", "5", "10", "100", "0"])]],
   ]); // prettier-ignore
   // Do not mangle DUMP: it could then name a set, whose payload has a different member order on each server.
-  if (args[0] === "CONFIG" || args[0] === "DUMP" || choosesId(args)) return { args };
+  if (args[0] === "CONFIG" || args[0] === "DUMP" || autoGeneratesId(args)) return { args };
   const mangled = mangle(random, args);
-  return { args: [choosesId, waitsLong, claimsByAge].some((isLuck) => isLuck(mangled)) ? args : mangled };
+  return {
+    args: [autoGeneratesId, waitsLong, claimsByAge].some((isTimingDependent) => isTimingDependent(mangled))
+      ? args
+      : mangled,
+  };
 }

@@ -1,13 +1,13 @@
 // Compares slotmesh with redis-server on random string commands (see strings.stream.ts) and on string size
 // limits.
 import { describe, expect, test } from "bun:test";
-import { conformance, judged } from "./harness/conformance.ts";
+import { conformance, useServerPair } from "./harness/conformance.ts";
 import { stringStep } from "./strings.stream.ts";
 
 conformance("strings", stringStep, { steps: 5000 });
 
 describe("LCS at the memory limit for its table", () => {
-  const pair = judged("alone");
+  const pair = useServerPair("alone");
   test.each([11_584, 11_585])("%d bytes", async (length) => {
     const [theirs, ours] = await Promise.all(
       [pair.servers.theirs, pair.servers.ours].map(async (server) => {
@@ -21,7 +21,7 @@ describe("LCS at the memory limit for its table", () => {
 });
 
 describe("the maximum string length", () => {
-  const pair = judged("alone");
+  const pair = useServerPair("alone");
   test("follows proto-max-bulk-len", async () => {
     const script = [
       "CONFIG SET proto-max-bulk-len 1mb",

@@ -5,17 +5,17 @@ import type { Row } from "../../src/commands/table.ts";
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
-import { judgedRows } from "./harness/judged-rows.ts";
+import { redis70Rows } from "./harness/judged-rows.ts";
 import type { Step } from "./harness/step.ts";
 import { mixCase, value } from "./harness/values.ts";
 
-const leaves = judgedRows.filter((row) => row.subcommands.length === 0);
+const leaves = redis70Rows.filter((row) => row.subcommands.length === 0);
 /** Commands that reject some number of arguments. A command with arity -1 accepts any number. */
 const withArityErrors = leaves.filter(({ id, fullName }) => {
   const shortest = fullName.split("|").length;
   return commandTable.arity[id]! > 0 || !commandTable.acceptsCount(id, shortest);
 });
-const containers = judgedRows.filter((row) => row.subcommands.length > 0);
+const containers = redis70Rows.filter((row) => row.subcommands.length > 0);
 
 const wordsOf = (random: Random, row: Row): string[] => mixCase(random, row.fullName).split("|");
 const values = (random: Random, count: number): Argument[] =>
@@ -30,7 +30,7 @@ function wrongLength(random: Random): readonly Argument[] {
   return [...name, ...values(random, count - name.length)];
 }
 
-function about(random: Random): readonly Argument[] {
+function getKeysRequest(random: Random): readonly Argument[] {
   const form = random.pick(["GETKEYS", "GETKEYSANDFLAGS"]);
   const name = wordsOf(random, random.pick(leaves));
   return ["COMMAND", mixCase(random, form), ...name, ...values(random, random.below(6))];
@@ -40,13 +40,13 @@ function about(random: Random): readonly Argument[] {
  * Suffixes that turn a command name into an unknown name. NUL is excluded: redis-server accepts a name
  * followed by NUL if it matches the client's previous command, and rejects it otherwise.
  */
-const tails = ["x", "|", " ", "\x01"];
+const suffixes = ["x", "|", " ", "\x01"];
 
 function step(random: Random): Step {
   return {
     args: random.weighted<readonly Argument[]>([
       [4, () => wrongLength(random)],
-      [4, () => about(random)],
+      [4, () => getKeysRequest(random)],
       [2, () => ["COMMAND", "INFO", mixCase(random, random.pick(leaves).fullName), String(random.below(9))]],
       [1, () => [value(random), ...values(random, random.below(5))]],
       [
@@ -57,7 +57,7 @@ function step(random: Random): Step {
           ...values(random, random.below(3)),
         ],
       ],
-      [1, () => [random.pick(leaves).fullName.replace("|", "") + random.pick(tails)]],
+      [1, () => [random.pick(leaves).fullName.replace("|", "") + random.pick(suffixes)]],
       [1, () => [random.pick(containers.filter(({ command }) => command.run === undefined)).fullName]],
     ]),
   };

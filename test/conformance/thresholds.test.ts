@@ -11,7 +11,7 @@ import { hyperLogLogs } from "./thresholds/hyperloglogs.ts";
 import { keys } from "./thresholds/keys.ts";
 import { lists } from "./thresholds/lists.ts";
 import { Runner } from "./thresholds/runner.ts";
-import { type Script, scriptOf, type ScriptGenerator } from "./thresholds/script.ts";
+import { type Script, generateScript, type ScriptGenerator } from "./thresholds/script.ts";
 import { sets } from "./thresholds/sets.ts";
 import { sortedSets } from "./thresholds/sortedsets.ts";
 import { streams } from "./thresholds/streams.ts";
@@ -34,7 +34,7 @@ const WALKS: readonly (readonly [walk: ScriptGenerator, scripts: number])[] = [
 
 /** Number of scripts generated per batch. This limits memory use, because arguments can be large. */
 const BATCH_SIZE = 500;
-const RARE = 0.04;
+const RARE_SIZE_PROBABILITY = 0.04;
 const SCRIPT_MS = 200;
 
 const scope = fileScope();
@@ -54,8 +54,8 @@ test("the generators cover every write command except MIGRATE", () => {
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: openslots/digest.test.ts migrates values of all sizes
 });
 
-for (const [walk, usual] of WALKS) {
-  const count = Number(process.env["SLOTMESH_STEPS"] ?? usual);
+for (const [walk, defaultCount] of WALKS) {
+  const count = Number(process.env["SLOTMESH_STEPS"] ?? defaultCount);
   test(
     `${walk.name}, ${count} scripts`,
     async () => {
@@ -63,11 +63,11 @@ for (const [walk, usual] of WALKS) {
       const random = new Random(seed);
       await runner.begin();
       const pairs = pairsOf(random, walk);
-      for (let left = count; left > 0 && !runner.hasEnough; left -= BATCH_SIZE) {
+      for (let left = count; left > 0 && !runner.hasReachedFailureLimit; left -= BATCH_SIZE) {
         const scripts: Script[] = Array.from({ length: Math.min(left, BATCH_SIZE) }, () => {
           const [command, size] = pairs.next().value;
-          const chosen = random.chance(RARE) ? random.pick(walk.rareSizes) : size;
-          return scriptOf(random, walk, command, chosen);
+          const chosen = random.chance(RARE_SIZE_PROBABILITY) ? random.pick(walk.rareSizes) : size;
+          return generateScript(random, walk, command, chosen);
         });
         await runner.run(scripts);
       }
@@ -93,7 +93,7 @@ function* pairsOf(
  * Fixed cases: LREM on a single-listpack list whose size is around the limit for storing it inline in its
  * keyspace entry.
  */
-const KNOWN: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
+const FIXED_CASES: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
   ...Object.fromEntries(
     [1014, 1015, 1016].map((size) => [
       `LREM from the tail removes the only element, of ${size} bytes`,
@@ -111,7 +111,7 @@ const KNOWN: Readonly<Record<string, readonly (readonly (string | number)[])[]>>
   ],
 };
 
-for (const [name, requests] of Object.entries(KNOWN)) {
+for (const [name, requests] of Object.entries(FIXED_CASES)) {
   test(name, async () => {
     await runner.begin();
     const looks = [

@@ -4,11 +4,11 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { printable } from "../support/resp.ts";
-import { judged } from "./harness/conformance.ts";
-import { sameDialogue } from "./harness/dialogue.ts";
+import { useServerPair } from "./harness/conformance.ts";
+import { expectSameDialogue } from "./harness/dialogue.ts";
 import type { Words } from "./harness/party.ts";
 
-const pair = judged("alone");
+const pair = useServerPair("alone");
 
 // Disable active expiry, so that keys expire only on access. Otherwise an expiry could be reported at a
 // different point on each server.
@@ -26,7 +26,7 @@ const all = (lines: string): Words[] => lines.split(/\s*[\n;]\s*/).map((line) =>
  * Requests that create the keys before each command: strings (one with a TTL), lists, a hash, sets, sorted
  * sets, a HyperLogLog and a stream with a consumer group. Key `q` does not exist.
  */
-const THERE = all(
+const SETUP = all(
   "SET t v; SET i 5; SET e v EX 100000; RPUSH l a b a; RPUSH m x; HSET h f 1 g x; SADD s a b; SADD d a; SADD n 3 1 2; ZADD z 1 a 2 b; ZADD y 1 a; PFADD p a; XADD x 1-1 f v; XADD x 2-1 f v; XADD x 3-1 f v; XGROUP CREATE x g 0; XREADGROUP GROUP g c COUNT 1 STREAMS x >",
 );
 const KEYS = [..."tielmhsdnzypxq"];
@@ -93,10 +93,10 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
           const client = await server.connect();
           const found: string[] = [];
           for (const command of commands) {
-            const requests = KEYS.flatMap((key) => [["FLUSHALL"], ...THERE, ["WATCH", key], command, ["MULTI"], ["PING"], ["EXEC"]]); // prettier-ignore
+            const requests = KEYS.flatMap((key) => [["FLUSHALL"], ...SETUP, ["WATCH", key], command, ["MULTI"], ["PING"], ["EXEC"]]); // prettier-ignore
             const replies = await client.pipeline(requests);
             const execs = KEYS.map((key, i) => {
-              const end = (i + 1) * (THERE.length + 6) - 1;
+              const end = (i + 1) * (SETUP.length + 6) - 1;
               return `${key} ${printable(replies[end]!.raw)} ${printable(replies[end - 3]!.raw)}`;
             });
             found.push(`${command.join(" ")}: ${execs.join("  ")}`);
@@ -115,15 +115,19 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
         client.close();
       }
       for (const command of all(lines))
-        await sameDialogue(pair.servers, { writer: 2, reader: 3, cache: 3, listener: 2 }, async (party) => {
-          await party.send("writer", ...THERE);
-          await party.send("reader", ["CLIENT", "TRACKING", "ON"], ["EXISTS", ...KEYS]);
-          await party.send("cache", ["CLIENT", "TRACKING", "ON", "BCAST"]);
-          await party.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
-          await party.send("writer", command);
-          await party.send("reader", ["EXISTS", ...KEYS]);
-          await party.send("writer", ["MULTI"], command, ["SET", "t", "end"], ["EXEC"]);
-        });
+        await expectSameDialogue(
+          pair.servers,
+          { writer: 2, reader: 3, cache: 3, listener: 2 },
+          async (group) => {
+            await group.send("writer", ...SETUP);
+            await group.send("reader", ["CLIENT", "TRACKING", "ON"], ["EXISTS", ...KEYS]);
+            await group.send("cache", ["CLIENT", "TRACKING", "ON", "BCAST"]);
+            await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
+            await group.send("writer", command);
+            await group.send("reader", ["EXISTS", ...KEYS]);
+            await group.send("writer", ["MULTI"], command, ["SET", "t", "end"], ["EXEC"]);
+          },
+        );
     });
   });
 }

@@ -6,7 +6,7 @@ import { eventually } from "../support/eventually.ts";
 import { untilCaughtUp } from "../support/replication.ts";
 import { plain } from "../support/resp.ts";
 import { type Flags, type Server, startSlotmesh, startRedis, startSubject } from "../support/servers.ts";
-import { Party } from "./harness/party.ts";
+import { ClientGroup } from "./harness/party.ts";
 
 const scope = fileScope();
 
@@ -28,17 +28,17 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
   same({ "cluster-enabled": "no", "repl-diskless-sync-delay": 0 }, async (master, replica) => {
     const writer = await master.connect();
     await writer.ok("SET", "k", "theirs");
-    const party = await Party.of(replica, { reader: 3, listener: 3 });
-    await party.send("reader", ["CLIENT", "TRACKING", "ON"], ["SET", "k", "own"], ["MGET", "k", "l", "e"]);
-    await party.send("listener", ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"]);
-    await party.send("reader", ["REPLICAOF", "127.0.0.1", String(master.port)]);
+    const group = await ClientGroup.of(replica, { reader: 3, listener: 3 });
+    await group.send("reader", ["CLIENT", "TRACKING", "ON"], ["SET", "k", "own"], ["MGET", "k", "l", "e"]);
+    await group.send("listener", ["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k"]);
+    await group.send("reader", ["REPLICAOF", "127.0.0.1", String(master.port)]);
     const witness = await replica.connect();
     await eventually(
       async () => (await witness.ask("GET", "k")) === "theirs",
       20_000,
       "the full sync finishes",
     );
-    await party.send("reader", ["MGET", "k", "l", "e"]);
+    await group.send("reader", ["MGET", "k", "l", "e"]);
     // Wait until each write is replicated before sending the next, so that the replica does not batch them.
     const writes = [
       ["SET", "k", "2"],
@@ -48,13 +48,13 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
       ["SET", "k", "4"],
     ];
     for (const write of writes) {
-      await party.send("reader", ["MGET", "k", "l", "e"]);
+      await group.send("reader", ["MGET", "k", "l", "e"]);
       await writer.ok(...write);
       await untilCaughtUp(writer, witness);
-      if (write[1] === "e") await party.untilKeyCount(2); // wait until "e" has expired on the replica too
+      if (write[1] === "e") await group.untilKeyCount(2); // wait until "e" has expired on the replica too
     }
     witness.close();
-    return party.transcript();
+    return group.transcript();
   }));
 
 // Not compared with Redis 7.0, which sends no invalidation here and leaves clients with stale values. Later

@@ -4,18 +4,18 @@
 import { describe, expect, test } from "bun:test";
 import { eventually } from "../support/eventually.ts";
 import { pickSeed, Random } from "../support/random.ts";
-import { type Judged, judged } from "./harness/conformance.ts";
-import { sameDialogue } from "./harness/dialogue.ts";
-import type { Party, Words } from "./harness/party.ts";
+import { type ServerPair, useServerPair } from "./harness/conformance.ts";
+import { expectSameDialogue } from "./harness/dialogue.ts";
+import type { ClientGroup, Words } from "./harness/party.ts";
 
-const pair = judged("alone");
-const clustered = judged("cluster");
+const pair = useServerPair("alone");
+const clustered = useServerPair("cluster");
 
 const same = (
   protocols: Readonly<Record<string, 2 | 3>>,
-  dialogue: (party: Party) => Promise<void>,
-  servers: Judged = pair.servers,
-): Promise<void> => sameDialogue(servers, protocols, dialogue);
+  dialogue: (group: ClientGroup) => Promise<void>,
+  servers: ServerPair = pair.servers,
+): Promise<void> => expectSameDialogue(servers, protocols, dialogue);
 
 const WRITES: readonly Words[] = [
   ["SET", "k", "2"],
@@ -81,40 +81,40 @@ describe("invalidations caused by writes", () => {
     ["BCAST with NOLOOP", ["BCAST", "NOLOOP"]],
   ] as const) {
     test(`${name}: the writer and other clients receive the same invalidations as in Redis`, () =>
-      same({ writer: 3, other: 3, old: 2 }, async (party) => {
+      same({ writer: 3, other: 3, old: 2 }, async (group) => {
         for (const who of ["writer", "other", "old"])
-          await party.send(who, ["CLIENT", "TRACKING", "ON", ...options]);
+          await group.send(who, ["CLIENT", "TRACKING", "ON", ...options]);
         for (const write of WRITES) {
-          for (const who of ["other", "writer", "old"]) await party.send(who, READ);
-          await party.send("writer", write);
+          for (const who of ["other", "writer", "old"]) await group.send(who, READ);
+          await group.send("writer", write);
         }
       }));
   }
 
   test("a REDIRECT target receives invalidations before the reply to its own write, and immediately for other writes", () =>
-    same({ reader: 3, old: 2, target: 3, other: 2 }, async (party) => {
+    same({ reader: 3, old: 2, target: 3, other: 2 }, async (group) => {
       for (const who of ["reader", "old"])
-        await party.send(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
+        await group.send(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
       for (const write of WRITES) {
         // Known difference: for an expiry in the past, redis-server sends the push before the reply and
         // slotmesh sends it after.
         if (write.join(" ") === "EXPIRE k -1") continue;
-        await party.send("reader", READ);
-        await party.send("target", write);
-        await party.send("old", READ);
-        await party.send("other", write);
+        await group.send("reader", READ);
+        await group.send("target", write);
+        await group.send("old", READ);
+        await group.send("other", write);
       }
     }));
 
   test("replies and invalidations of a pipeline arrive in order", () =>
-    same({ both: 3, target: 3, reader: 3 }, async (party) => {
-      await party.send("both", ["CLIENT", "TRACKING", "ON"]);
-      await party.send(
+    same({ both: 3, target: 3, reader: 3 }, async (group) => {
+      await group.send("both", ["CLIENT", "TRACKING", "ON"]);
+      await group.send(
         "reader",
         ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"],
         ...[1, 2, 3].map((n) => ["GET", `k${n}`]),
       );
-      await party.send(
+      await group.send(
         "both",
         ["GET", "k1"],
         ["SET", "k1", "1"],
@@ -123,8 +123,8 @@ describe("invalidations caused by writes", () => {
         ["DEL", "k1", "k2"],
         ["PING"],
       );
-      await party.send("reader", ...[1, 2, 3].map((n) => ["GET", `k${n}`]));
-      await party.send(
+      await group.send("reader", ...[1, 2, 3].map((n) => ["GET", `k${n}`]));
+      await group.send(
         "target",
         ["PING"],
         ["SET", "k1", "2"],
@@ -132,8 +132,8 @@ describe("invalidations caused by writes", () => {
         ["MSET", "k2", "2", "k3", "3"],
         ["GET", "k1"],
       );
-      await party.send("both", ["CLIENT", "TRACKING", "OFF"], ["CLIENT", "TRACKING", "ON", "BCAST"]);
-      await party.send(
+      await group.send("both", ["CLIENT", "TRACKING", "OFF"], ["CLIENT", "TRACKING", "ON", "BCAST"]);
+      await group.send(
         "both",
         ["SET", "b", "1"],
         ["SET", "a", "1"],
@@ -145,7 +145,7 @@ describe("invalidations caused by writes", () => {
 });
 
 const INFO: Words = ["CLIENT", "TRACKINGINFO"];
-const REDIRECTED: Words = ["CLIENT", "GETREDIR"];
+const GETREDIR: Words = ["CLIENT", "GETREDIR"];
 const tracking = (...words: readonly string[]): Words => ["CLIENT", "TRACKING", ...words];
 const caching = (word: string): Words => ["CLIENT", "CACHING", word];
 
@@ -193,17 +193,17 @@ describe("CLIENT TRACKING options", () => {
   ];
   for (const protocol of [2, 3] as const)
     test(`valid and invalid combinations get the same replies, RESP${protocol}`, () =>
-      same({ me: protocol, other: 3 }, async (party) => {
+      same({ me: protocol, other: 3 }, async (group) => {
         for (const words of optionLists) {
           const request = tracking(...words.split(" ").filter((word) => word !== ""));
-          await party.send("me", request, INFO, ["CLIENT", "INFO"]);
+          await group.send("me", request, INFO, ["CLIENT", "INFO"]);
         }
       }));
 
   test("CLIENT CACHING applies to the next command other than CLIENT", () =>
-    same({ me: 3, other: 3 }, async (party) => {
-      await party.send("me", caching("yes"), INFO, REDIRECTED, tracking("ON"), caching("yes"), caching("no"));
-      await party.send("me", REDIRECTED, tracking("ON", "OPTIN"), caching("no"), caching("maybe"), INFO);
+    same({ me: 3, other: 3 }, async (group) => {
+      await group.send("me", caching("yes"), INFO, GETREDIR, tracking("ON"), caching("yes"), caching("no"));
+      await group.send("me", GETREDIR, tracking("ON", "OPTIN"), caching("no"), caching("maybe"), INFO);
       const between: readonly Words[] = [
         ["PING"],
         ["GET", "k"],
@@ -220,32 +220,32 @@ describe("CLIENT TRACKING options", () => {
         tracking("ON"),
       ];
       for (const request of between) {
-        await party.send("me", tracking("OFF"), tracking("ON", "OPTIN"), caching("YES"), request, INFO, [
+        await group.send("me", tracking("OFF"), tracking("ON", "OPTIN"), caching("YES"), request, INFO, [
           "GET",
           "seen",
         ]);
-        await party.send("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
-        await party.send("me", tracking("OFF"), tracking("ON", "OPTOUT"), caching("NO"), request, INFO, [
+        await group.send("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
+        await group.send("me", tracking("OFF"), tracking("ON", "OPTOUT"), caching("NO"), request, INFO, [
           "GET",
           "seen",
         ]);
-        await party.send("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
+        await group.send("other", ["MSET", "k", "1", "seen", "1", "a", "1", "b", "1"]);
       }
     }));
 
   test("RESET and HELLO 2 stop invalidations, and keys read before OFF can be invalidated after ON", () =>
-    same({ me: 3, other: 2 }, async (party) => {
-      await party.send("me", tracking("ON"), ["GET", "k"], ["GET", "l"], ["HELLO", "2"]);
-      await party.send("other", ["SET", "k", "1"]);
-      await party.send("me", ["HELLO", "3"], tracking("OFF"));
-      await party.send("other", ["SET", "k", "1"]);
-      await party.send("me", tracking("ON"));
-      await party.send("other", ["SET", "l", "1"]);
-      await party.send("me", tracking("OFF"), tracking("ON", "BCAST"));
-      await party.send("other", ["SET", "l", "1"]);
-      await party.send("me", ["RESET"], INFO, caching("YES"), REDIRECTED, ["HELLO", "3"]);
-      await party.send("other", ["SET", "l", "1"], ["FLUSHALL"]);
-      await party.send("me", INFO);
+    same({ me: 3, other: 2 }, async (group) => {
+      await group.send("me", tracking("ON"), ["GET", "k"], ["GET", "l"], ["HELLO", "2"]);
+      await group.send("other", ["SET", "k", "1"]);
+      await group.send("me", ["HELLO", "3"], tracking("OFF"));
+      await group.send("other", ["SET", "k", "1"]);
+      await group.send("me", tracking("ON"));
+      await group.send("other", ["SET", "l", "1"]);
+      await group.send("me", tracking("OFF"), tracking("ON", "BCAST"));
+      await group.send("other", ["SET", "l", "1"]);
+      await group.send("me", ["RESET"], INFO, caching("YES"), GETREDIR, ["HELLO", "3"]);
+      await group.send("other", ["SET", "l", "1"], ["FLUSHALL"]);
+      await group.send("me", INFO);
     }));
 });
 
@@ -266,13 +266,13 @@ test("exceeding tracking-table-max-keys sends an invalidation without a further 
 });
 
 test("exceeding tracking-table-max-keys sends an invalidation before the next QUEUED reply", () =>
-  same({ me: 3, other: 2 }, async (party) => {
-    party.blot(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "<key>");
-    await party.send("other", ["DEBUG", "PAUSE-CRON", "1"]);
-    await party.pipeline("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
-    await party.pipeline("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
-    await party.pipeline("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
-    await party.send(
+  same({ me: 3, other: 2 }, async (group) => {
+    group.mask(/(?<=invalidate\\r\\n\*1\\r\\n)\$\d\\r\\n(?:k|m|nope)/g, "<key>");
+    await group.send("other", ["DEBUG", "PAUSE-CRON", "1"]);
+    await group.pipeline("me", tracking("ON"), ["MGET", "k", "m"], ["MULTI"]);
+    await group.pipeline("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
+    await group.pipeline("me", ["SET", "l", "1"], ["GET", "nope"], ["EXEC"]);
+    await group.send(
       "other",
       ["CONFIG", "SET", "tracking-table-max-keys", "1000000"],
       ["DEBUG", "PAUSE-CRON", "0"],
@@ -280,7 +280,7 @@ test("exceeding tracking-table-max-keys sends an invalidation before the next QU
   }));
 
 test("invalidations for evicted keys arrive before the reply of the request that triggered eviction", () =>
-  same({ both: 3, other: 3 }, async (party) => {
+  same({ both: 3, other: 3 }, async (group) => {
     const evicting = (policy: string, tenacity: string): Words => [
       "CONFIG",
       "SET",
@@ -290,34 +290,34 @@ test("invalidations for evicted keys arrive before the reply of the request that
       tenacity,
     ];
     // With tenacity 100, eviction has no time limit and finishes before the request runs.
-    await party.send("both", evicting("volatile-ttl", "100"), ["SET", "other", "1"]);
+    await group.send("both", evicting("volatile-ttl", "100"), ["SET", "other", "1"]);
     for (const options of [[], ["NOLOOP"], ["BCAST"]]) {
-      await party.send("both", ["CLIENT", "TRACKING", "ON", ...options]);
-      await party.send("other", ["CLIENT", "TRACKING", "ON", ...options]);
-      await party.send("both", ["SET", "k", "1", "EX", "100"], ["GET", "k"]);
-      await party.send("other", ["GET", "k"]);
-      await party.send(
+      await group.send("both", ["CLIENT", "TRACKING", "ON", ...options]);
+      await group.send("other", ["CLIENT", "TRACKING", "ON", ...options]);
+      await group.send("both", ["SET", "k", "1", "EX", "100"], ["GET", "k"]);
+      await group.send("other", ["GET", "k"]);
+      await group.send(
         "both",
         ["CONFIG", "SET", "maxmemory", "1"],
         ["GET", "other"],
         ["SET", "k", "2"],
         ["GET", "k"],
       );
-      await party.send("both", ["CONFIG", "SET", "maxmemory", "0"], ["CLIENT", "TRACKING", "OFF"]);
-      await party.send("other", ["CLIENT", "TRACKING", "OFF"]);
+      await group.send("both", ["CONFIG", "SET", "maxmemory", "0"], ["CLIENT", "TRACKING", "OFF"]);
+      await group.send("other", ["CLIENT", "TRACKING", "OFF"]);
     }
-    await party.send("both", evicting("noeviction", "10"));
+    await group.send("both", evicting("noeviction", "10"));
   }));
 
 test("CLIENT GETREDIR returns the redirect target's ID", async () => {
   for (const server of [pair.servers.theirs, pair.servers.ours]) {
     const [me, other] = [await server.connect(), await server.connect()];
     const id = await other.ask("CLIENT", "ID");
-    const redirectIds = [await me.ask(...REDIRECTED)];
+    const redirectIds = [await me.ask(...GETREDIR)];
     await me.ok(...tracking("ON", "REDIRECT", String(id)));
-    redirectIds.push(await me.ask(...REDIRECTED));
+    redirectIds.push(await me.ask(...GETREDIR));
     await me.ok(...tracking("ON"));
-    redirectIds.push(await me.ask(...REDIRECTED));
+    redirectIds.push(await me.ask(...GETREDIR));
     expect(redirectIds).toEqual([-1, id, 0]);
   }
 });
@@ -346,121 +346,121 @@ describe("the tracking table", () => {
     ["COMMAND", "GETKEYS", "GET", "k"],
   ];
   test("records the keys of read-only commands, even if the command fails", () =>
-    same({ me: 3, other: 2 }, async (party) => {
-      await party.send("me", ["SET", "k", "v"], tracking("ON"));
+    same({ me: 3, other: 2 }, async (group) => {
+      await group.send("me", ["SET", "k", "v"], tracking("ON"));
       for (const read of reads) {
-        await party.send("me", read, ["ECHO", read.join(" ")]);
-        await party.send("other", ["MSET", "l", "1", "k", "v", "m", "v"], ["DEL", "z", "m", "l"]);
+        await group.send("me", read, ["ECHO", read.join(" ")]);
+        await group.send("other", ["MSET", "l", "1", "k", "v", "m", "v"], ["DEL", "z", "m", "l"]);
       }
     }));
 
   test("INFO counts tracking clients, keys and prefixes", () =>
-    same({ me: 3, you: 3, other: 2 }, async (party) => {
-      const count = (): Promise<void> => party.count("tracking_");
+    same({ me: 3, you: 3, other: 2 }, async (group) => {
+      const count = (): Promise<void> => group.recordInfo("tracking_");
       await count();
-      await party.send("me", tracking("ON"), ["MGET", "a", "b", "c", "a"], ["GET", "a"]);
+      await group.send("me", tracking("ON"), ["MGET", "a", "b", "c", "a"], ["GET", "a"]);
       await count();
-      await party.send("you", tracking("ON", "OPTIN"), ["MGET", "a", "b", "c"], caching("YES"), [
+      await group.send("you", tracking("ON", "OPTIN"), ["MGET", "a", "b", "c"], caching("YES"), [
         "MGET",
         "a",
         "d",
       ]);
       await count();
-      await party.send("other", ["SET", "a", "1"], ["DEL", "b"]);
+      await group.send("other", ["SET", "a", "1"], ["DEL", "b"]);
       await count();
-      await party.send("you", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "a", "PREFIX", "b"));
-      await party.send("me", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "b"));
+      await group.send("you", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "a", "PREFIX", "b"));
+      await group.send("me", tracking("OFF"), tracking("ON", "BCAST", "PREFIX", "b"));
       await count();
-      await party.send("you", ["RESET"]);
+      await group.send("you", ["RESET"]);
       await count();
-      await party.send("other", ["FLUSHALL"]);
+      await group.send("other", ["FLUSHALL"]);
       await count();
     }));
 
   test("is limited by tracking-table-max-keys", () =>
-    same({ me: 3, you: 3, other: 2 }, async (party) => {
-      await party.send("me", tracking("ON"));
-      await party.send("you", tracking("ON", "REDIRECT", "$me"));
-      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
-      await party.send("me", ["GET", "a"], ["GET", "a"], ["PING"]);
-      await party.count("tracking_");
-      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "0"]);
-      await party.send("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
-      await party.count("tracking_");
-      await party.send("me", tracking("ON"), tracking("OFF"));
+    same({ me: 3, you: 3, other: 2 }, async (group) => {
+      await group.send("me", tracking("ON"));
+      await group.send("you", tracking("ON", "REDIRECT", "$me"));
+      await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1"]);
+      await group.send("me", ["GET", "a"], ["GET", "a"], ["PING"]);
+      await group.recordInfo("tracking_");
+      await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "0"]);
+      await group.send("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
+      await group.recordInfo("tracking_");
+      await group.send("me", tracking("ON"), tracking("OFF"));
       // The first request over the limit evicts up to 100 keys, and the next one up to 200.
-      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
-      await party.count("tracking_");
-      await party.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
+      await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
+      await group.recordInfo("tracking_");
+      await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
     }));
 });
 
 describe("invalidations on expiry, flush and disconnect", () => {
   for (const options of [[], ["NOLOOP"], ["BCAST"], ["BCAST", "NOLOOP"]])
     test(`lazy and active expiry invalidate keys: ${options.join(" ") || "default mode"}`, () =>
-      same({ me: 3, other: 2 }, async (party) => {
-        await party.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
-        await party.send("me", tracking("ON", ...options));
+      same({ me: 3, other: 2 }, async (group) => {
+        await group.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
+        await group.send("me", tracking("ON", ...options));
         const keys = ["e1", "e2", "e3", "e4"];
-        await party.send("me", ...keys.map((key) => ["SET", key, "v", "PX", "100"]), ["MGET", ...keys]);
-        await party.outlasts(100);
-        await party.send("me", ["GET", "e1"], ["GET", "e1"], ["DEL", "e2"], ["SET", "e3", "v"]);
-        await party.send("other", ["GET", "e4"]);
-        await party.send("me", ["SET", "active", "v", "PX", "100"], ["GET", "active"]);
-        await party.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "1"]);
-        await party.untilKeyCount(1);
+        await group.send("me", ...keys.map((key) => ["SET", key, "v", "PX", "100"]), ["MGET", ...keys]);
+        await group.untilElapsed(100);
+        await group.send("me", ["GET", "e1"], ["GET", "e1"], ["DEL", "e2"], ["SET", "e3", "v"]);
+        await group.send("other", ["GET", "e4"]);
+        await group.send("me", ["SET", "active", "v", "PX", "100"], ["GET", "active"]);
+        await group.send("other", ["DEBUG", "SET-ACTIVE-EXPIRE", "1"]);
+        await group.untilKeyCount(1);
       }));
 
   test("FLUSHALL and FLUSHDB notify the caller, other tracking clients and redirect targets", () =>
-    same({ me: 3, old: 2, peer: 3, target: 3, broadcast: 3, quiet: 3 }, async (party) => {
-      for (const who of ["me", "peer"]) await party.send(who, tracking("ON"), ["GET", "k"]);
-      await party.send("quiet", tracking("ON", "NOLOOP"), ["GET", "k"]);
-      await party.send("old", tracking("ON", "REDIRECT", "$target"), ["GET", "k"]);
-      await party.send("broadcast", tracking("ON", "BCAST", "PREFIX", "z"));
-      await party.send("me", ["PING"], ["FLUSHALL"], ["SET", "k", "1"], ["FLUSHDB"], ["GET", "k"]);
-      await party.send("quiet", ["FLUSHDB", "SYNC"], ["FLUSHDB", "wrong"]);
-      await party.send("old", ["FLUSHALL"]);
-      await party.send("target", ["FLUSHALL"]);
-      await party.send("me", ["SET", "k", "1"]);
+    same({ me: 3, old: 2, peer: 3, target: 3, broadcast: 3, quiet: 3 }, async (group) => {
+      for (const who of ["me", "peer"]) await group.send(who, tracking("ON"), ["GET", "k"]);
+      await group.send("quiet", tracking("ON", "NOLOOP"), ["GET", "k"]);
+      await group.send("old", tracking("ON", "REDIRECT", "$target"), ["GET", "k"]);
+      await group.send("broadcast", tracking("ON", "BCAST", "PREFIX", "z"));
+      await group.send("me", ["PING"], ["FLUSHALL"], ["SET", "k", "1"], ["FLUSHDB"], ["GET", "k"]);
+      await group.send("quiet", ["FLUSHDB", "SYNC"], ["FLUSHDB", "wrong"]);
+      await group.send("old", ["FLUSHALL"]);
+      await group.send("target", ["FLUSHALL"]);
+      await group.send("me", ["SET", "k", "1"]);
     }));
 
   test("a closed redirect target is reported as tracking-redir-broken", () =>
-    same({ me: 3, old: 2, target: 3, other: 2 }, async (party) => {
+    same({ me: 3, old: 2, target: 3, other: 2 }, async (group) => {
       for (const who of ["me", "old"])
-        await party.send(who, tracking("ON", "REDIRECT", "$target"), ["GET", "k"], INFO);
-      await party.disconnect("target");
-      await party.send("me", INFO);
-      await party.send("other", ["SET", "k", "1"]);
-      for (const who of ["me", "old"]) await party.send(who, INFO, ["CLIENT", "INFO"], ["GET", "k"]);
-      await party.send("me", ["SET", "k", "2"], ["FLUSHALL"], tracking("ON", "REDIRECT", "$other"), INFO, [
+        await group.send(who, tracking("ON", "REDIRECT", "$target"), ["GET", "k"], INFO);
+      await group.disconnect("target");
+      await group.send("me", INFO);
+      await group.send("other", ["SET", "k", "1"]);
+      for (const who of ["me", "old"]) await group.send(who, INFO, ["CLIENT", "INFO"], ["GET", "k"]);
+      await group.send("me", ["SET", "k", "2"], ["FLUSHALL"], tracking("ON", "REDIRECT", "$other"), INFO, [
         "GET",
         "k",
       ]);
-      await party.send("other", ["SET", "k", "1"]);
-      await party.send("me", tracking("OFF"), tracking("ON", "BCAST", "REDIRECT", "$old"), INFO, [
+      await group.send("other", ["SET", "k", "1"]);
+      await group.send("me", tracking("OFF"), tracking("ON", "BCAST", "REDIRECT", "$old"), INFO, [
         "SET",
         "k",
         "2",
       ]);
-      await party.disconnect("old");
-      await party.send("me", ["SET", "k", "2"], ["PING"]);
-      await party.send("me", INFO);
+      await group.disconnect("old");
+      await group.send("me", ["SET", "k", "2"], ["PING"]);
+      await group.send("me", INFO);
     }));
 
   test("killing a tracking client removes its tracking state", () =>
-    same({ me: 3, also: 3, other: 2 }, async (party) => {
-      await party.send("me", tracking("ON", "BCAST"));
-      await party.send("also", tracking("ON"), ["GET", "k"]);
-      await party.send("other", ["CLIENT", "KILL", "ID", "$me"], ["SET", "k", "1"]);
-      await party.count("tracking_");
-      await party.send("also", ["GET", "k"]);
+    same({ me: 3, also: 3, other: 2 }, async (group) => {
+      await group.send("me", tracking("ON", "BCAST"));
+      await group.send("also", tracking("ON"), ["GET", "k"]);
+      await group.send("other", ["CLIENT", "KILL", "ID", "$me"], ["SET", "k", "1"]);
+      await group.recordInfo("tracking_");
+      await group.send("also", ["GET", "k"]);
     }));
 
   test("CLIENT REPLY OFF and SKIP do not suppress invalidations", () =>
-    same({ me: 3, other: 2 }, async (party) => {
-      const silent: Words = ["CLIENT", "REPLY", "OFF"];
-      const loud: Words = ["CLIENT", "REPLY", "ON"];
-      await party.send(
+    same({ me: 3, other: 2 }, async (group) => {
+      const replyOff: Words = ["CLIENT", "REPLY", "OFF"];
+      const replyOn: Words = ["CLIENT", "REPLY", "ON"];
+      await group.send(
         "me",
         tracking("ON"),
         ["GET", "k"],
@@ -468,14 +468,14 @@ describe("invalidations on expiry, flush and disconnect", () => {
         ["SET", "k", "2"],
         ["GET", "k"],
       );
-      await party.send("me", silent, ["SET", "k", "3"], ["GET", "k"], ["FLUSHALL"], loud);
-      await party.send(
+      await group.send("me", replyOff, ["SET", "k", "3"], ["GET", "k"], ["FLUSHALL"], replyOn);
+      await group.send(
         "me",
         tracking("ON", "REDIRECT", "$me"),
         ["GET", "k"],
-        silent,
+        replyOff,
         ["SET", "k", "3"],
-        loud,
+        replyOn,
       );
     }));
 });
@@ -531,12 +531,12 @@ describe("random requests", () => {
         requests: [...Array.from({ length: random.between(1, 4) }, () => request(random)), ["PING"]],
       }));
       const servers = mode === "alone" ? pair.servers : clustered.servers;
-      const dialogue = async (party: Party): Promise<void> => {
+      const dialogue = async (group: ClientGroup): Promise<void> => {
         // Mask the null of a flush invalidation. A connection can receive one for each of two clients, in
         // each client's RESP version. Their order varies, because redis-server's cron rotates the client
         // list.
-        party.blot(/(invalidate\\r\\n)(?:_|\$-1)/g, "$1all");
-        for (const { who, requests } of script) await party.send(who, ...requests);
+        group.mask(/(invalidate\\r\\n)(?:_|\$-1)/g, "$1all");
+        for (const { who, requests } of script) await group.send(who, ...requests);
       };
       try {
         await same({ x: 3, y: 3, z: 2 }, dialogue, servers);

@@ -2,18 +2,21 @@
 // dialogue on both servers, and every connection must receive the same bytes.
 import { describe, test } from "bun:test";
 import { pickSeed, Random } from "../support/random.ts";
-import { type Judged, judged } from "./harness/conformance.ts";
-import { sameInBoth } from "./harness/dialogue.ts";
-import { Party, type Words } from "./harness/party.ts";
+import { type ServerPair, useServerPair } from "./harness/conformance.ts";
+import { expectSameInBothProtocols } from "./harness/dialogue.ts";
+import { ClientGroup, type Words } from "./harness/party.ts";
 
-const pair = judged("alone");
-const clustered = judged("cluster");
+const pair = useServerPair("alone");
+const clustered = useServerPair("cluster");
 
 const words = (line: string): Words => line.split(" ");
 const all = (lines: string): Words[] => lines.split("; ").map(words);
 
-const same = (dialogue: (party: Party) => Promise<void>, servers: Judged = pair.servers): Promise<void> =>
-  sameInBoth(servers, (protocol) => ({ a: protocol, b: protocol, c: 2 }), dialogue);
+const same = (
+  dialogue: (group: ClientGroup) => Promise<void>,
+  servers: ServerPair = pair.servers,
+): Promise<void> =>
+  expectSameInBothProtocols(servers, (protocol) => ({ a: protocol, b: protocol, c: 2 }), dialogue);
 
 describe("one connection", () => {
   for (const lines of [
@@ -98,89 +101,89 @@ describe("one connection", () => {
     "MULTI; SWAPDB 0 99; SELECT 99; EXPIRE k x; EXEC",
   ]) {
     test(lines, () =>
-      same(async (party) => {
+      same(async (group) => {
         // Send DEBUG SLEEP in its own write, because slotmesh, unlike Redis, uses one timestamp for all
         // requests of a packet. Send the requests before it in a single write, so that a short TTL cannot
         // expire between them on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
-          await party.pipeline("a", ...all(packet));
-        await party.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
+          await group.pipeline("a", ...all(packet));
+        await group.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);
       }),
     );
   }
 
   test("a transaction works when each request arrives in its own packet", () =>
-    same(async (party) => {
+    same(async (group) => {
       for (const line of all("MULTI; SET k 1; GET k; NOSUCH; EXEC; MULTI; GET k; EXEC"))
-        await party.pipeline("a", line);
+        await group.pipeline("a", line);
     }));
 
   test("CLIENT REPLY works before and inside a transaction", () =>
-    same(async (party) => {
-      await party.send("a", ...all("MULTI; CLIENT REPLY SKIP; PING; EXEC; PING; PING"));
-      await party.send("a", ...all("CLIENT REPLY OFF; MULTI; PING; SET k 1; EXEC; CLIENT REPLY ON; GET k"));
-      await party.send("a", ...all("MULTI; PING; CLIENT REPLY SKIP; EXEC; PING; PING"));
-      await party.send("a", ...all("CLIENT REPLY SKIP; MULTI; PING; CLIENT REPLY SKIP; EXEC; PING"));
-      await party.send("a", ...all("PING; MULTI; PING; EXEC; PING"));
+    same(async (group) => {
+      await group.send("a", ...all("MULTI; CLIENT REPLY SKIP; PING; EXEC; PING; PING"));
+      await group.send("a", ...all("CLIENT REPLY OFF; MULTI; PING; SET k 1; EXEC; CLIENT REPLY ON; GET k"));
+      await group.send("a", ...all("MULTI; PING; CLIENT REPLY SKIP; EXEC; PING; PING"));
+      await group.send("a", ...all("CLIENT REPLY SKIP; MULTI; PING; CLIENT REPLY SKIP; EXEC; PING"));
+      await group.send("a", ...all("PING; MULTI; PING; EXEC; PING"));
     }));
 
   const seed = pickSeed();
   test(`a transaction runs 1000 requests of varying size, seed ${seed}`, () =>
-    same(async (party) => {
+    same(async (group) => {
       const random = new Random(seed);
       const queued: Words[] = Array.from({ length: 1000 }, (_, i) => {
         const size = random.chance(0.1) ? random.below(20_000) : random.below(40);
         return random.chance(0.5) ? ["SET", `k${i % 50}`, "x".repeat(size)] : ["GET", `k${random.below(50)}`];
       });
-      await party.pipeline("a", ["MULTI"], ...queued, ["EXEC"]);
+      await group.pipeline("a", ["MULTI"], ...queued, ["EXEC"]);
     }));
 });
 
 describe("several connections", () => {
   test("another client's change to a watched key aborts EXEC", () =>
-    same(async (party) => {
+    same(async (group) => {
       for (const write of all("SET k 1; SET j 1; DEL j; DEL k; APPEND k x; FLUSHALL; PING; EXPIRE k -1")) {
-        await party.pipeline("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
-        await party.pipeline("b", ["WATCH", "j", "k"]);
-        await party.pipeline("c", write);
-        await party.pipeline("a", ["EXEC"]);
-        await party.pipeline("b", ["MULTI"], ["PING"], ["EXEC"]);
+        await group.pipeline("a", ["WATCH", "k"], ["MULTI"], ["GET", "k"]);
+        await group.pipeline("b", ["WATCH", "j", "k"]);
+        await group.pipeline("c", write);
+        await group.pipeline("a", ["EXEC"]);
+        await group.pipeline("b", ["MULTI"], ["PING"], ["EXEC"]);
       }
     }));
 
   test("a transaction's writes abort other clients' transactions that watch the keys", () =>
-    same(async (party) => {
-      await party.pipeline("a", ...all("WATCH k; MULTI; GET k"));
-      await party.pipeline("b", ...all("MULTI; SET j 1; EXEC"));
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline("a", ...all("WATCH k; MULTI; GET k"));
-      await party.pipeline("b", ...all("MULTI; SET j 1; SET k 1; DEL k; EXEC"));
-      await party.pipeline("a", ["EXEC"]);
+    same(async (group) => {
+      await group.pipeline("a", ...all("WATCH k; MULTI; GET k"));
+      await group.pipeline("b", ...all("MULTI; SET j 1; EXEC"));
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline("a", ...all("WATCH k; MULTI; GET k"));
+      await group.pipeline("b", ...all("MULTI; SET j 1; SET k 1; DEL k; EXEC"));
+      await group.pipeline("a", ["EXEC"]);
     }));
 
   test("queued commands do not run before EXEC and are discarded on disconnect", () =>
-    same(async (party) => {
-      await party.pipeline("a", ...all("MULTI; SET k 1"));
-      await party.pipeline("b", ...all("GET k"));
-      await party.pipeline("b", ...all("MULTI; SET l 1"));
-      await party.disconnect("b");
-      await party.pipeline("a", ...all("EXEC; GET l"));
+    same(async (group) => {
+      await group.pipeline("a", ...all("MULTI; SET k 1"));
+      await group.pipeline("b", ...all("GET k"));
+      await group.pipeline("b", ...all("MULTI; SET l 1"));
+      await group.disconnect("b");
+      await group.pipeline("a", ...all("EXEC; GET l"));
     }));
 
   test("CLIENT LIST shows the transaction state, and CLIENT KILL closes a client in MULTI", () =>
-    same(async (party) => {
-      await party.pipeline("a", ...all("MULTI; GET k; GET k"));
-      await party.pipeline("b", ...all("WATCH k; SET k 1"));
+    same(async (group) => {
+      await group.pipeline("a", ...all("MULTI; GET k; GET k"));
+      await group.pipeline("b", ...all("WATCH k; SET k 1"));
       for (const name of ["a", "b"]) {
-        await party.recordMatch(
+        await group.recordMatch(
           ["CLIENT", "LIST", "ID", `$${name}`],
           /(flags=\S+).*( multi=\S+).*( cmd=\S+)/,
         );
       }
-      await party.pipeline("b", ...all("CLIENT NO-EVICT ON; MULTI"));
-      await party.recordMatch(["CLIENT", "LIST", "ID", "$b"], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
-      await party.pipeline("c", ["CLIENT", "KILL", "ID", "$b"]);
-      await party.pipeline("a", ["EXEC"]);
+      await group.pipeline("b", ...all("CLIENT NO-EVICT ON; MULTI"));
+      await group.recordMatch(["CLIENT", "LIST", "ID", "$b"], /(flags=\S+).*( multi=\S+).*( cmd=\S+)/);
+      await group.pipeline("c", ["CLIENT", "KILL", "ID", "$b"]);
+      await group.pipeline("a", ["EXEC"]);
     }));
 });
 
@@ -188,147 +191,147 @@ describe("several connections", () => {
 const BUFFERS = /( qbuf=\S+).*( argv-mem=\S+).*( obl=\S+ oll=\S+ omem=\S+).*( events=\S+)/;
 
 test("CLIENT LIST reports the buffers of running, blocked and incomplete requests", () =>
-  same(async (party) => {
-    await party.recordMatch(["CLIENT", "LIST"], BUFFERS);
-    await party.recordMatch(["CLIENT", "INFO"], BUFFERS);
-    await party.block("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
-    await party.recordMatch(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
-    await party.pipeline("b", ["RPUSH", "queue", "1"]);
-    await party.settled();
-    await party.halfway("b", ["SET", "there", "only half of it"], 30, () =>
-      party.recordMatch(["CLIENT", "LIST", "ID", "$b"], BUFFERS),
+  same(async (group) => {
+    await group.recordMatch(["CLIENT", "LIST"], BUFFERS);
+    await group.recordMatch(["CLIENT", "INFO"], BUFFERS);
+    await group.block("a", ["BLPOP", "queue", "another", "0"], ["GET", "behind it"]);
+    await group.recordMatch(["CLIENT", "LIST", "ID", "$a"], BUFFERS);
+    await group.pipeline("b", ["RPUSH", "queue", "1"]);
+    await group.untilBlockedCount();
+    await group.sendSplit("b", ["SET", "there", "only half of it"], 30, () =>
+      group.recordMatch(["CLIENT", "LIST", "ID", "$b"], BUFFERS),
     );
   }));
 
 describe("transactions are rejected", () => {
   test("over maxmemory, when queueing and at EXEC", () =>
-    same(async (party) => {
-      await party.pipeline("b", ["SET", "big", "x".repeat(100_000)]);
-      await party.freed();
-      await party.pipeline("a", ...all("MULTI; SET k 1; GET k"));
-      await party.pipeline("b", ...all("CONFIG SET maxmemory 1"));
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
-      await party.pipeline("a", ...all("MULTI; GET k; DISCARD"));
-      await party.pipeline("b", ...all("CONFIG SET maxmemory 0"));
-      await party.pipeline("a", ...all("MULTI; GET k"));
-      await party.pipeline("b", ...all("CONFIG SET maxmemory 1"));
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline("b", ...all("CONFIG SET maxmemory 0; GET k"));
+    same(async (group) => {
+      await group.pipeline("b", ["SET", "big", "x".repeat(100_000)]);
+      await group.untilLazyFreed();
+      await group.pipeline("a", ...all("MULTI; SET k 1; GET k"));
+      await group.pipeline("b", ...all("CONFIG SET maxmemory 1"));
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
+      await group.pipeline("a", ...all("MULTI; GET k; DISCARD"));
+      await group.pipeline("b", ...all("CONFIG SET maxmemory 0"));
+      await group.pipeline("a", ...all("MULTI; GET k"));
+      await group.pipeline("b", ...all("CONFIG SET maxmemory 1"));
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline("b", ...all("CONFIG SET maxmemory 0; GET k"));
     }));
 
   test("on a replica, including writes queued before REPLICAOF", () =>
-    same(async (party) => {
-      await party.pipeline("a", ...all("MULTI; SET k 1; GET k"));
-      await party.pipeline("b", ...all("MULTI; GET k"));
-      await party.pipeline("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline("b", ["EXEC"]);
-      await party.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
-      await party.pipeline("c", ...all("CONFIG SET replica-serve-stale-data no"));
-      await party.pipeline("a", ...all("MULTI; GET k; EXEC"));
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline("a", ...all("MULTI; SET k 1; GET k"));
+      await group.pipeline("b", ...all("MULTI; GET k"));
+      await group.pipeline("c", ...all("CONFIG SET replica-serve-stale-data yes; REPLICAOF 127.0.0.1 1"));
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline("b", ["EXEC"]);
+      await group.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC"));
+      await group.pipeline("c", ...all("CONFIG SET replica-serve-stale-data no"));
+      await group.pipeline("a", ...all("MULTI; GET k; EXEC"));
+      await group.pipeline(
         "c",
         ...all("MULTI; REPLICAOF NO ONE; CONFIG SET replica-serve-stale-data yes; EXEC"),
       );
     }));
 
   test("before authentication", () =>
-    same(async (party) => {
-      await party.pipeline("c", ...all("CONFIG SET requirepass secret"));
-      await party.join("d", 2);
-      await party.pipeline("d", ...all("MULTI; GET k; EXEC; DISCARD; AUTH secret; MULTI; GET k; EXEC"));
-      await party.pipeline("c", ["CONFIG", "SET", "requirepass", ""]);
+    same(async (group) => {
+      await group.pipeline("c", ...all("CONFIG SET requirepass secret"));
+      await group.connect("d", 2);
+      await group.pipeline("d", ...all("MULTI; GET k; EXEC; DISCARD; AUTH secret; MULTI; GET k; EXEC"));
+      await group.pipeline("c", ["CONFIG", "SET", "requirepass", ""]);
     }));
 
   test("with fewer replicas than min-replicas-to-write", () =>
-    same(async (party) => {
-      await party.pipeline("a", ...all("MULTI; SET k 1"));
-      await party.pipeline("c", ...all("CONFIG SET min-replicas-to-write 1"));
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC; GET k"));
-      await party.pipeline("c", ...all("CONFIG SET min-replicas-to-write 0"));
+    same(async (group) => {
+      await group.pipeline("a", ...all("MULTI; SET k 1"));
+      await group.pipeline("c", ...all("CONFIG SET min-replicas-to-write 1"));
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline("a", ...all("MULTI; SET k 1; GET k; EXEC; GET k"));
+      await group.pipeline("c", ...all("CONFIG SET min-replicas-to-write 0"));
     }));
 });
 
 describe("observing a transaction", () => {
   test("commandstats and errorstats count its commands and errors", () =>
-    same(async (party) => {
-      await party.pipeline("a", ["CONFIG", "RESETSTAT"]);
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline("a", ["CONFIG", "RESETSTAT"]);
+      await group.pipeline(
         "a",
         ...all("MULTI; SET k v; INCR k; GET k; EXEC; MULTI; GET; EXEC; WATCH k; SET k 1; MULTI; EXEC"),
       );
       for (const name of ["exec", "multi", "set", "incr", "get", "watch"])
-        await party.count(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
-      for (const name of ["ERR", "EXECABORT"]) await party.count(`errorstat_${name}:`);
+        await group.recordInfo(`cmdstat_${name}:`, /usec=\d+,|usec_per_call=[^,]*,/g);
+      for (const name of ["ERR", "EXECABORT"]) await group.recordInfo(`errorstat_${name}:`);
     }));
 
   test("client tracking covers reads and writes inside and outside it", () =>
-    same(async (party) => {
-      await party.join("d", 3);
-      await party.join("e", 3);
-      await party.send("d", ...all("CLIENT TRACKING ON; GET k; GET l"));
-      await party.send("e", ...all("CLIENT TRACKING ON; GET k; GET l"));
-      await party.send("d", ...all("MULTI; SET k 1; SET l 1; GET k; GET m; EXEC"));
-      await party.send("e", ...all("SET k 2; SET m 2"));
-      await party.send(
+    same(async (group) => {
+      await group.connect("d", 3);
+      await group.connect("e", 3);
+      await group.send("d", ...all("CLIENT TRACKING ON; GET k; GET l"));
+      await group.send("e", ...all("CLIENT TRACKING ON; GET k; GET l"));
+      await group.send("d", ...all("MULTI; SET k 1; SET l 1; GET k; GET m; EXEC"));
+      await group.send("e", ...all("SET k 2; SET m 2"));
+      await group.send(
         "d",
         ...all(
           "CLIENT TRACKING OFF; CLIENT TRACKING ON OPTIN; CLIENT CACHING YES; MULTI; GET k; GET l; EXEC",
         ),
       );
-      await party.send("e", ...all("SET k 2; SET l 2"));
-      await party.send("d", ...all("CLIENT CACHING YES; GET k; MULTI; GET l; EXEC"));
-      await party.send("e", ...all("SET k 2; SET l 2"));
+      await group.send("e", ...all("SET k 2; SET l 2"));
+      await group.send("d", ...all("CLIENT CACHING YES; GET k; MULTI; GET l; EXEC"));
+      await group.send("e", ...all("SET k 2; SET l 2"));
     }));
 
   test("MONITOR shows its commands", () =>
-    same(async (party) => {
-      await party.join("m", 2);
-      await party.send("m", ["MONITOR"]);
-      await party.send(
+    same(async (group) => {
+      await group.connect("m", 2);
+      await group.send("m", ["MONITOR"]);
+      await group.send(
         "a",
         ...all("MULTI; SET k 1; GET k; CONFIG GET x; EXEC; WATCH k; MULTI; NOSUCH; EXEC; MULTI; EXEC x"),
       );
-      await party.send("m", ["PING"]);
-      party.blot(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
+      await group.send("m", ["PING"]);
+      group.mask(/\+\d+\.\d+ \[(\d+) [\d.:]+\]/g, "<$1>");
     }));
 });
 
 describe("in a cluster", () => {
   test("keys in different slots fail with CROSSSLOT", () =>
-    same(async (party) => {
-      await party.pipeline("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
-      await party.pipeline("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
-      await party.pipeline(
+    same(async (group) => {
+      await group.pipeline("a", ...all("MULTI; SET k 1; SET l 1; EXEC"));
+      await group.pipeline("a", ...all("MULTI; SET k 1; MGET k l; EXEC; EXEC"));
+      await group.pipeline(
         "a",
         ...all("WATCH k l; WATCH k; WATCH l; SET {k}1 2; MULTI; SET {k}1 1; GET {k}1; EXEC"),
       );
-      await party.pipeline(
+      await group.pipeline(
         "a",
         ...all("MULTI; SELECT 1; CLUSTER KEYSLOT k; CLUSTER COUNTKEYSINSLOT 12706; EXEC"),
       );
     }, clustered.servers));
 
   test("EXEC fails if the slot became unassigned after queueing, and slot commands work inside MULTI", () =>
-    same(async (party) => {
+    same(async (group) => {
       const id = "0123456789012345678901234567890123456789";
-      await party.pipeline("b", ...all("SET k 1; WATCH k"));
-      await party.pipeline("a", ...all("MULTI; GET k; GET {k}2"));
-      await party.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage no"));
-      await party.pipeline("c", ...all(`CLUSTER SETSLOT 7629 IMPORTING ${id}; CLUSTER SETSLOT 7629 STABLE`));
-      await party.pipeline("c", ["CLUSTER", "DELSLOTS", "7629"]);
-      await party.pipeline("a", ["EXEC"]);
-      await party.pipeline("a", ...all("MULTI; GET k; EXEC; GET l"));
-      await party.pipeline("c", ["CLUSTER", "ADDSLOTS", "7629"]);
-      await party.pipeline("b", ...all("MULTI; PING; EXEC"));
-      await party.pipeline(
+      await group.pipeline("b", ...all("SET k 1; WATCH k"));
+      await group.pipeline("a", ...all("MULTI; GET k; GET {k}2"));
+      await group.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage no"));
+      await group.pipeline("c", ...all(`CLUSTER SETSLOT 7629 IMPORTING ${id}; CLUSTER SETSLOT 7629 STABLE`));
+      await group.pipeline("c", ["CLUSTER", "DELSLOTS", "7629"]);
+      await group.pipeline("a", ["EXEC"]);
+      await group.pipeline("a", ...all("MULTI; GET k; EXEC; GET l"));
+      await group.pipeline("c", ["CLUSTER", "ADDSLOTS", "7629"]);
+      await group.pipeline("b", ...all("MULTI; PING; EXEC"));
+      await group.pipeline(
         "c",
         ...all(
           "MULTI; CLUSTER DELSLOTS 7629; CLUSTER ADDSLOTS 7629; CLUSTER BUMPEPOCH; CLUSTER SETSLOT 7629 STABLE; EXEC",
         ),
       );
-      await party.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage yes"));
+      await group.pipeline("c", ...all("CONFIG SET cluster-require-full-coverage yes"));
     }, clustered.servers));
 });

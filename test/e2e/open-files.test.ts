@@ -114,13 +114,13 @@ describe.if(isLinux)("open files", () => {
   test("idle clients leave a cluster node enough file descriptors to handle a peer's failure", async () => {
     const config = ["cluster-enabled yes"]; // with the default node timeout, no link reconnects while the links are counted
     const [port = 0] = await freePorts(1);
-    const few = await startSubject(scope, {}, { port, config, openFiles: 256 });
+    const limited = await startSubject(scope, {}, { port, config, openFiles: 256 });
     const others = await startNodes(scope, { ours: 2 });
-    const servers = [few, ...others];
+    const servers = [limited, ...others];
     await createWithCli(servers, 0);
     await untilAgreed(servers.map((server) => server.port));
     await untilOk([port]);
-    const operator = await few.connect();
+    const operator = await limited.connect();
     await operator.ok("CONFIG", "SET", "cluster-require-full-coverage", "no");
     // If two nodes connected to each other at once, one of the two links is closed shortly afterwards.
     const links = async (): Promise<string> => operator.text("INFO", "clients");
@@ -144,11 +144,11 @@ describe.if(isLinux)("open files", () => {
     );
     expect(await operator.ask("SAVE")).toBe("OK");
     expect(await operator.text("CLUSTER", "BUMPEPOCH")).toMatch(/^(BUMPED|STILL)/);
-    expect(few.openFileCount).toBeLessThan(250);
+    expect(limited.openFileCount).toBeLessThan(250);
     for (const { socket } of idlers) socket.destroy();
     const isServed = async (): Promise<boolean> => (await nodesOf(port)).length === 3;
     await eventually(isServed, 10_000, "new connections are accepted again");
-    expect(few.child.isRunning).toBe(true);
+    expect(limited.child.isRunning).toBe(true);
   });
 
   test("connections refused at maxclients do not keep file descriptors open", async () => {

@@ -45,23 +45,23 @@ const LIMITS = [
 /** The databases that the random commands may write to. */
 const DATABASES = [0, 1, 2, 15];
 const scope = fileScope();
-const ALONE = { "cluster-enabled": "no" };
+const STANDALONE = { "cluster-enabled": "no" };
 const AT_ONCE = { "repl-diskless-sync-delay": 0 };
 
 for (const clients of [1, 16]) {
   test(`redis-server replicates a slotmesh master with ${clients} concurrent writers`, async () => {
-    const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
+    const [ours, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope, AT_ONCE)]);
     await seeded((random) => checkReplication(ours, redis, random, clients));
   }, 120_000);
 
   test(`slotmesh replicates a redis-server master with ${clients} concurrent writers`, async () => {
-    const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
+    const [ours, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope, AT_ONCE)]);
     await seeded((random) => checkReplication(redis, ours, random, clients));
   }, 120_000);
 }
 
 test("a slotmesh replica applies its master's writes even if strings exceed its own proto-max-bulk-len", async () => {
-  const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
+  const [ours, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope, AT_ONCE)]);
   const [master, replica] = [await redis.connect(), await ours.connect()];
   await replica.ok("CONFIG", "SET", "proto-max-bulk-len", "1mb");
   await replica.ok("REPLICAOF", "127.0.0.1", redis.port);

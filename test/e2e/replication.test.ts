@@ -19,12 +19,12 @@ import { type Flags, type Server, startSlotmesh, startRedis } from "../support/s
 const scope = fileScope();
 
 type Kind = "ours" | "theirs";
-const ALONE: Flags = { "cluster-enabled": "no" };
+const STANDALONE: Flags = { "cluster-enabled": "no" };
 
 function start(kind: Kind, flags: Flags = {}): Promise<Server> {
   // By default, redis-server waits five seconds for more replicas before it starts a full sync.
   if (kind === "theirs") return startRedis(scope, { "repl-diskless-sync-delay": 0, ...flags });
-  return startSlotmesh(scope, { ...ALONE, ...flags });
+  return startSlotmesh(scope, { ...STANDALONE, ...flags });
 }
 
 /** Fills a server with varied strings: numeric, short, compressible and binary, with and without a TTL. */
@@ -243,7 +243,7 @@ test.each(SOCKET_RUNTIMES)(
   async (runtime) => {
     const server = await startSlotmesh(
       scope,
-      { ...ALONE, "client-output-buffer-limit": "replica 8mb 0 0" },
+      { ...STANDALONE, "client-output-buffer-limit": "replica 8mb 0 0" },
       { runtime },
     );
     const master = await server.connect();

@@ -65,13 +65,13 @@ describe("a backup taken through a pipe", () => {
     ["ours", "no"],
   ] as const)(
     "from %s with repl-diskless-sync %s loads in both slotmesh and redis-server",
-    async (whose, diskless) => {
+    async (source, diskless) => {
       const flags = { "repl-diskless-sync": diskless, "repl-diskless-sync-delay": 0 };
-      const server = whose === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
+      const server = source === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
       const client = await server.connect();
       await client.ok("SET", "key", "value");
       const backup = await piped(server);
-      if (whose === "redis-server" && diskless === "yes")
+      if (source === "redis-server" && diskless === "yes")
         expect(backup.subarray(-40).toString()).toMatch(/^[0-9a-f]{40}$/);
       for (const isOurs of [true, false]) {
         const dir = tempDir(scope);

@@ -49,10 +49,10 @@ test("advancing the clock fails over a killed master and no healthy one", async 
 
 test("advancing the clock does not time out cluster.until()", async () => {
   await using cluster = await startCluster({ masters: 1, replicas: 0 });
-  let isSo = false;
-  const waiting = cluster.until(() => isSo);
+  let isDone = false;
+  const waiting = cluster.until(() => isDone);
   await Promise.race([waiting, cluster.clock.advance(HOUR_MS)]);
-  isSo = true;
+  isDone = true;
   await waiting;
 });
 

@@ -11,7 +11,7 @@ import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-const ALONE = { "cluster-enabled": "no" };
+const STANDALONE = { "cluster-enabled": "no" };
 const JOBS = 300;
 const WORKERS = 4;
 /** All keys of the queue share a slot. */
@@ -151,7 +151,7 @@ async function findOwner(ports: readonly number[]): Promise<number> {
 }
 
 test("a thousand clients block on one list, and each is served once", async () => {
-  const server = await startSlotmesh(scope, ALONE);
+  const server = await startSlotmesh(scope, STANDALONE);
   const clients = await Promise.all(Array.from({ length: 1000 }, () => server.connect()));
   const replies = clients.map((client) => client.ask("BLPOP", "l", 60));
   const pusher = await server.connect();
@@ -167,14 +167,14 @@ test("a thousand clients block on one list, and each is served once", async () =
 
 describe("pops by blocked clients are propagated to replicas", () => {
   test("redis-server replicates slotmesh", async () => {
-    const [master, replica] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope)]);
+    const [master, replica] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope)]);
     await seeded((random) => replicate(master, replica, random));
   }, 120_000);
 
   test("slotmesh replicates redis-server", async () => {
     const [master, replica] = await Promise.all([
       startRedis(scope, { "repl-diskless-sync-delay": 0 }),
-      startSlotmesh(scope, ALONE),
+      startSlotmesh(scope, STANDALONE),
     ]);
     await seeded((random) => replicate(master, replica, random));
   }, 120_000);

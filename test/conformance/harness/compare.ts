@@ -67,12 +67,12 @@ export const sameShape: Compare = (theirs, ours) => {
 /** Returns a comparator that ignores the values of the named fields, in a map or in a flat array of pairs. */
 export function exceptFields(...names: readonly string[]): Compare {
   return (theirs, ours) => {
-    const [a, b] = [blot(theirs, names), blot(ours, names)];
+    const [a, b] = [maskFields(theirs, names), maskFields(ours, names)];
     return a === b ? undefined : "the fields differ";
   };
 }
 
-function blot(reply: Reply, names: readonly string[]): string {
+function maskFields(reply: Reply, names: readonly string[]): string {
   const { value } = reply;
   const isNamed = (field: Value): boolean => names.includes(String(plain(field)));
   if (value.kind === "map") {
@@ -100,8 +100,10 @@ function pairsOf(value: Value): string[] | undefined {
   if (value.kind === "map")
     return value.pairs.map(([name, item]) => `${fingerprint(name)}=${fingerprint(item)}`).toSorted();
   if (value.kind !== "array" || value.items.length % 2 !== 0) return undefined;
-  const prints = value.items.map(fingerprint);
-  return prints.flatMap((name, i) => (i % 2 === 0 ? [`${name}=${prints[i + 1]}`] : [])).toSorted();
+  const fingerprints = value.items.map(fingerprint);
+  return fingerprints
+    .flatMap((name, i) => (i % 2 === 0 ? [`${name}=${fingerprints[i + 1]}`] : []))
+    .toSorted();
 }
 
 function fingerprint(value: Value): string {

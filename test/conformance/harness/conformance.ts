@@ -9,7 +9,7 @@ import type { Argument } from "../../support/resp.ts";
 import { ownAllSlots, type Server, startRedis, startSubject, subjectIsRedis } from "../../support/servers.ts";
 import { compareState } from "./state.ts";
 import type { Generator, Mode, Step } from "./step.ts";
-import { chosenStream, keptSteps, saveStream, shortened } from "./saved-stream.ts";
+import { chosenStream, keptSteps, saveStream, shrink } from "./saved-stream.ts";
 import { compareStream, report } from "./stream.ts";
 
 export interface ConformanceOptions {
@@ -24,31 +24,31 @@ const DEFAULT_STEPS = 4000;
 const TIMEOUT_MS = 120_000;
 const STEP_MS = 5;
 
-export interface Judged {
+export interface ServerPair {
   readonly theirs: Server;
   readonly ours: Server;
 }
 
 /** Engine addresses from this value on are negative when read as signed 32-bit integers. */
-const HIGH = 2 ** 31;
+const FIRST_NEGATIVE_ADDRESS = 2 ** 31;
 
 /**
  * Starts redis-server and the server under test with the same flags, in a `beforeAll` hook. In cluster mode,
  * each owns all slots.
  */
-export function judged(mode: Mode): { readonly servers: Judged } {
+export function useServerPair(mode: Mode): { readonly servers: ServerPair } {
   const scope = fileScope();
-  let servers: Judged | undefined;
+  let servers: ServerPair | undefined;
   beforeAll(async () => {
     // Use the same diskless sync delay on both servers: slotmesh's default is 0, and Redis's is not.
     const flags = { "cluster-enabled": mode === "cluster" ? "yes" : "no", "repl-diskless-sync-delay": 0 };
     const [theirs, ours] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
     if (mode === "cluster") await Promise.all([ownAllSlots(theirs), ownAllSlots(ours)]);
-    else if (!subjectIsRedis()) await reserve(ours, HIGH);
+    else if (!subjectIsRedis()) await reserve(ours, FIRST_NEGATIVE_ADDRESS);
     servers = { theirs, ours };
   }, 60_000);
   return {
-    get servers(): Judged {
+    get servers(): ServerPair {
       if (servers === undefined) throw new Error("the servers did not start");
       return servers;
     },
@@ -67,7 +67,7 @@ export function conformance(name: string, generate: Generator, options: Conforma
   const saved = chosenStream();
   for (const mode of options.modes ?? (["alone", "cluster"] as const)) {
     describe(`${name}, ${mode}`, () => {
-      const pair = judged(mode);
+      const pair = useServerPair(mode);
       for (const protocol of [2, 3] as const) {
         const title = `${name}, ${mode}, RESP${protocol}`;
         const run = (steps: readonly Step[]): Promise<string | undefined> =>
@@ -81,7 +81,7 @@ export function conformance(name: string, generate: Generator, options: Conforma
             const failure = await run(saved === undefined ? steps : keptSteps(saved, steps));
             if (failure === undefined) return;
             if (saved !== undefined) throw new Error(failure);
-            const again = await saveShortened(pair.servers, title, seed, steps, run);
+            const again = await shrinkAndSave(pair.servers, title, seed, steps, run);
             throw new Error(`${failure}\nreproduce with SLOTMESH_SEED=${seed}${again}`);
           },
           TIMEOUT_MS + count * STEP_MS,
@@ -95,7 +95,7 @@ export function conformance(name: string, generate: Generator, options: Conforma
  * Declares a test for each named list of requests. Use it for cases that the random streams rarely generate.
  */
 export function examples(requests: Readonly<Record<string, readonly (readonly Argument[])[]>>): void {
-  const pair = judged("alone");
+  const pair = useServerPair("alone");
   for (const [name, list] of Object.entries(requests)) {
     const steps = list.map((args) => ({ args }));
     test.each([2, 3] as const)(`${name}, RESP%d`, async (protocol) => {
@@ -105,32 +105,32 @@ export function examples(requests: Readonly<Record<string, readonly (readonly Ar
 }
 
 /** Time limit for shrinking a failed stream to the steps that cause the failure. */
-const SHORTEN_MS = 15_000;
+const SHRINK_TIMEOUT_MS = 15_000;
 
 /**
  * Shrinks a failed stream and saves it to a file. Returns the replay instructions to append to the failure
  * report.
  */
-async function saveShortened(
-  { theirs, ours }: Judged,
+async function shrinkAndSave(
+  { theirs, ours }: ServerPair,
   title: string,
   seed: number,
   steps: readonly Step[],
   run: (steps: readonly Step[]) => Promise<string | undefined>,
 ): Promise<string> {
-  const endMs = performance.now() + SHORTEN_MS;
+  const endMs = performance.now() + SHRINK_TIMEOUT_MS;
   const fails = async (kept: readonly number[]): Promise<boolean> =>
     (await run(kept.map((index) => steps[index]!))) !== undefined;
   // Stop if a server has exited: every attempt would then fail.
   const canContinue = (): boolean =>
     theirs.child.isRunning && ours.child.isRunning && performance.now() < endMs;
-  const kept = await shortened(steps.length, fails, canContinue);
+  const kept = await shrink(steps.length, fails, canContinue);
   return `\nor replay the stream shrunk to ${kept.length} steps with SLOTMESH_STREAM=${saveStream(title, seed, steps, kept)}`;
 }
 
 /** Runs the steps on both servers. Returns a failure report, or undefined if the servers behave the same. */
 export async function runBoth(
-  servers: Judged,
+  servers: ServerPair,
   protocol: 2 | 3,
   steps: readonly Step[],
   mode: Mode,
@@ -158,7 +158,7 @@ export async function runBoth(
 }
 
 const CRASH_MS = 500;
-const LAST_BYTES = 2000;
+const OUTPUT_TAIL_LENGTH = 2000;
 
 /**
  * Returns the exit code and the last output of a server that has exited, to explain a crash. Returns "" if it
@@ -167,7 +167,7 @@ const LAST_BYTES = 2000;
 async function crashOutput({ name, child }: Server): Promise<string> {
   if (!(await exitsSoon(child))) return "";
   const { code, output } = await child.exited;
-  return `\n${name} exited with code ${code}:\n${output.slice(-LAST_BYTES)}`;
+  return `\n${name} exited with code ${code}:\n${output.slice(-OUTPUT_TAIL_LENGTH)}`;
 }
 
 /**

@@ -1,23 +1,23 @@
 // Runs a scenario with several connections against redis-server and against slotmesh, and checks that each
 // connection receives the same bytes from both.
 import { expect } from "bun:test";
-import type { Judged } from "./conformance.ts";
-import { Party } from "./party.ts";
+import type { ServerPair } from "./conformance.ts";
+import { ClientGroup } from "./party.ts";
 
 /** @param protocols the RESP version of each connection, by connection name */
-export async function sameDialogue(
-  { theirs, ours }: Judged,
+export async function expectSameDialogue(
+  { theirs, ours }: ServerPair,
   protocols: Readonly<Record<string, 2 | 3>>,
-  dialogue: (party: Party) => Promise<void>,
+  dialogue: (group: ClientGroup) => Promise<void>,
 ): Promise<void> {
   const transcripts: unknown[] = [];
   for (const server of [theirs, ours]) {
-    const party = await Party.of(server, protocols);
+    const group = await ClientGroup.of(server, protocols);
     try {
-      await dialogue(party);
-      transcripts.push(await party.transcript());
+      await dialogue(group);
+      transcripts.push(await group.transcript());
     } finally {
-      party.close();
+      group.close();
     }
   }
   expect(transcripts[1]).toEqual(transcripts[0]);
@@ -27,10 +27,10 @@ export async function sameDialogue(
  * Runs `expectSameDialogue` twice, for RESP2 and for RESP3.
  * @param protocols returns the RESP version of each connection, given the version under test
  */
-export async function sameInBoth(
-  judged: Judged,
+export async function expectSameInBothProtocols(
+  servers: ServerPair,
   protocols: (protocol: 2 | 3) => Readonly<Record<string, 2 | 3>>,
-  dialogue: (party: Party) => Promise<void>,
+  dialogue: (group: ClientGroup) => Promise<void>,
 ): Promise<void> {
-  for (const protocol of [2, 3] as const) await sameDialogue(judged, protocols(protocol), dialogue);
+  for (const protocol of [2, 3] as const) await expectSameDialogue(servers, protocols(protocol), dialogue);
 }

@@ -3,7 +3,7 @@
 import { plain, type Reply } from "../../support/resp.ts";
 import type { Mode, Request } from "./step.ts";
 
-export interface Intended {
+export interface IntendedDifference {
   readonly reason: string;
   matches(request: Request, theirs: Reply, ours: Reply, mode: Mode): boolean;
 }
@@ -11,7 +11,7 @@ export interface Intended {
 const name = (request: Request): string => String(request.args[0]).toLowerCase();
 const option = (request: Request): string => String(request.args[1] ?? "").toLowerCase();
 
-const INTENDED: readonly Intended[] = [
+const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   {
     reason: "expiry times are stored as doubles, so times beyond 2^53 ms (the year 287396) are rounded",
     matches: (request, theirs, ours) =>
@@ -52,6 +52,11 @@ const INTENDED: readonly Intended[] = [
 ];
 
 /** Returns the reason if the difference between the two replies is intended, and undefined otherwise. */
-export function intended(request: Request, theirs: Reply, ours: Reply, mode: Mode): string | undefined {
-  return INTENDED.find((difference) => difference.matches(request, theirs, ours, mode))?.reason;
+export function reasonIfIntended(
+  request: Request,
+  theirs: Reply,
+  ours: Reply,
+  mode: Mode,
+): string | undefined {
+  return INTENDED_DIFFERENCES.find((difference) => difference.matches(request, theirs, ours, mode))?.reason;
 }

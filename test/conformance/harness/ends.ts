@@ -95,7 +95,7 @@ export class MigrationCluster {
   }
 
   /** Runs FLUSHALL on both masters. */
-  async empty(): Promise<void> {
+  async flushAll(): Promise<void> {
     for (const name of ["a", "b"] as const) await this.link(name).ok("FLUSHALL");
   }
 

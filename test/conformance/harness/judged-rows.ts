@@ -3,10 +3,10 @@
 import { commandTable } from "../../../src/commands/families.ts";
 import type { Row } from "../../../src/commands/table.ts";
 
-export const judgedRows = commandTable.rows.filter((row) => !isLater(row));
-export const laterRows = commandTable.rows.filter(isLater);
+export const redis70Rows = commandTable.rows.filter((row) => !isNewerThanRedis70(row));
+export const newerRows = commandTable.rows.filter(isNewerThanRedis70);
 
-function isLater({ command }: Row): boolean {
+function isNewerThanRedis70({ command }: Row): boolean {
   const [major = 0, minor = 0] = command.since.split(".").map(Number);
   return major > 7 || (major === 7 && minor > 0);
 }

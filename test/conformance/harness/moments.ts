@@ -7,29 +7,29 @@ import type { Compare } from "./step.ts";
 const isMoment = (value: number): boolean => value > 1.4e12 && value < 3e12;
 
 /** Returns the reply with a placeholder for each timestamp and for the value of each named field. */
-export function withoutMoments(value: Value, ...fields: readonly string[]): Plain {
-  const blot = (at: Plain, before: Plain | undefined): Plain => {
+export function maskTimestamps(value: Value, ...fields: readonly string[]): Plain {
+  const mask = (at: Plain, before: Plain | undefined): Plain => {
     if (typeof before === "string" && fields.includes(before)) return "<timestamp>";
     if (typeof at === "number" && isMoment(at)) return "<timestamp>";
-    return Array.isArray(at) ? at.map((item, i) => blot(item, at[i - 1])) : at;
+    return Array.isArray(at) ? at.map((item, i) => mask(item, at[i - 1])) : at;
   };
-  return blot(plain(value), undefined);
+  return mask(plain(value), undefined);
 }
 
-const compared =
-  (shown: (reply: Reply) => Plain): Compare =>
+const compareBy =
+  (normalize: (reply: Reply) => Plain): Compare =>
   (theirs, ours) => {
     if (theirs.value.kind === "error") return sameBytes(theirs, ours);
-    const [a, b] = [shown(theirs), shown(ours)].map((each) => JSON.stringify(each));
+    const [a, b] = [normalize(theirs), normalize(ours)].map((each) => JSON.stringify(each));
     return a === b ? undefined : `the replies differ apart from timestamps\n    theirs ${a}\n    ours   ${b}`;
   };
 
 /** Returns a comparator that ignores timestamps and the values of the named fields. */
-export const exceptMoments = (...fields: readonly string[]): Compare =>
-  compared(({ value }) => withoutMoments(value, ...fields));
+export const exceptTimestamps = (...fields: readonly string[]): Compare =>
+  compareBy(({ value }) => maskTimestamps(value, ...fields));
 
 /** Compares extended XPENDING replies, ignoring the idle time (the third of each entry's four fields). */
-export const exceptIdle: Compare = compared(({ value }) => {
+export const exceptIdle: Compare = compareBy(({ value }) => {
   const all = plain(value);
   if (!Array.isArray(all)) return all;
   return all.map((item) => (Array.isArray(item) && item.length === 4 ? item.toSpliced(2, 1) : item));

@@ -5,9 +5,9 @@ import { beforeAll, expect, test } from "bun:test";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Flags } from "../../support/servers.ts";
 import { type MigrationCluster, startBothClusters } from "./ends.ts";
-import { Talk } from "./talk.ts";
+import { ScriptRunner } from "./talk.ts";
 
-export type Scene = string | ((talk: Talk, clusters: MigrationCluster) => Promise<void>);
+export type Scenario = string | ((runner: ScriptRunner, clusters: MigrationCluster) => Promise<void>);
 
 export interface OpenSlotOptions {
   readonly replicas?: boolean;
@@ -31,12 +31,12 @@ export const CLOSE = `
  * An intended difference from redis-server 7.0.15. Text that matches the pattern is removed from both
  * transcripts.
  */
-export interface IntendedHere {
+export interface IgnoredDifference {
   readonly reason: string;
   readonly ignored: RegExp;
 }
 
-const SCENE_MS = 60_000;
+const SCENARIO_TIMEOUT_MS = 60_000;
 
 /** Starts both clusters once per test file. Returns a function that declares a test for a scenario. */
 export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {}) {
@@ -48,26 +48,26 @@ export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {
   const runScenario = async (
     which: "theirs" | "ours",
     protocol: 2 | 3,
-    scene: Scene,
+    scene: Scenario,
   ): Promise<readonly string[]> => {
-    const world = clusters![which];
-    await world.reset(options.slots);
-    const talk = new Talk(world, protocol);
+    const cluster = clusters![which];
+    await cluster.reset(options.slots);
+    const runner = new ScriptRunner(cluster, protocol);
     try {
-      if (typeof scene === "string") await talk.play(scene);
-      else await scene(talk, world);
+      if (typeof scene === "string") await runner.play(scene);
+      else await scene(runner, cluster);
     } catch (error) {
       throw new Error(
-        `${which}: ${String(error)}\nlast transcript lines:\n${talk.transcript.slice(-20).join("\n")}`,
+        `${which}: ${String(error)}\nlast transcript lines:\n${runner.transcript.slice(-20).join("\n")}`,
         {
           cause: error,
         },
       );
     }
-    return talk.end();
+    return runner.end();
   };
 
-  return (name: string, scene: Scene, intended: readonly IntendedHere[] = []): void => {
+  return (name: string, scene: Scenario, intended: readonly IgnoredDifference[] = []): void => {
     const comparable = (transcript: readonly string[]): readonly string[] =>
       transcript
         .map((line) => intended.reduce((text, { ignored }) => text.replaceAll(ignored, ""), line))
@@ -80,7 +80,7 @@ export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {
           const ours = await runScenario("ours", protocol, scene);
           expect(comparable(ours)).toEqual([...comparable(theirs)]);
         },
-        SCENE_MS,
+        SCENARIO_TIMEOUT_MS,
       );
     }
   };

@@ -9,11 +9,11 @@ import { sendBlocking } from "./waiting.ts";
 export type Words = readonly string[];
 
 /** Named connections to one server. In a request, `$name` is replaced by the client ID of that connection. */
-export class Party {
+export class ClientGroup {
   readonly #ids = new Map<string, string>();
-  readonly #from = new Map<string, number>();
-  readonly #counts: string[] = [];
-  readonly #blots: (readonly [pattern: RegExp, by: string])[] = [];
+  readonly #transcriptStarts = new Map<string, number>();
+  readonly #recorded: string[] = [];
+  readonly #masks: (readonly [pattern: RegExp, by: string])[] = [];
   #markerCount = 0;
 
   private constructor(
@@ -25,17 +25,17 @@ export class Party {
    * Opens the connections and runs FLUSHALL.
    * @param protocols the RESP version of each connection, by connection name
    */
-  static async of(server: Server, protocols: Readonly<Record<string, 2 | 3>>): Promise<Party> {
-    const party = new Party(server, new Map());
-    for (const [name, protocol] of Object.entries(protocols)) await party.join(name, protocol);
-    await party.send(Object.keys(protocols)[0]!, ["FLUSHALL"]);
-    return party;
+  static async of(server: Server, protocols: Readonly<Record<string, 2 | 3>>): Promise<ClientGroup> {
+    const group = new ClientGroup(server, new Map());
+    for (const [name, protocol] of Object.entries(protocols)) await group.connect(name, protocol);
+    await group.send(Object.keys(protocols)[0]!, ["FLUSHALL"]);
+    return group;
   }
 
-  async join(name: string, protocol: 2 | 3): Promise<void> {
+  async connect(name: string, protocol: 2 | 3): Promise<void> {
     const client = await this.server.connect();
     this.#ids.set(name, String(await client.ask("CLIENT", "ID")));
-    this.#from.set(name, client.received.length);
+    this.#transcriptStarts.set(name, client.received.length);
     if (protocol === 3) await client.reply("HELLO", "3");
     this.clients.set(name, client);
   }
@@ -47,7 +47,7 @@ export class Party {
   async send(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
     const end = `the end ${++this.#markerCount}`;
-    const words = this.#named([...requests, ["PING", end]]);
+    const words = this.#withClientIds([...requests, ["PING", end]]);
     const before = client.received.length;
     client.write(Buffer.concat(words.map((request) => encodeRequest(request))));
     const isOver = (): boolean => client.isClosed || client.received.includes(end, before);
@@ -61,14 +61,14 @@ export class Party {
   async pipeline(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
     client.discardReplies();
-    await client.pipeline(this.#named(requests));
+    await client.pipeline(this.#withClientIds(requests));
   }
 
   /** Sends requests, the first of which blocks, and returns once the server reports the client as blocked. */
   async block(name: string, ...requests: readonly Words[]): Promise<void> {
     const witness = await this.server.connect();
     const listed = (): Promise<string> => witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!);
-    await sendBlocking(this.#client(name), this.#named(requests), listed);
+    await sendBlocking(this.#client(name), this.#withClientIds(requests), listed);
     witness.close();
   }
 
@@ -76,7 +76,12 @@ export class Party {
    * Sends the first `length` bytes of a request, waits until the server has read them, runs `meanwhile`, and
    * then sends the rest.
    */
-  async halfway(name: string, request: Words, length: number, meanwhile: () => Promise<void>): Promise<void> {
+  async sendSplit(
+    name: string,
+    request: Words,
+    length: number,
+    meanwhile: () => Promise<void>,
+  ): Promise<void> {
     const bytes = encodeRequest(request);
     const client = this.#client(name);
     client.write(bytes.subarray(0, length));
@@ -90,13 +95,13 @@ export class Party {
   }
 
   /** Waits until exactly `left` clients are blocked. */
-  settled(left = 0): Promise<void> {
-    return this.#until(`blocked_clients:${left}`);
+  untilBlockedCount(left = 0): Promise<void> {
+    return this.#untilInfoLine(`blocked_clients:${left}`);
   }
 
   /** Waits until lazy freeing has released all deleted values. */
-  freed(): Promise<void> {
-    return this.#until("lazyfree_pending_objects:0");
+  untilLazyFreed(): Promise<void> {
+    return this.#untilInfoLine("lazyfree_pending_objects:0");
   }
 
   /** Sends a subscribe or unsubscribe request and waits for the confirmation. */
@@ -112,16 +117,16 @@ export class Party {
   }
 
   /** Waits until the server has closed the named connection. */
-  async closed(name: string): Promise<void> {
+  async untilClosed(name: string): Promise<void> {
     await this.#client(name).untilClosed();
   }
 
   /** Adds the INFO lines that start with `prefix` to the transcript, without the text that `mask` matches. */
-  async count(prefix: string, blot?: RegExp): Promise<void> {
+  async recordInfo(prefix: string, mask?: RegExp): Promise<void> {
     const witness = await this.server.connect();
     const lines = (await witness.text("INFO", "everything")).split("\r\n");
     const text = lines.filter((line) => line.startsWith(prefix)).join(" ");
-    this.#counts.push(blot === undefined ? text : text.replace(blot, ""));
+    this.#recorded.push(mask === undefined ? text : text.replace(mask, ""));
     witness.close();
   }
 
@@ -131,13 +136,13 @@ export class Party {
    */
   async recordMatch(request: Words, pattern: RegExp): Promise<void> {
     const witness = await this.server.connect();
-    const text = await witness.text(...this.#named([request])[0]!);
-    this.#counts.push(pattern.exec(text)?.slice(1).join(" ") ?? "nothing");
+    const text = await witness.text(...this.#withClientIds([request])[0]!);
+    this.#recorded.push(pattern.exec(text)?.slice(1).join(" ") ?? "nothing");
     witness.close();
   }
 
   /** Waits until a TTL of `lifeMs` has elapsed on the server's clock, without accessing any key. */
-  async outlasts(lifeMs: number): Promise<void> {
+  async untilElapsed(lifeMs: number): Promise<void> {
     const witness = await this.server.connect();
     const nowMs = async (): Promise<number> => {
       const [seconds, us] = (await witness.ask("TIME")) as readonly string[];
@@ -158,8 +163,8 @@ export class Party {
   /**
    * Replaces the matches of `pattern` in the transcript. Use it for variable text such as times and ports.
    */
-  blot(pattern: RegExp, by: string): void {
-    this.#blots.push([pattern, by]);
+  mask(pattern: RegExp, by: string): void {
+    this.#masks.push([pattern, by]);
   }
 
   async disconnect(name: string): Promise<void> {
@@ -180,10 +185,10 @@ export class Party {
    * connection names.
    */
   async transcript(): Promise<Readonly<Record<string, readonly string[]>>> {
-    const received: Record<string, readonly string[]> = { counts: this.#counts };
+    const received: Record<string, readonly string[]> = { counts: this.#recorded };
     for (const [name, client] of this.clients) {
       if (!client.isClosed) await this.send(name);
-      let text = printable(client.received.subarray(this.#from.get(name)), Infinity);
+      let text = printable(client.received.subarray(this.#transcriptStarts.get(name)), Infinity);
       for (const [other, id] of this.#ids) {
         text = text.replace(
           new RegExp(String.raw`(id|redirect|tracking-redir-broken)\\r\\n:${id}\\r`, "g"),
@@ -194,7 +199,7 @@ export class Party {
       // Reduce CLIENT INFO to the fields that tracking affects.
       const line = /[$=]\d+\\r\\n(?:txt:)?id=\d+ .*?( flags=\S+) .*?( redir=\S+) resp=\d\\n/g;
       text = text.replace(line, "$1$2");
-      for (const [pattern, by] of this.#blots) text = text.replace(pattern, by);
+      for (const [pattern, by] of this.#masks) text = text.replace(pattern, by);
       received[name] = text.split("\\r\\n");
       client.close();
     }
@@ -202,16 +207,16 @@ export class Party {
   }
 
   /** Waits until INFO contains `line`. */
-  async #until(line: string): Promise<void> {
+  async #untilInfoLine(line: string): Promise<void> {
     const witness = await this.server.connect();
-    const isSo = async (): Promise<boolean> =>
+    const hasLine = async (): Promise<boolean> =>
       (await witness.text("INFO", "everything")).includes(`\n${line}\r`);
-    await eventually(isSo, 5000, line);
+    await eventually(hasLine, 5000, line);
     witness.close();
   }
 
   /** Returns the requests with each `$name` replaced by that connection's client ID. */
-  #named(requests: readonly Words[]): Words[] {
+  #withClientIds(requests: readonly Words[]): Words[] {
     return requests.map((request) =>
       request.map((word) => (word.startsWith("$") ? (this.#ids.get(word.slice(1)) ?? word) : word)),
     );

@@ -72,7 +72,7 @@ const textOf = (step: Step): string => (isProbe(step) ? step.name : printRequest
  * @param fails returns true if the steps with these indexes still fail
  * @param canContinue called before each attempt; false stops the search
  */
-export async function shortened(
+export async function shrink(
   count: number,
   fails: (kept: readonly number[]) => Promise<boolean>,
   canContinue: () => boolean,

@@ -16,11 +16,11 @@ export const TEXT_LENGTHS: readonly number[] = [
 ]; // prettier-ignore
 
 /** Returns a random length: usually a small one, sometimes a threshold. */
-export function lengthOf(random: Random, most = 1100): number {
+export function lengthOf(random: Random, maxLength = 1100): number {
   return random.weighted([
     [4, () => random.between(1, 24)],
-    [2, () => random.between(0, Math.min(300, most))],
-    [3, () => random.pick(TEXT_LENGTHS.filter((size) => size <= most))],
+    [2, () => random.between(0, Math.min(300, maxLength))],
+    [3, () => random.pick(TEXT_LENGTHS.filter((size) => size <= maxLength))],
   ]);
 }
 

@@ -2,7 +2,7 @@
 // each key.
 import type { Client } from "../../support/client.ts";
 import { plain, printable, type Value } from "../../support/resp.ts";
-import { withoutMoments } from "./moments.ts";
+import { maskTimestamps } from "./moments.ts";
 import type { Difference, Pair } from "./stream.ts";
 
 /**
@@ -80,7 +80,7 @@ async function contentOf(client: Client, type: string, key: Buffer): Promise<str
         .join(" ");
     case "stream":
       return JSON.stringify(
-        withoutMoments((await client.reply("XINFO", "STREAM", key, "FULL", "COUNT", "0")).value),
+        maskTimestamps((await client.reply("XINFO", "STREAM", key, "FULL", "COUNT", "0")).value),
       );
     default:
       return textOf((await client.reply("DUMP", key)).value);

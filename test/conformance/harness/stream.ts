@@ -3,7 +3,7 @@
 import { Client } from "../../support/client.ts";
 import { type Argument, encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
 import { sameBytes } from "./compare.ts";
-import { intended } from "./differences.ts";
+import { reasonIfIntended } from "./differences.ts";
 import { isProbe, type Mode, type Probe, type Request, type Step } from "./step.ts";
 
 export interface Difference {
@@ -21,12 +21,12 @@ export interface Pair {
 /** Number of requests per pipeline. Pipelining also checks that replies keep their order. */
 const BATCH = 40;
 /** The stream stops after this many differences. */
-const ENOUGH = 25;
+const MAX_DIFFERENCES = 25;
 
 export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mode): Promise<Difference[]> {
   const differences: Difference[] = [];
   const recent: Request[] = [];
-  for (let at = 0; at < steps.length && differences.length < ENOUGH;) {
+  for (let at = 0; at < steps.length && differences.length < MAX_DIFFERENCES;) {
     const step = steps[at];
     if (step === undefined) break;
     if (isProbe(step)) {
@@ -72,9 +72,9 @@ async function sendBatch(who: string, client: Client, batch: readonly Request[])
     client.write(Buffer.concat(batch.map(({ args }) => encodeRequest(args))));
     while (replies.length < batch.length) replies.push(await client.read());
   } catch (error) {
-    const late = batch[replies.length]!;
+    const unanswered = batch[replies.length]!;
     if (!client.isClosed)
-      throw new Error(`${who}, ${printRequest(late.args)}: ${String(error)}`, { cause: error });
+      throw new Error(`${who}, ${printRequest(unanswered.args)}: ${String(error)}`, { cause: error });
   }
   return replies;
 }
@@ -88,7 +88,7 @@ function compareReplies(
   if (theirs === undefined || ours === undefined)
     return theirs === ours ? undefined : "the connection was closed";
   const verdict = (request.compare ?? sameBytes)(theirs, ours);
-  if (verdict === undefined || intended(request, theirs, ours, mode) !== undefined) return undefined;
+  if (verdict === undefined || reasonIfIntended(request, theirs, ours, mode) !== undefined) return undefined;
   return verdict;
 }
 

@@ -21,15 +21,15 @@ import { sendBlocking } from "./waiting.ts";
 
 const LINE = /^((ra|rb|a|b)\d*)([:+!?-])\s*(.*)$/;
 
-interface Speaker {
+interface ScriptConnection {
   readonly node: NodeName;
   readonly client: Client;
   readonly id: string;
 }
 
-export class Talk {
+export class ScriptRunner {
   readonly transcript: string[] = [];
-  readonly #speakers = new Map<string, Speaker>();
+  readonly #connections = new Map<string, ScriptConnection>();
   readonly #values = new Map<string, Argument>();
 
   constructor(
@@ -55,15 +55,15 @@ export class Talk {
 
   /** Returns the named connection, and opens it on first use. */
   async client(name: string): Promise<Client> {
-    return (await this.#speaker(name)).client;
+    return (await this.#connection(name)).client;
   }
 
   /** Waits until a node has `count` blocked clients. */
   async untilBlockedCount(node: NodeName, count: number): Promise<void> {
     const line = `\nblocked_clients:${count}\r`;
-    const isSo = async (): Promise<boolean> =>
+    const hasCount = async (): Promise<boolean> =>
       (await this.cluster.link(node).text("INFO", "clients")).includes(line);
-    await eventually(isSo, 10_000, `${count} clients are blocked on ${node}`);
+    await eventually(hasCount, 10_000, `${count} clients are blocked on ${node}`);
   }
 
   /**
@@ -71,7 +71,7 @@ export class Talk {
    * transcript.
    */
   async end(): Promise<readonly string[]> {
-    for (const [name, { client }] of this.#speakers) {
+    for (const [name, { client }] of this.#connections) {
       if (!client.isClosed) await this.#flush(name, client);
       client.close();
     }
@@ -81,7 +81,7 @@ export class Talk {
   async #line(line: string): Promise<void> {
     const [, name, , how, rest] = LINE.exec(line) ?? [];
     if (name === undefined || rest === undefined) throw new Error(`invalid script line: '${line}'`);
-    const speaker = await this.#speaker(name);
+    const speaker = await this.#connection(name);
     if (how === "?") {
       for (let left = Number(rest || 1); left > 0; left--)
         this.#recordReply(name, await speaker.client.read());
@@ -112,7 +112,7 @@ export class Talk {
     }
   }
 
-  #wait({ node, client, id }: Speaker, requests: readonly Argument[][]): Promise<void> {
+  #wait({ node, client, id }: ScriptConnection, requests: readonly Argument[][]): Promise<void> {
     return sendBlocking(client, requests, () => this.cluster.link(node).text("CLIENT", "LIST", "ID", id));
   }
 
@@ -127,24 +127,24 @@ export class Talk {
     }
   }
 
-  #recordReply(name: string, reply: Reply, inNoOrder = false): void {
+  #recordReply(name: string, reply: Reply, isUnordered = false): void {
     const { named } = this.cluster;
-    const text = inNoOrder ? comparableEntries(reply, named) : comparableText(reply.raw, named);
+    const text = isUnordered ? comparableEntries(reply, named) : comparableText(reply.raw, named);
     this.transcript.push(`${name}< ${this.cluster.relativeEpochs(text)}`);
   }
 
-  async #speaker(name: string): Promise<Speaker> {
-    const known = this.#speakers.get(name);
+  async #connection(name: string): Promise<ScriptConnection> {
+    const known = this.#connections.get(name);
     if (known !== undefined) return known;
     const node = name.replace(/\d+$/, "") as NodeName;
     const client = await this.cluster.server(node).connect({ protocol: this.protocol });
     const id = String(await client.ask("CLIENT", "ID"));
     const speaker = { node, client, id };
-    this.#speakers.set(name, speaker);
+    this.#connections.set(name, speaker);
     return speaker;
   }
 
-  #words(request: string, { id }: Speaker): Argument[] {
+  #words(request: string, { id }: ScriptConnection): Argument[] {
     return request
       .trim()
       .split(/\s+/)

@@ -95,7 +95,7 @@ export function value(random: Random): Argument {
  * Arguments that are wrong in most positions. None is a small positive number, which as a TTL would expire a
  * key during the stream.
  */
-const MISFITS: readonly Argument[] = [
+const INVALID_ARGUMENTS: readonly Argument[] = [
   "", "0", "-1", "-0", "1e3", "9223372036854775807", "-9223372036854775808", "9223372036854775808", "nosuchoption",
   "NX", "xx", "GET", "KEEPTTL", "*", Buffer.of(0), Buffer.of(255, 13, 10),
 ]; // prettier-ignore
@@ -111,9 +111,9 @@ export function mangle(random: Random, args: readonly Argument[]): Argument[] {
   random.weighted<void>([
     [88, () => {}],
     [3, () => void mangled.splice(at, 1)],
-    [2, () => void mangled.push(random.pick(MISFITS))],
-    [2, () => void mangled.splice(at, 1, random.pick(MISFITS))],
-    [1, () => void mangled.splice(at, 0, random.pick(MISFITS))],
+    [2, () => void mangled.push(random.pick(INVALID_ARGUMENTS))],
+    [2, () => void mangled.splice(at, 1, random.pick(INVALID_ARGUMENTS))],
+    [1, () => void mangled.splice(at, 0, random.pick(INVALID_ARGUMENTS))],
     [1, () => void mangled.push(...mangled.slice(1))],
     [1, () => void mangled.splice(1)],
   ]);

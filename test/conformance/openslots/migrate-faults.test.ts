@@ -18,7 +18,7 @@ beforeAll(async () => {
   sources = await Promise.all(servers.map((server) => server.connect()));
 }, 60_000);
 
-interface Scene {
+interface Scenario {
   readonly responder: Responder;
   /**
    * Arguments of each MIGRATE request. `$P` is the target's port and `$KEYS` is all keys, which are named 1,
@@ -28,7 +28,7 @@ interface Scene {
   /** Number of keys. Default: 5. With hundreds of keys, the source sends them in more than one write. */
   readonly keyCount?: number;
   /** Called when the target accepts a connection. */
-  readonly greet?: (socket: Socket) => void;
+  readonly onConnect?: (socket: Socket) => void;
   /** Called between two MIGRATE requests. */
   between?(target: FakeTarget): void;
   /**
@@ -42,19 +42,19 @@ const ALL = "127.0.0.1 $P '' 0 5000 KEYS 1 2 3 4 5";
 /**
  * MIGRATE with a short timeout. The target runs in this process and must send its replies within that time.
  */
-const IMPATIENT = "127.0.0.1 $P '' 0 400 KEYS 1 2 3 4 5";
+const SHORT_TIMEOUT = "127.0.0.1 $P '' 0 400 KEYS 1 2 3 4 5";
 const MANY = "127.0.0.1 $P '' 0 5000 KEYS $KEYS";
 /** Reply timeout. On a busy machine MIGRATE may make three attempts of five seconds each. */
 const REPLY_MS = 25_000;
-const full = (socket: Socket): void => void socket.end("-ERR max number of clients reached\r\n");
+const rejectAsFull = (socket: Socket): void => void socket.end("-ERR max number of clients reached\r\n");
 const ok: Responder = () => "+OK\r\n";
 
 /** Returns a responder that replies +OK to every request except those in `exceptions`. */
-function but(exceptions: Readonly<Record<string, string | typeof HANG_UP | undefined>>): Responder {
+function okExcept(exceptions: Readonly<Record<string, string | typeof HANG_UP | undefined>>): Responder {
   return (request) => (Object.hasOwn(exceptions, request) ? exceptions[request] : "+OK\r\n");
 }
 
-const SCENES: Readonly<Record<string, Scene>> = {
+const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "the target accepts all keys": { responder: ok, requests: [ALL] },
   "the connection is reused, and SELECT is sent when the database changes": {
     responder: ok,
@@ -66,44 +66,50 @@ const SCENES: Readonly<Record<string, Scene>> = {
     ],
   },
   "SELECT is sent again after an error": {
-    responder: but({ "RESTORE 2": "-OOM no\r\n" }),
+    responder: okExcept({ "RESTORE 2": "-OOM no\r\n" }),
     requests: ["127.0.0.1 $P 1 0 1000", "127.0.0.1 $P 2 0 1000", "127.0.0.1 $P 3 0 1000"],
   },
   "the target rejects one key": {
-    responder: but({ "RESTORE 3": "-BUSYKEY taken\r\n" }),
+    responder: okExcept({ "RESTORE 3": "-BUSYKEY taken\r\n" }),
     requests: [ALL, ALL],
   },
   "the target rejects two keys": {
-    responder: but({ "RESTORE 2": "-FIRST one\r\n", "RESTORE 4": "-SECOND one\r\n" }),
+    responder: okExcept({ "RESTORE 2": "-FIRST one\r\n", "RESTORE 4": "-SECOND one\r\n" }),
     requests: [ALL],
   },
   "the target rejects the first and the last key": {
-    responder: but({ "RESTORE 1": "-ERR first\r\n", "RESTORE 5": "-ERR last\r\n" }),
+    responder: okExcept({ "RESTORE 1": "-ERR first\r\n", "RESTORE 5": "-ERR last\r\n" }),
     requests: [ALL],
   },
   "the target rejects AUTH": {
-    responder: but({ "AUTH x": "-WRONGPASS\r\n" }),
+    responder: okExcept({ "AUTH x": "-WRONGPASS\r\n" }),
     requests: [`${ALL.replace("KEYS", "AUTH x KEYS")}`],
   },
   "the target rejects AUTH, SELECT and a key": {
-    responder: but({ "AUTH x": "-A\r\n", "SELECT 0": "-S\r\n", "RESTORE 1": "-R\r\n" }),
+    responder: okExcept({ "AUTH x": "-A\r\n", "SELECT 0": "-S\r\n", "RESTORE 1": "-R\r\n" }),
     requests: [`${ALL.replace("KEYS", "AUTH x KEYS")}`],
   },
-  "the target rejects SELECT": { responder: but({ "SELECT 0": "-ERR no such\r\n" }), requests: [ALL, ALL] },
-  "the target replies with an empty error": { responder: but({ "RESTORE 2": "-\r\n" }), requests: [ALL] },
+  "the target rejects SELECT": {
+    responder: okExcept({ "SELECT 0": "-ERR no such\r\n" }),
+    requests: [ALL, ALL],
+  },
+  "the target replies with an empty error": {
+    responder: okExcept({ "RESTORE 2": "-\r\n" }),
+    requests: [ALL],
+  },
   "the target ends its replies with LF instead of CRLF": { responder: () => "+OK\n", requests: [ALL] },
   "the target replies with integers instead of +OK": { responder: () => ":1\r\n", requests: [ALL] },
   "the target disconnects before it replies": { responder: () => HANG_UP, requests: [ALL, ALL] },
   "the target disconnects between two replies": {
-    responder: but({ "RESTORE 3": HANG_UP }),
+    responder: okExcept({ "RESTORE 3": HANG_UP }),
     requests: [ALL, ALL],
   },
   "the target disconnects before it replies to the first key": {
-    responder: but({ "RESTORE 1": HANG_UP }),
+    responder: okExcept({ "RESTORE 1": HANG_UP }),
     requests: [ALL],
   },
   "the target disconnects after an error reply": {
-    responder: but({ "RESTORE 1": "-ERR no\r\n", "RESTORE 3": HANG_UP }),
+    responder: okExcept({ "RESTORE 1": "-ERR no\r\n", "RESTORE 3": HANG_UP }),
     requests: [ALL],
   },
   "the target disconnects after the last reply": {
@@ -112,8 +118,8 @@ const SCENES: Readonly<Record<string, Scene>> = {
     between: (target) => target.hangUp(),
   },
   "the target sends an incomplete reply line": {
-    responder: but({ "RESTORE 2": "+O" }),
-    requests: [IMPATIENT],
+    responder: okExcept({ "RESTORE 2": "+O" }),
+    requests: [SHORT_TIMEOUT],
   },
   "the target closes the cached connection and every new one": {
     responder: (_, connection) => (connection === 0 ? "+OK\r\n" : HANG_UP),
@@ -125,51 +131,51 @@ const SCENES: Readonly<Record<string, Scene>> = {
     responder: (_, connection) => (connection === 0 ? HANG_UP : "+OK\r\n"),
     requests: [ALL],
   },
-  "the target never replies": { responder: () => undefined, requests: [IMPATIENT, IMPATIENT] },
+  "the target never replies": { responder: () => undefined, requests: [SHORT_TIMEOUT, SHORT_TIMEOUT] },
   "the target omits the reply to the first key": {
-    responder: but({ "RESTORE 1": undefined }),
-    requests: [IMPATIENT],
+    responder: okExcept({ "RESTORE 1": undefined }),
+    requests: [SHORT_TIMEOUT],
   },
   "the target stops replying after two keys": {
-    responder: but({ "RESTORE 3": undefined, "RESTORE 4": undefined, "RESTORE 5": undefined }),
-    requests: [IMPATIENT, "127.0.0.1 $P 5 0 400"],
+    responder: okExcept({ "RESTORE 3": undefined, "RESTORE 4": undefined, "RESTORE 5": undefined }),
+    requests: [SHORT_TIMEOUT, "127.0.0.1 $P 5 0 400"],
   },
   "the target stops replying after an error reply": {
-    responder: but({
+    responder: okExcept({
       "RESTORE 1": "-ERR no\r\n",
       "RESTORE 3": undefined,
       "RESTORE 4": undefined,
       "RESTORE 5": undefined,
     }),
-    requests: [IMPATIENT],
+    requests: [SHORT_TIMEOUT],
   },
   "the target sends an error on connect and disconnects": {
     responder: () => undefined,
     requests: [ALL],
-    greet: full,
+    onConnect: rejectAsFull,
     tries: "vary",
   },
   "the target sends an error on connect and disconnects while keys are being sent": {
     responder: () => undefined,
     requests: [MANY],
     keyCount: 1000,
-    greet: full,
+    onConnect: rejectAsFull,
     tries: "vary",
   },
   "the target sends an error on connect and then replies normally": {
     responder: ok,
     requests: [MANY],
     keyCount: 1000,
-    greet: (socket) => void socket.write("-ERR who are you\r\n"),
+    onConnect: (socket) => void socket.write("-ERR who are you\r\n"),
   },
   "the target sends four replies on connect and then never replies": {
     responder: () => undefined,
     requests: [MANY.replace("5000", "500")], // leaves time for the replies sent on connect
     keyCount: 1000,
-    greet: (socket) => void socket.write("+OK\r\n+OK\r\n-ERR no\r\n+OK\r\n"),
+    onConnect: (socket) => void socket.write("+OK\r\n+OK\r\n-ERR no\r\n+OK\r\n"),
   },
   "the target disconnects partway through MIGRATE COPY and MIGRATE REPLACE": {
-    responder: but({ "RESTORE 3": HANG_UP }),
+    responder: okExcept({ "RESTORE 3": HANG_UP }),
     requests: [ALL.replace("KEYS", "COPY KEYS"), ALL.replace("KEYS", "REPLACE KEYS")],
   },
 };
@@ -197,7 +203,7 @@ async function retryIfStalled<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-for (const [name, scene] of Object.entries(SCENES)) {
+for (const [name, scene] of Object.entries(SCENARIOS)) {
   test(name, async () => {
     const [theirs, ours] = await retryIfStalled(() =>
       Promise.all(sources.map((source) => play(source, scene))),
@@ -208,9 +214,9 @@ for (const [name, scene] of Object.entries(SCENES)) {
   });
 }
 
-async function play(source: Client, scene: Scene): Promise<readonly string[]> {
+async function play(source: Client, scene: Scenario): Promise<readonly string[]> {
   const { responder, requests, between, keyCount = 5 } = scene;
-  const target = await FakeTarget.start(scope, responder, scene.greet);
+  const target = await FakeTarget.start(scope, responder, scene.onConnect);
   const keys = Array.from({ length: keyCount }, (_, i) => `${i + 1}`);
   const transcript: string[] = [];
   await source.ok("FLUSHALL");

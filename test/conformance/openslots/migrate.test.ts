@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
 import { MigrationCluster } from "../harness/ends.ts";
-import { Talk } from "../harness/talk.ts";
+import { ScriptRunner } from "../harness/talk.ts";
 
 const scope = fileScope();
 
@@ -18,7 +18,7 @@ const PAIRS = {
   "redis-server to slotmesh": [startRedis, startSubject],
 } as const;
 
-const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>> = {
+const SCENARIOS: Readonly<Record<string, string | ((runner: ScriptRunner) => Promise<void>)>> = {
   "arguments are validated in the same order as in Redis": `
     a: migrate | migrate 127.0.0.1 $BP k 0 | migrate 127.0.0.1 $BP k 0 20000 nosuch | migrate 127.0.0.1 $BP k x 20000
     a: migrate 127.0.0.1 $BP k 0 x | migrate 127.0.0.1 $BP k x y | migrate 127.0.0.1 $BP k x y nosuch | migrate nosuch x k 0 0
@@ -136,21 +136,21 @@ const SCENES: Readonly<Record<string, string | ((talk: Talk) => Promise<void>)>>
 async function runScenario(
   cluster: MigrationCluster,
   protocol: 2 | 3,
-  scene: string | ((talk: Talk) => Promise<void>),
+  scene: string | ((runner: ScriptRunner) => Promise<void>),
 ) {
-  await cluster.empty();
+  await cluster.flushAll();
   await cluster.link("a").ok("CONFIG", "RESETSTAT");
-  const talk = new Talk(cluster, protocol);
+  const runner = new ScriptRunner(cluster, protocol);
   try {
-    if (typeof scene === "string") await talk.play(scene);
-    else await scene(talk);
-    talk.record(await counters(cluster));
+    if (typeof scene === "string") await runner.play(scene);
+    else await scene(runner);
+    runner.record(await counters(cluster));
   } catch (error) {
-    throw new Error(`${String(error)}\ntranscript so far:\n${talk.transcript.slice(-30).join("\n")}`, {
+    throw new Error(`${String(error)}\ntranscript so far:\n${runner.transcript.slice(-30).join("\n")}`, {
       cause: error,
     });
   }
-  return talk.end();
+  return runner.end();
 }
 
 /** Returns the source's INFO counters that do not depend on timing or randomness. */
@@ -177,7 +177,7 @@ for (const [pair, starts] of Object.entries(PAIRS)) {
       ]);
     }, 60_000);
 
-    for (const [name, scene] of Object.entries(SCENES)) {
+    for (const [name, scene] of Object.entries(SCENARIOS)) {
       for (const protocol of [2, 3] as const) {
         test(`${name}, RESP${protocol}`, async () => {
           const theirs = await runScenario(judge!, protocol, scene);

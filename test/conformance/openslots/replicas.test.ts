@@ -6,37 +6,40 @@ import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
 const scene = useMigrationScenarios(fileScope(), { replicas: true });
 
-scene("replicas serve or redirect READONLY clients during and after the migration", async (talk, cluster) => {
-  await talk.play(`a: mset {b}1 x {b}2 y
+scene(
+  "replicas serve or redirect READONLY clients during and after the migration",
+  async (runner, cluster) => {
+    await runner.play(`a: mset {b}1 x {b}2 y
   ${OPEN}
   a: migrate 127.0.0.1 $BP {b}1 0 5000`);
-  await cluster.untilCaughtUp();
-  const ask = `
+    await cluster.untilCaughtUp();
+    const ask = `
   ra: get {b}1 | get {b}2 | readonly | get {b}1 | get {b}2 | mget {b}1 {b}2 | set {b}2 z | asking | get {b}1 | multi | get {b}1 | get {b}2 | exec
   ra: exists {b}1 {b}2 | watch {b}1 | unwatch | multi | get {b}2 | set {b}2 x | exec | readwrite | get {b}2 | asking | get {b}2
   ra: cluster countkeysinslot 3300 | spublish {b}ch x | migrate 127.0.0.1 $BP {b}2 0 5000 | migrate 127.0.0.1 $BP {b}1 0 5000
   rb: get {b}1 | readonly | get {b}1 | asking | get {b}1 | mget {b}1 {b}2 | asking | mget {b}1 {b}2 | readwrite | get {b}1
   rb: cluster countkeysinslot 3300 | restore-asking {b}1 0 x | asking | set {b}1 x | readonly | asking | exists {b}1 | readwrite`;
-  await talk.play(ask);
-  await talk.play(`a: migrate 127.0.0.1 $BP {b}2 0 5000 ${CLOSE}`);
-  await cluster.untilAgreed();
-  await cluster.untilCaughtUp();
-  await talk.play(ask);
-});
+    await runner.play(ask);
+    await runner.play(`a: migrate 127.0.0.1 $BP {b}2 0 5000 ${CLOSE}`);
+    await cluster.untilAgreed();
+    await cluster.untilCaughtUp();
+    await runner.play(ask);
+  },
+);
 
-scene("scripts of READONLY clients are routed by their declared flags", async (talk, cluster) => {
-  talk.set("plain", "return redis.call('get', KEYS[1])");
-  talk.set("writer", "#!lua\nreturn redis.call('get', KEYS[1])");
-  talk.set("reader", "#!lua flags=no-writes\nreturn redis.call('get', KEYS[1])");
-  talk.set(
+scene("scripts of READONLY clients are routed by their declared flags", async (runner, cluster) => {
+  runner.set("plain", "return redis.call('get', KEYS[1])");
+  runner.set("writer", "#!lua\nreturn redis.call('get', KEYS[1])");
+  runner.set("reader", "#!lua flags=no-writes\nreturn redis.call('get', KEYS[1])");
+  runner.set(
     "library",
     `#!lua name=both
 redis.register_function('writer', function(KEYS) return redis.call('get', KEYS[1]) end)
 redis.register_function{function_name='reader', callback=function(KEYS) return redis.call('get', KEYS[1]) end, flags={'no-writes'}}`,
   );
-  await talk.play("a: set {b}1 x | function load replace $library");
+  await runner.play("a: set {b}1 x | function load replace $library");
   await cluster.untilCaughtUp();
-  await talk.play(`
+  await runner.play(`
   ra: eval $plain 1 {b}1 | eval $reader 1 {b}1 | fcall reader 1 {b}1 | readonly | eval $plain 1 {b}1 | eval $writer 1 {b}1 | eval $reader 1 {b}1
   ra: eval_ro $plain 1 {b}1 | eval_ro $writer 1 {b}1 | fcall writer 1 {b}1 | fcall reader 1 {b}1 | fcall_ro reader 1 {b}1 | fcall_ro writer 1 {b}1
   ra: multi | eval $reader 1 {b}1 | fcall reader 1 {b}1 | exec | multi | eval $reader 1 {b}1 | eval $writer 1 {b}1 | exec
@@ -45,8 +48,8 @@ redis.register_function{function_name='reader', callback=function(KEYS) return r
 
 scene(
   "READONLY clients blocked on a stream are redirected only if their own slot is migrated",
-  async (talk, cluster) => {
-    await talk.play(`
+  async (runner, cluster) => {
+    await runner.play(`
   ra1: readonly
   ra1! xread block 0 streams {c}s $
   ra2: readonly
@@ -62,8 +65,8 @@ scene(
 
 scene(
   "MONITOR shows the migration on the source, the target and their replicas",
-  async (talk, cluster) => {
-    await talk.play(`a: mset {b}1 x {b}2 y
+  async (runner, cluster) => {
+    await runner.play(`a: mset {b}1 x {b}2 y
   ${OPEN}
   a9: monitor
   b9: monitor
@@ -76,8 +79,8 @@ scene(
   [{ reason: "the test's own INFO polling", ignored: /^\w+< .*"INFO".*$/g }],
 );
 
-scene("the source forgets the target while the slot is open", async (talk, cluster) => {
-  await talk.play(`a: set {b}1 x
+scene("the source forgets the target while the slot is open", async (runner, cluster) => {
+  await runner.play(`a: set {b}1 x
   ${OPEN}
   a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
   a: cluster setslot 3300 stable | get {b}2`);

@@ -20,9 +20,9 @@ redis.register_function{function_name='use', callback=function(KEYS, ARGV) retur
 };
 
 const play = (name: string, script: string): void =>
-  scene(name, async (talk) => {
-    for (const [word, value] of Object.entries(VALUES)) talk.set(word, value);
-    await talk.play(script);
+  scene(name, async (runner) => {
+    for (const [word, value] of Object.entries(VALUES)) runner.set(word, value);
+    await runner.play(script);
   });
 
 play(

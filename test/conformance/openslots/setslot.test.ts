@@ -63,15 +63,15 @@ scene(
 
 scene(
   "the source gives up the slot when it receives SETSLOT NODE before the target",
-  async (talk, cluster) => {
+  async (runner, cluster) => {
     await cluster.open();
-    await talk.play(`
+    await runner.play(`
   b: asking | set {b}1 x | asking | get {b}1
   a: cluster setslot 3300 node $B | cluster nodes | get {b}1
   b: get {b}1 | asking | get {b}1 | cluster nodes
   b: cluster setslot 3300 node $B | cluster nodes | get {b}1`);
     await cluster.untilAgreed();
-    await talk.play(`
+    await runner.play(`
   a: cluster nodes | cluster info
   ra: cluster nodes
   rb: cluster nodes | readonly | get {b}1`);
@@ -83,7 +83,7 @@ const MIGRATING_CLEARED = {
     "slotmesh clears MIGRATING when the cluster bus reports a new owner; redis-server keeps it until SETSLOT clears it",
   ignored: / \[3300->-\$B\]/g,
 };
-const KEPT = {
+const KEYS_KEPT = {
   reason:
     "an up-to-date master keeps its keys of a slot that another node claims and marks the slot IMPORTING, because they may be the only copies",
   ignored: / \[3300-<-\$B\]/g,
@@ -91,11 +91,11 @@ const KEPT = {
 
 scene(
   "the source learns the new slot owner from the cluster bus",
-  async (talk, cluster) => {
+  async (runner, cluster) => {
     await cluster.open();
-    await talk.play(`b: cluster setslot 3300 node $B | cluster nodes`);
+    await runner.play(`b: cluster setslot 3300 node $B | cluster nodes`);
     await cluster.untilAgreed();
-    await talk.play(`
+    await runner.play(`
   a: cluster nodes | get {b}1 | cluster setslot 3300 node $B | cluster nodes
   ra: cluster nodes`);
   },
@@ -104,17 +104,17 @@ scene(
 
 scene(
   "the source learns the new slot owner from the cluster bus while it still has keys",
-  async (talk, cluster) => {
-    await talk.play(`a: set {b}1 x | set {b}2 y`);
+  async (runner, cluster) => {
+    await runner.play(`a: set {b}1 x | set {b}2 y`);
     await cluster.open();
-    await talk.play(`b: cluster setslot 3300 node $B`);
+    await runner.play(`b: cluster setslot 3300 node $B`);
     await cluster.untilAgreed();
     await cluster.untilCaughtUp();
-    await talk.play(`
+    await runner.play(`
   a: cluster nodes | get {b}1 | cluster setslot 3300 node $B
   b: dbsize | get {b}1`);
   },
-  [MIGRATING_CLEARED, KEPT],
+  [MIGRATING_CLEARED, KEYS_KEPT],
 );
 
 scene(
@@ -164,17 +164,17 @@ scene(
 `,
 );
 
-scene("GETKEYSINSLOT returns the requested number of keys in a stable order", async (talk, cluster) => {
-  await talk.play(`a- mset ${Array.from({ length: 100 }, (_, i) => `{b}${i} x`).join(" ")}`);
+scene("GETKEYSINSLOT returns the requested number of keys in a stable order", async (runner, cluster) => {
+  await runner.play(`a- mset ${Array.from({ length: 100 }, (_, i) => `{b}${i} x`).join(" ")}`);
   const link = cluster.link("a");
   const name = async (count: number): Promise<string[]> =>
     (await link.ask("CLUSTER", "GETKEYSINSLOT", 3300, count)) as string[];
   const all = await name(1000);
-  talk.record(all.toSorted().join(" "));
+  runner.record(all.toSorted().join(" "));
   for (const count of [1, 10, 99, 100, 101]) {
     const some = await name(count);
-    talk.record(`${count}: ${some.length}, ${new Set(some).size} distinct`);
-    talk.record(String(some.every((key, i) => key === all[i])));
+    runner.record(`${count}: ${some.length}, ${new Set(some).size} distinct`);
+    runner.record(String(some.every((key, i) => key === all[i])));
   }
 });
 

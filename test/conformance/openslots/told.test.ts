@@ -5,26 +5,31 @@ import { fileScope } from "../../support/cleanup.ts";
 import { listenToStream, type StreamListener } from "../../support/stream-listener.ts";
 import type { MigrationCluster, NodeName } from "../harness/ends.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
-import type { Talk } from "../harness/talk.ts";
+import type { ScriptRunner } from "../harness/talk.ts";
 
 const scope = fileScope();
 const flags = { "repl-ping-replica-period": 3600 };
 const scene = useMigrationScenarios(scope, { flags });
 
 /** A fixed expiry time far in the future, so that both clusters propagate the same timestamp. */
-const AT = 4_000_000_000_000;
+const EXPIRE_AT_MS = 4_000_000_000_000;
 
 /** Dumps `key` on the source and makes the payload available to scripts as `$name`. */
-async function dump(talk: Talk, cluster: MigrationCluster, name: string, key: string): Promise<void> {
+async function dump(
+  runner: ScriptRunner,
+  cluster: MigrationCluster,
+  name: string,
+  key: string,
+): Promise<void> {
   const { value } = await cluster.link("a").reply("DUMP", key);
   if (value.kind !== "bulk") throw new Error(`${key} does not exist`);
-  talk.set(name, value.bytes);
+  runner.set(name, value.bytes);
 }
 
-scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (talk, cluster) => {
-  await talk.play(`a: set {b}1 x`);
-  await dump(talk, cluster, "p", "{b}1");
-  await talk.play(`
+scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (runner, cluster) => {
+  await runner.play(`a: set {b}1 x`);
+  await dump(runner, cluster, "p", "{b}1");
+  await runner.play(`
   a2: watch {b}1
   ${OPEN}
   b1: asking | watch {b}1
@@ -42,8 +47,8 @@ scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (tal
   b4: multi | ping | exec`);
 });
 
-scene("MIGRATE aborts transactions that watch the key", async (talk) => {
-  await talk.play(`
+scene("MIGRATE aborts transactions that watch the key", async (runner) => {
+  await runner.play(`
   a: set {b}1 x | set {b}2 y
   a2: watch {b}1
   a3: watch {b}2
@@ -61,8 +66,8 @@ scene("MIGRATE aborts transactions that watch the key", async (talk) => {
   a5: multi | ping | exec`);
 });
 
-scene("the source and the target send invalidations to tracking clients", async (talk, cluster) => {
-  await talk.play(`
+scene("the source and the target send invalidations to tracking clients", async (runner, cluster) => {
+  await runner.play(`
   a- hello 3
   b- hello 3
   a2- hello 3
@@ -72,8 +77,8 @@ scene("the source and the target send invalidations to tracking clients", async 
   a2: client tracking on | mget {b}1 {b}2
   b2: client tracking on | asking | get {b}1
   b3: client tracking on bcast`);
-  await dump(talk, cluster, "p", "{b}1");
-  await talk.play(`${OPEN}
+  await dump(runner, cluster, "p", "{b}1");
+  await runner.play(`${OPEN}
   b2: asking | get {b}1
   b: restore-asking {b}1 0 $p
   b2? 1
@@ -91,15 +96,15 @@ scene("the source and the target send invalidations to tracking clients", async 
   b2? 1`);
 });
 
-scene("the source and the target publish keyspace notifications", async (talk, cluster) => {
-  await talk.play(`
+scene("the source and the target publish keyspace notifications", async (runner, cluster) => {
+  await runner.play(`
   a: config set notify-keyspace-events KEA
   b: config set notify-keyspace-events KEA
-  a: mset {b}1 x {b}2 y {b}3 z {b}4 v {b}5 w | pexpireat {b}3 ${AT}
+  a: mset {b}1 x {b}2 y {b}3 z {b}4 v {b}5 w | pexpireat {b}3 ${EXPIRE_AT_MS}
   a2: psubscribe __key*
   b2: psubscribe __key*`);
-  await dump(talk, cluster, "p", "{b}1");
-  await talk.play(`${OPEN}
+  await dump(runner, cluster, "p", "{b}1");
+  await runner.play(`${OPEN}
   b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 0 $p replace | restore-asking {b}1 1 $p absttl replace
   a: del {b}1
   a: migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}3
@@ -121,74 +126,77 @@ async function listenToBoth(cluster: MigrationCluster): Promise<Readonly<Record<
  * Adds both replication streams to the transcript. Masks timestamps near the current time, which differ
  * between runs.
  */
-async function noteStreams(talk: Talk, { a, b }: Awaited<ReturnType<typeof listenToBoth>>): Promise<void> {
+async function noteStreams(
+  runner: ScriptRunner,
+  { a, b }: Awaited<ReturnType<typeof listenToBoth>>,
+): Promise<void> {
   for (const [name, stream] of [
     ["a", a],
     ["b", b],
   ] as const) {
     const propagated = (await stream.next()).replaceAll(/\b1\d{12}\b/g, "TIME");
-    talk.record(`replicas of ${name}: ${JSON.stringify(propagated)}`);
+    runner.record(`replicas of ${name}: ${JSON.stringify(propagated)}`);
   }
 }
 
-scene("the source and the target propagate the migration to their replicas", async (talk, cluster) => {
-  await talk.play(
-    `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${AT} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
+scene("the source and the target propagate the migration to their replicas", async (runner, cluster) => {
+  await runner.play(
+    `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${EXPIRE_AT_MS} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
   );
-  await dump(talk, cluster, "p", "{b}1");
+  await dump(runner, cluster, "p", "{b}1");
   const streams = await listenToBoth(cluster);
-  const recordStreams = (): Promise<void> => noteStreams(talk, streams);
-  await talk.play(OPEN);
+  const recordStreams = (): Promise<void> => noteStreams(runner, streams);
+  await runner.play(OPEN);
   await recordStreams();
-  await talk.play(
-    `b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 ${AT} $p absttl replace`,
+  await runner.play(
+    `b: restore-asking {b}1 0 $p | restore-asking {b}1 0 $p | restore-asking {b}1 ${EXPIRE_AT_MS} $p absttl replace`,
   );
   await recordStreams();
-  await talk.play(`b: restore-asking {b}0 1 $p absttl | asking | set {b}5 x | asking | exists {b}0`);
+  await runner.play(`b: restore-asking {b}0 1 $p absttl | asking | set {b}5 x | asking | exists {b}0`);
   await recordStreams();
-  await talk.play(`a: del {b}1 {b}9`);
+  await runner.play(`a: del {b}1 {b}9`);
   await recordStreams();
-  await talk.play(`a: migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}9 {b}l`);
+  await runner.play(`a: migrate 127.0.0.1 $BP '' 0 5000 keys {b}2 {b}9 {b}l`);
   await recordStreams();
-  await talk.play(`a: migrate 127.0.0.1 $BP '' 0 5000 replace keys {b}6 {b}7 {b}6`);
+  await runner.play(`a: migrate 127.0.0.1 $BP '' 0 5000 replace keys {b}6 {b}7 {b}6`);
   await recordStreams();
-  await talk.play(
+  await runner.play(
     `a: migrate 127.0.0.1 $BP {b}4 0 5000 copy | migrate 127.0.0.1 $BP {b}4 0 5000 | migrate 127.0.0.1 $BP {b}4 0 5000 replace`,
   );
   await recordStreams();
-  await talk.play(`a- del {b}1
+  await runner.play(`a- del {b}1
   a- del {b}3
   ${CLOSE}`);
   await recordStreams();
 });
 
-scene("keys expire while the slot is open", async (talk, cluster) => {
-  await talk.play(`
+scene("keys expire while the slot is open", async (runner, cluster) => {
+  await runner.play(`
   a: debug set-active-expire 0 | mset {b}1 x {b}2 y {b}3 z
   b: debug set-active-expire 0
   ${OPEN}
   a: pexpire {b}1 1 | pexpire {b}2 1 | debug sleep 0.01`);
   const streams = await listenToBoth(cluster);
-  const recordStreams = (): Promise<void> => noteStreams(talk, streams);
-  await talk.play(`
+  const recordStreams = (): Promise<void> => noteStreams(runner, streams);
+  await runner.play(`
   a: dbsize | cluster countkeysinslot 3300 | watch {b}1 | exists {b}1 | get {b}1 | unwatch | cluster countkeysinslot 3300 | mget {b}2 {b}3`);
   await recordStreams();
-  await talk.play(`
+  await runner.play(`
   a: pexpire {b}3 1 | debug sleep 0.01 | cluster countkeysinslot 3300 | set {b}3 again | mget {b}1 {b}3`);
   await recordStreams();
-  await talk.play(`
+  await runner.play(`
   a: set {b}4 x px 1 | set {b}3 x px 1 | debug sleep 0.01 | migrate 127.0.0.1 $BP '' 0 5000 keys {b}3 {b}4 | migrate 127.0.0.1 $BP {b}3 0 5000
   a: cluster countkeysinslot 3300 | cluster setslot 3300 node $B`);
   await recordStreams();
-  await talk.play(`
+  await runner.play(`
   b: asking | set {b}6 x px 1 | debug sleep 0.01 | asking | get {b}6 | asking | mset {b}7 x {b}8 y | asking | pexpire {b}7 1
   b: debug sleep 0.01 | asking | mget {b}7 {b}8 | asking | get {b}7 | cluster countkeysinslot 3300`);
   await recordStreams();
-  await talk.play(`
+  await runner.play(`
   a: watch {c}1 | set {c}2 x px 1 | debug sleep 0.01 | watch {c}2 | multi | ping | exec | dbsize | unwatch`);
   await recordStreams();
   // Active expiry is enabled only now, because the order in which it deletes keys differs between servers.
-  await talk.play(`
+  await runner.play(`
   a: debug set-active-expire 1
   b: debug set-active-expire 1`);
 });

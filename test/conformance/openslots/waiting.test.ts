@@ -2,7 +2,7 @@
 // target or deleted. Clients block on the source `a` or on the target `b`.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
-import type { Talk } from "../harness/talk.ts";
+import type { ScriptRunner } from "../harness/talk.ts";
 
 const scene = useMigrationScenarios(fileScope());
 
@@ -30,34 +30,37 @@ scene(
 
 scene(
   "pushes to missing keys of an open slot do not serve clients blocked on the source",
-  async (talk: Talk) => {
-    await talk.play(`${BLOCK_CLIENTS} ${OPEN}
+  async (runner: ScriptRunner) => {
+    await runner.play(`${BLOCK_CLIENTS} ${OPEN}
   a: rpush {b}l 1 | lpush {b}l 1 | zadd {b}z 1 m
   a: set {b}1 x | multi | rpush {b}l 1 | exec`);
-    await talk.untilBlockedCount("a", 6);
-    await talk.play(CLOSE);
-    await talk.untilBlockedCount("a", 0);
-    await talk.play(READ_ERRORS);
+    await runner.untilBlockedCount("a", 6);
+    await runner.play(CLOSE);
+    await runner.untilBlockedCount("a", 0);
+    await runner.play(READ_ERRORS);
   },
 );
 
-scene("the source rejects blocking commands on missing keys of an open slot", async (talk: Talk) => {
-  await talk.play(`
+scene(
+  "the source rejects blocking commands on missing keys of an open slot",
+  async (runner: ScriptRunner) => {
+    await runner.play(`
   a: rpush {b}full x y z
   ${OPEN}
   a: blpop {b}l 0 | blpop {b}l {b}full 0 | blpop {b}full 0 | blpop {b}full {b}full 0 | blmove {b}full {b}l left right 0
   a: bzpopmin {b}z 0 | brpoplpush {b}l {b}l 0 | blmpop 0 1 {b}full left | blmpop 0 2 {b}full {b}l left | blpop {b}l -1 | blpop {b}l x
   b: blpop {b}l 0 | brpoplpush {b}l {b}m 0 | blpop {b}l {c}l 0`);
-});
+  },
+);
 
 scene(
   "a client blocked on the target after ASKING is served when its key is restored",
-  async (talk: Talk, cluster) => {
-    await talk.play(`a: rpush {b}l moved`);
+  async (runner: ScriptRunner, cluster) => {
+    await runner.play(`a: rpush {b}l moved`);
     const payload = await cluster.link("a").reply("DUMP", "{b}l");
     if (payload.value.kind !== "bulk") throw new Error("DUMP returned no payload");
-    talk.set("payload", payload.value.bytes);
-    await talk.play(`${OPEN}
+    runner.set("payload", payload.value.bytes);
+    await runner.play(`${OPEN}
   b- asking
   b1- asking
   b1! blpop {b}l 0
@@ -68,45 +71,48 @@ scene(
   b1? 1
   b1: ping | get {b}1
   a: del {b}l`);
-    await talk.untilBlockedCount("b", 1);
-    await talk.play(`${CLOSE}
+    await runner.untilBlockedCount("b", 1);
+    await runner.play(`${CLOSE}
   b: rpush {b}m x
   b3? 1
   b: lrange {b}m 0 -1`);
   },
 );
 
-scene("a client blocked on the target is redirected when the import is aborted", async (talk: Talk) => {
-  await talk.play(`${OPEN}
+scene(
+  "a client blocked on the target is redirected when the import is aborted",
+  async (runner: ScriptRunner) => {
+    await runner.play(`${OPEN}
   b1- asking
   b1! blpop {b}l 0
   b: cluster setslot 3300 stable
   b1? 1
   b1: ping`);
-});
+  },
+);
 
-scene("a blocked client gets an error when DELSLOTS removes its slot", async (talk: Talk) => {
-  await talk.play(`
+scene("a blocked client gets an error when DELSLOTS removes its slot", async (runner: ScriptRunner) => {
+  await runner.play(`
   a1! blpop {b}l 0
   a2! blpop {c}l {c}m 0
   a: cluster delslots 3300
   a1? 1
   a- cluster addslots 3300`);
-  await talk.untilBlockedCount("a", 0).catch(() => talk.record("a client is still blocked"));
+  await runner.untilBlockedCount("a", 0).catch(() => runner.record("a client is still blocked"));
 });
 
-scene("a client blocked on the source times out while the slot is open", async (talk: Talk) => {
-  await talk.play(`
+scene("a client blocked on the source times out while the slot is open", async (runner: ScriptRunner) => {
+  await runner.play(`
   a1! blpop {b}l 1
   ${OPEN}
   a1? 1
   a1: blpop {b}l 0.01`);
 });
 
-scene("CLIENT UNBLOCK unblocks a client of an open slot", async (talk: Talk, cluster) => {
-  const client = await talk.client("a1");
-  talk.set("waiting", String(await client.ask("CLIENT", "ID")));
-  await talk.play(`
+scene("CLIENT UNBLOCK unblocks a client of an open slot", async (runner: ScriptRunner, cluster) => {
+  const client = await runner.client("a1");
+  runner.set("waiting", String(await client.ask("CLIENT", "ID")));
+  await runner.play(`
   a1! blpop {b}l 0
   ${OPEN}
   a: client unblock $waiting error
@@ -115,8 +121,8 @@ scene("CLIENT UNBLOCK unblocks a client of an open slot", async (talk: Talk, clu
   await cluster.untilAgreed();
 });
 
-scene("blocking commands inside a transaction do not block on an open slot", async (talk: Talk) => {
-  await talk.play(`
+scene("blocking commands inside a transaction do not block on an open slot", async (runner: ScriptRunner) => {
+  await runner.play(`
   a: rpush {b}full x
   ${OPEN}
   a: multi | blpop {b}full 0 | exec | multi | blpop {b}full 0 | exec

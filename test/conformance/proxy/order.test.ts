@@ -30,13 +30,13 @@ beforeAll(async () => {
  * Stops the first shard with SIGSTOP, runs the actions in order, and resumes the shard. A round trip through
  * the proxy after each action ensures that the proxy has received what the action sent.
  */
-async function whileSlow(...acts: readonly (() => unknown)[]): Promise<void> {
+async function whileFirstShardStopped(...actions: readonly (() => unknown)[]): Promise<void> {
   const { pid } = shards[0]!.child;
   const witness = await proxy.connect();
   process.kill(pid, "SIGSTOP");
   try {
-    for (const act of acts) {
-      await act();
+    for (const action of actions) {
+      await action();
       await witness.ask("GET", keys[1]!);
     }
   } finally {
@@ -47,7 +47,7 @@ async function whileSlow(...acts: readonly (() => unknown)[]): Promise<void> {
 test("a queued BLPOP does not pop an element after its client has disconnected", async () => {
   const direct = await shards[1]!.connect();
   const client = await proxy.connect();
-  await whileSlow(() => {
+  await whileFirstShardStopped(() => {
     client.write(`GET ${keys[0]}\r\nBLPOP {${keys[1]}}list 0\r\n`);
     client.close();
   });
@@ -64,7 +64,7 @@ test("a Pub/Sub message does not overtake earlier replies or the SUBSCRIBE confi
   const [early, late, speaker] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
   await early.reply("SUBSCRIBE", channel);
   const before = late.received.length;
-  await whileSlow(
+  await whileFirstShardStopped(
     () => late.write(`GET ${keys[0]}\r\nSUBSCRIBE ${channel}\r\n`),
     () => speaker.reply("PUBLISH", channel, "hello"),
   );
@@ -78,7 +78,7 @@ test("EXEC aborts if the connection that carries its WATCH is lost while EXEC is
   await client.ok("WATCH", keys[1]!);
   const [, id] = /id=(\d+)[^\n]* cmd=watch/.exec(await direct.text("CLIENT", "LIST")) ?? [];
   await other.ok("SET", keys[1]!, "other's");
-  await whileSlow(
+  await whileFirstShardStopped(
     () => client.write(`GET ${keys[0]}\r\nMULTI\r\nSET ${keys[1]} lost\r\nEXEC\r\n`),
     async () => expect(await direct.ask("CLIENT", "KILL", "ID", id!)).toBe(1),
   );
@@ -151,12 +151,12 @@ test("a half-closed client receives its replies, and requests after QUIT are ign
 });
 
 test("client_connections limits the number of clients", async () => {
-  const narrow = await startProxy(scope, {
+  const limitedProxy = await startProxy(scope, {
     client_connections: 3,
     servers: serverLines([await startRedis(scope)]),
   });
   const replies = await Promise.all(
-    Array.from({ length: 6 }, async () => (await (await narrow.connect()).reply("PING")).value),
+    Array.from({ length: 6 }, async () => (await (await limitedProxy.connect()).reply("PING")).value),
   );
   const refused = replies.filter(({ kind }) => kind === "error");
   expect(refused.length).toBeGreaterThanOrEqual(3);

@@ -17,7 +17,7 @@ const KEYS = Array.from({ length: 3000 }, (_, i) => `key${i}`);
  * Runs a full SCAN iteration and returns the keys. @param between called before each SCAN request except the
  * first
  */
-async function scanned(
+async function scanAll(
   client: Client,
   options: readonly (string | number)[],
   between: (step: number, cursor: bigint) => Promise<void>,
@@ -39,7 +39,7 @@ test("SCAN returns all keys when servers are added and reordered", async () => {
   const proxy = await startProxy(scope, { servers: lines.slice(2, 4) });
   const client = await proxy.connect();
   await client.ok("MSET", ...KEYS.flatMap((key) => [key, 1]));
-  const found = await scanned(client, ["COUNT", 100], async (step) => {
+  const found = await scanAll(client, ["COUNT", 100], async (step) => {
     if (step !== 3) return;
     const text = readFileSync(proxy.file, "utf8").replace(/servers:[^]*/, "servers:\n");
     const changed = [4, 3, 0, 2, 1].map((i) => `   - ${lines[i]}\n`);
@@ -92,7 +92,7 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
   );
   let moves = 0;
   let listed = 0;
-  const found = await scanned(
+  const found = await scanAll(
     client,
     ["COUNT", 300, "TYPE", "string", "MATCH", "*key*"],
     async (_, cursor) => {

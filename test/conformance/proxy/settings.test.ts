@@ -22,7 +22,7 @@ const scope = fileScope();
 const KEYS = Array.from({ length: 100 }, (_, i) => `key${i}`);
 
 /** Starts the slotmesh proxy and, if it is installed, Twemproxy. Returns their ports. */
-async function both(settings: PoolSettings): Promise<number[]> {
+async function startBothProxies(settings: PoolSettings): Promise<number[]> {
   const ours = await startProxy(scope, settings);
   if (!hasNutcracker) return [ours.port];
   const { ports } = await startNutcracker(scope, [settings]);
@@ -76,7 +76,7 @@ test.each(["ketama", "modula"])(
       server_retry_timeout: 1000,
       servers: ports.map((port, i) => `127.0.0.1:${port}:${i + 1} shard-${i}`),
     };
-    const proxies = await both(settings);
+    const proxies = await startBothProxies(settings);
     const { port: patient } = await startProxy(scope, { ...settings, server_retry_timeout: 3_600_000 });
     const keys = KEYS.map((key) => Buffer.from(key));
     const shardsPerProxy = (): Promise<number[][]> =>
@@ -184,7 +184,7 @@ test("redis_auth is required from clients as in redis-server, and is sent to sha
     startRedis(scope),
   ]);
   const settings = { redis_auth: requirepass, servers: serverLines(shards) };
-  const [ours = 0, theirs] = await both(settings);
+  const [ours = 0, theirs] = await startBothProxies(settings);
   const requests = [
     ["GET", "key"],
     ["NOSUCH"],
@@ -257,12 +257,12 @@ test("timeout also applies to connecting, and preconnect connects to shards at s
   const { pid } = shards[1]!.child;
   process.kill(pid, "SIGSTOP");
   // Overfill the accept queue, so that the next connection attempt hangs instead of being refused.
-  const knockers = Array.from({ length: 4 }, () =>
+  const pendingSockets = Array.from({ length: 4 }, () =>
     connect(shards[1]!.port, "127.0.0.1").on("error", () => {}),
   );
-  scope.defer(() => void knockers.map((socket) => socket.destroy()));
+  scope.defer(() => void pendingSockets.map((socket) => socket.destroy()));
   await eventually(
-    () => knockers.filter(({ connecting }) => !connecting).length >= 2,
+    () => pendingSockets.filter(({ connecting }) => !connecting).length >= 2,
     5000,
     "the accept queue is full",
   );
@@ -292,8 +292,9 @@ test.skipIf(Bun.which("ss") === null)("backlog and tcpkeepalive are applied to t
       connected.output.includes("keepalive") ? "keepalive" : "no keepalive",
     ];
   };
-  for (const port of await both({ servers })) expect(await seen(port)).toEqual(["512", "no keepalive"]);
-  for (const port of await both({ backlog: 33, tcpkeepalive: true, servers }))
+  for (const port of await startBothProxies({ servers }))
+    expect(await seen(port)).toEqual(["512", "no keepalive"]);
+  for (const port of await startBothProxies({ backlog: 33, tcpkeepalive: true, servers }))
     expect(await seen(port)).toEqual(["33", "keepalive"]);
 });
 

@@ -11,19 +11,19 @@ import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 
-interface Numbers {
-  readonly [name: string]: number | string | Numbers;
+interface Stats {
+  readonly [name: string]: number | string | Stats;
 }
 
-async function numbersOf(statsPort: number): Promise<Numbers> {
+async function fetchStats(statsPort: number): Promise<Stats> {
   const client = await Client.open(statsPort);
-  return JSON.parse((await client.untilClosed()).toString()) as Numbers;
+  return JSON.parse((await client.untilClosed()).toString()) as Stats;
 }
 
 /** Flattens the statistics into pairs of a dotted path, such as `pool.shard-0.requests`, and a value. */
-const flat = (numbers: Numbers, path = ""): (readonly [string, number | string])[] =>
-  Object.entries(numbers).flatMap(([name, value]) =>
-    typeof value === "object" ? flat(value, `${path}${name}.`) : [[path + name, value] as const],
+const flatten = (stats: Stats, path = ""): (readonly [string, number | string])[] =>
+  Object.entries(stats).flatMap(([name, value]) =>
+    typeof value === "object" ? flatten(value, `${path}${name}.`) : [[path + name, value] as const],
   );
 
 test.skipIf(!hasNutcracker)(
@@ -43,7 +43,7 @@ test.skipIf(!hasNutcracker)(
     const readBothStats = (): Promise<Map<string, number | string>[]> =>
       Promise.all(
         proxies.map(async (proxy) => {
-          const all = flat(await numbersOf(proxy.statsPort));
+          const all = flatten(await fetchStats(proxy.statsPort));
           return new Map(all.map(([name, value]) => [name.replace(proxy.pool, "pool."), value]));
         }),
       );
@@ -69,13 +69,13 @@ test.skipIf(!hasNutcracker)(
      * Polls until both proxies report the same changes, because Twemproxy updates its statistics with a
      * delay. @param expected the prefix of one of the changes
      */
-    const alike = async (expected: string): Promise<void> => {
+    const untilSameChanges = async (expected: string): Promise<void> => {
       let last: string[][] = [];
-      const isSo = async (): Promise<boolean> => {
+      const isSame = async (): Promise<boolean> => {
         last = await changes();
         return last[0]!.some((line) => line.startsWith(expected)) && last[0]!.join() === last[1]!.join();
       };
-      await eventually(isSo, 5000).catch(() => {
+      await eventually(isSame, 5000).catch(() => {
         throw new Error(`${expected}: ${last.join("; slotmesh: ")}`);
       });
     };
@@ -86,21 +86,21 @@ test.skipIf(!hasNutcracker)(
       client.finish();
       await client.closed;
     }
-    await alike("pool.client_eof 1");
+    await untilSameChanges("pool.client_eof 1");
     const invalidClients = await Promise.all(proxies.map(({ port }) => Client.open(port)));
     for (const invalidClient of invalidClients) {
       invalidClient.write("*1\r\n!nonsense\r\n");
       await invalidClient.closed;
     }
-    await alike("pool.client_err 1");
+    await untilSameChanges("pool.client_err 1");
     process.kill(shards[0]!.child.pid, "SIGSTOP");
     const patient = await Promise.all(proxies.map(({ port }) => Client.open(port)));
     const owed = patient.map((client) => [..."abcdefgh"].map((key) => client.reply("GET", key)));
-    await alike("pool.shard-0.out_queue_bytes");
+    await untilSameChanges("pool.shard-0.out_queue_bytes");
     process.kill(shards[0]!.child.pid, "SIGCONT");
     await Promise.all(owed.flat());
     for (const shard of shards) await (await shard.connect()).ask("CLIENT", "KILL", "TYPE", "normal");
-    await alike("pool.shard-0.server_eof 1");
+    await untilSameChanges("pool.shard-0.server_eof 1");
     for (const client of patient) client.close();
   },
   30_000,

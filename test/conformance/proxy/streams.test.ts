@@ -103,11 +103,11 @@ test.each([
   ["a cluster", 3],
 ] as const)(
   "random requests get the same replies as from one redis-server: %s, RESP%d",
-  async (behind, protocol) => {
+  async (backend, protocol) => {
     await seeded(async (random) => {
       const clients: Client[] = [
         await judge.connect({ protocol }),
-        await proxies[behind]!.connect({ protocol }),
+        await proxies[backend]!.connect({ protocol }),
       ];
       for (const client of clients) await client.ok("FLUSHALL");
       for (let batch = 0; batch < 60; batch++) {

@@ -118,7 +118,7 @@ describe("the command table", () => {
       const known = (own.subcommands ?? []).filter(({ since }) => !since.startsWith("7.2"));
       expect(namesOf(known), row.name).toEqual(namesOf(row.subcommands ?? []));
       for (const sub of row.subcommands ?? []) {
-        const factsOf = ({ arity, flags, since, complexity, syntax, deprecated }: Command): unknown => ({
+        const metadataOf = ({ arity, flags, since, complexity, syntax, deprecated }: Command): unknown => ({
           arity,
           flags,
           since,
@@ -127,7 +127,7 @@ describe("the command table", () => {
           deprecated,
         });
         const mine = own.subcommands!.find(({ name }) => name === sub.name)!;
-        expect(factsOf(mine), `${row.name} ${sub.name}`).toEqual(factsOf(sub));
+        expect(metadataOf(mine), `${row.name} ${sub.name}`).toEqual(metadataOf(sub));
       }
     }
   });

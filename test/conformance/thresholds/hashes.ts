@@ -1,7 +1,7 @@
 // Generates test scripts for hashes around their size thresholds: the listpack limits on entry count and
 // value length, the size of the key's entry in the keyspace, integer encodings, and hash table growth.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "16", "128", "128", "512", "100000"] as const;
@@ -40,7 +40,7 @@ function pairsOf(random: Random, count: number): readonly (readonly [string, str
  * Returns requests that build the hash: all fields at once, one by one, or with extra fields that are then
  * deleted.
  */
-function builds(random: Random, key: string, pairs: readonly (readonly [string, string])[]): Args[] {
+function buildRequests(random: Random, key: string, pairs: readonly (readonly [string, string])[]): Args[] {
   if (pairs.length === 0) return [];
   const all = pairs.flat();
   return random.weighted<Args[]>([
@@ -56,15 +56,15 @@ function builds(random: Random, key: string, pairs: readonly (readonly [string, 
   ]);
 }
 
-const known = (random: Random, { parts }: Scene): string =>
+const known = (random: Random, { parts }: Fixture): string =>
   random.chance(0.3) || parts.length === 0
     ? random.pick(["new", "f0", textOf(random, lengthOf(random, 300))])
     : random.pick(parts);
 
-const several = (random: Random, scene: Scene): string[] =>
+const several = (random: Random, scene: Fixture): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 3]) }, () => known(random, scene));
 
-const some = (random: Random, scene: Scene): string[] =>
+const some = (random: Random, scene: Fixture): string[] =>
   several(random, scene).flatMap((name) => [name, content(random)]);
 
 export const hashes: ScriptGenerator = {
@@ -77,7 +77,7 @@ export const hashes: ScriptGenerator = {
   }),
   scene: (random, size, key, other) => {
     const pairs = pairsOf(random, size);
-    return { key, other, size, parts: pairs.map(([name]) => name), build: builds(random, key, pairs) };
+    return { key, other, size, parts: pairs.map(([name]) => name), build: buildRequests(random, key, pairs) };
   },
   commands: {
     hset: (random, scene) => ["HSET", scene.key, ...some(random, scene)],

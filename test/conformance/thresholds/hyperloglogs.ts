@@ -1,13 +1,13 @@
 // Generates test scripts for HyperLogLogs around the conversion from the sparse to the dense encoding.
 // `hll-sparse-max-bytes` is mostly set low, so that a few elements reach the limit.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 
 /** Returns random elements. Each adds about three bytes to the sparse encoding until adjacent runs merge. */
 const elements = (random: Random, count: number): string[] =>
   Array.from({ length: count }, () => `e${random.below(100_000)}`);
 
-const two = (random: Random, { key, other }: Scene): Args => random.shuffle([key, other]);
+const two = (random: Random, { key, other }: Fixture): Args => random.shuffle([key, other]);
 
 export const hyperLogLogs: ScriptGenerator = {
   name: "a HyperLogLog",

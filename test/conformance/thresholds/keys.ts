@@ -3,7 +3,7 @@
 import type { Random } from "../../support/random.ts";
 import { hashes } from "./hashes.ts";
 import { lists } from "./lists.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { sets } from "./sets.ts";
 import { around } from "../harness/sizes.ts";
 import { sortedSets } from "./sortedsets.ts";
@@ -11,16 +11,16 @@ import { strings } from "./strings.ts";
 
 const TYPES = [lists, hashes, sets, sortedSets, strings] as const;
 
-const two = (random: Random, { key, other }: Scene): string[] =>
+const two = (random: Random, { key, other }: Fixture): string[] =>
   random.pick([[key, other], [other, key], [key, key], [key, `${key}.longer`]]); // prettier-ignore
 
 /**
  * Returns a generator of expiry commands. The times are far apart, so that the delay between two requests
  * cannot change the outcome of GT or LT.
  */
-const expire = (name: string, far: number) => (random: Random, scene: Scene): Args => [name, scene.key, random.chance(0.1) ? -1 : Math.floor(far * (1 + random.unit())), ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"]])]; // prettier-ignore
+const expire = (name: string, far: number) => (random: Random, scene: Fixture): Args => [name, scene.key, random.chance(0.1) ? -1 : Math.floor(far * (1 + random.unit())), ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"]])]; // prettier-ignore
 
-const restore = (name: string) => (random: Random, scene: Scene): Args => [name, random.pick([scene.key, scene.other]), random.pick([0, 100_000_000]), random.pick(DUMPS), ...random.pick([[], ["REPLACE"]])]; // prettier-ignore
+const restore = (name: string) => (random: Random, scene: Fixture): Args => [name, random.pick([scene.key, scene.other]), random.pick([0, 100_000_000]), random.pick(DUMPS), ...random.pick([[], ["REPLACE"]])]; // prettier-ignore
 
 /** RESTORE payloads: a one-letter string, a set of three integers, and an invalid payload. */
 const DUMPS = [

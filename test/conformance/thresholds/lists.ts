@@ -1,7 +1,7 @@
 // Generates test scripts for lists around their size thresholds: the size up to which a single listpack is
 // stored inline with its key, the byte and element limits of list nodes, and element lengths.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import {
   around,
   integer,
@@ -12,7 +12,7 @@ import {
   textWithin,
 } from "../harness/sizes.ts";
 
-const MOST = 300;
+const MAX_ELEMENTS = 300;
 
 /** Returns elements whose listpack is as close to `bytes` in size as element lengths allow. */
 function elementsOf(random: Random, bytes: number): string[] {
@@ -20,7 +20,7 @@ function elementsOf(random: Random, bytes: number): string[] {
   const style = random.below(5);
   const elements: string[] = [];
   let used = 0;
-  for (let left = style === 0 ? 0 : MOST; left > 0; left--) {
+  for (let left = style === 0 ? 0 : MAX_ELEMENTS; left > 0; left--) {
     const element = elementOf(random, style);
     const taken = listpackBytes(element.length);
     if (used + taken > availableBytes - 2) break;
@@ -45,7 +45,7 @@ function elementOf(random: Random, style: number): string {
  * Returns requests that build the list: one push, single pushes at either end, or a longer list that is then
  * shortened.
  */
-function builds(random: Random, key: string, elements: readonly string[]): Args[] {
+function buildRequests(random: Random, key: string, elements: readonly string[]): Args[] {
   if (elements.length === 0) return [];
   const middle = elements.length >> 1;
   return random.weighted<Args[]>([
@@ -61,7 +61,7 @@ function builds(random: Random, key: string, elements: readonly string[]): Args[
 }
 
 /** Returns an element to add. Most are small, and many have a length at a threshold. */
-const operand = (random: Random, { parts }: Scene): string =>
+const operand = (random: Random, { parts }: Fixture): string =>
   random.weighted([
     [3, () => textOf(random, lengthOf(random, 80))],
     [2, () => textOf(random, lengthOf(random, 1100))],
@@ -73,25 +73,25 @@ const operand = (random: Random, { parts }: Scene): string =>
     [1, () => "same"],
   ]);
 
-const known = (random: Random, { parts }: Scene): string =>
+const known = (random: Random, { parts }: Fixture): string =>
   parts.length === 0 || random.chance(0.2) ? random.pick(["same", "none"]) : random.pick(parts);
 
-const randomIndex = (random: Random, { parts }: Scene): number =>
+const randomIndex = (random: Random, { parts }: Fixture): number =>
   random.pick([0, -1, parts.length >> 1, parts.length - 1, parts.length, random.between(-5, 5)]);
 
-const operands = (random: Random, scene: Scene): string[] =>
+const operands = (random: Random, scene: Fixture): string[] =>
   Array.from({ length: random.pick([1, 1, 1, 2, 3, 12]) }, () => operand(random, scene));
 
-const count = (random: Random, { parts }: Scene): number =>
+const count = (random: Random, { parts }: Fixture): number =>
   random.pick([1, 2, 3, Math.max(1, parts.length - 1), Math.max(1, parts.length), parts.length + 1]);
 
 const side = (random: Random): string => random.pick(["LEFT", "RIGHT"]);
 
-const two = (random: Random, { key, other }: Scene): string[] =>
+const two = (random: Random, { key, other }: Fixture): string[] =>
   random.pick([[key, other], [other, key], [key, key], [key, other]]); // prettier-ignore
 
-const push = (name: string) => (random: Random, scene: Scene): Args => [name, scene.key, ...operands(random, scene)]; // prettier-ignore
-const pop = (name: string) => (random: Random, scene: Scene): Args => [name, scene.key, ...(random.chance(0.5) ? [] : [count(random, scene)])]; // prettier-ignore
+const push = (name: string) => (random: Random, scene: Fixture): Args => [name, scene.key, ...operands(random, scene)]; // prettier-ignore
+const pop = (name: string) => (random: Random, scene: Fixture): Args => [name, scene.key, ...(random.chance(0.5) ? [] : [count(random, scene)])]; // prettier-ignore
 
 export const lists: ScriptGenerator = {
   name: "a list",
@@ -104,7 +104,7 @@ export const lists: ScriptGenerator = {
   scene: (random, size, key, other) => {
     const parts = elementsOf(random, size);
     const second = random.chance(0.6) ? elementsOf(random, random.chance(0.5) ? random.between(1000, 1030) : random.between(9, 400)) : [];
-    return { key, other, size, parts, build: [...builds(random, key, parts), ...builds(random, other, second)] };
+    return { key, other, size, parts, build: [...buildRequests(random, key, parts), ...buildRequests(random, other, second)] };
   },
   commands: {
     rpush: push("RPUSH"),

@@ -6,16 +6,16 @@ import type { Client } from "../../support/client.ts";
 import { encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
 import { type Server, startRedis, startSubject } from "../../support/servers.ts";
 import { sameBytes } from "../harness/compare.ts";
-import { intended } from "../harness/differences.ts";
+import { reasonIfIntended } from "../harness/differences.ts";
 import type { Request } from "../harness/step.ts";
 import { type Args, configSet, type Script } from "./script.ts";
 
 const FLAGS = { "cluster-enabled": "no" };
-const SCRIPTS_TOGETHER = 25;
+const SCRIPTS_PER_BATCH = 25;
 /** Timeout for all replies to one batch. A server that takes longer is considered hung. */
-const PATIENCE_MS = 8000;
+const BATCH_TIMEOUT_MS = 8000;
 /** The run stops after this many failures. */
-const ENOUGH = 8;
+const MAX_FAILURES = 8;
 
 interface Side {
   readonly server: Server;
@@ -37,25 +37,25 @@ export class Runner {
   }
 
   /** True once the failure limit is reached. */
-  get hasEnough(): boolean {
-    return this.failures.length >= ENOUGH;
+  get hasReachedFailureLimit(): boolean {
+    return this.failures.length >= MAX_FAILURES;
   }
 
   async run(scripts: readonly Script[]): Promise<void> {
-    for (let at = 0; at < scripts.length && !this.hasEnough; at += SCRIPTS_TOGETHER) {
-      const some = scripts.slice(at, at + SCRIPTS_TOGETHER);
+    for (let at = 0; at < scripts.length && !this.hasReachedFailureLimit; at += SCRIPTS_PER_BATCH) {
+      const some = scripts.slice(at, at + SCRIPTS_PER_BATCH);
       const failure = await this.#compare(some);
-      if (failure !== undefined) await this.#blame(some, failure);
+      if (failure !== undefined) await this.#isolateFailures(some, failure);
     }
   }
 
   /** Flushes both servers and clears the recorded failures. */
   async begin(): Promise<void> {
     this.failures.length = 0;
-    await this.#empty();
+    await this.#flush();
   }
 
-  async #empty(): Promise<void> {
+  async #flush(): Promise<void> {
     await Promise.all([this.theirs, this.ours].map(({ client }) => client.ok("FLUSHALL")));
   }
 
@@ -73,7 +73,7 @@ export class Runner {
       send(this.theirs.client, requests),
       send(this.ours.client, requests),
     ]);
-    const failure = partingOf(requests, theirs, ours);
+    const failure = findDifference(requests, theirs, ours);
     return failure ?? (await this.#restore(scripts, theirs, ours));
   }
 
@@ -105,25 +105,27 @@ export class Runner {
       send(this.theirs.client, restores),
       send(this.ours.client, restores),
     ]);
-    return partingOf(restores, restored, restoredOurs);
+    return findDifference(restores, restored, restoredOurs);
   }
 
   /** Finds and records the scripts of a batch that fail on their own, using a fresh slotmesh server. */
-  async #blame(scripts: readonly Script[], together: string): Promise<void> {
+  async #isolateFailures(scripts: readonly Script[], batchFailure: string): Promise<void> {
     const before = this.failures.length;
-    await this.#renew();
+    await this.#restart();
     for (const script of scripts) {
       const failure = await this.#compare([script]);
       if (failure === undefined) continue;
-      await this.#renew();
+      await this.#restart();
       const stepwise = await this.#compareStepwise(script);
       this.failures.push(`${script.name}: ${stepwise ?? failure}`);
-      if (this.hasEnough) return;
-      await this.#renew();
+      if (this.hasReachedFailureLimit) return;
+      await this.#restart();
     }
     if (this.failures.length === before)
-      this.failures.push(`${scripts.map(({ name }) => name).join("; ")}, fail only as a batch: ${together}`);
-    await this.#renew();
+      this.failures.push(
+        `${scripts.map(({ name }) => name).join("; ")}, fail only as a batch: ${batchFailure}`,
+      );
+    await this.#restart();
   }
 
   /**
@@ -136,7 +138,7 @@ export class Runner {
       const [theirs, ours] = await Promise.all(
         [this.theirs, this.ours].map(({ client }) => send(client, [request])),
       );
-      const failure = partingOf([request], theirs!, ours!);
+      const failure = findDifference([request], theirs!, ours!);
       if (failure !== undefined) return `${failure}\n${recent(requests, i)}`;
     }
     return undefined;
@@ -145,12 +147,12 @@ export class Runner {
   /**
    * Replaces the slotmesh server, opens new connections with no pending replies, and flushes both servers.
    */
-  async #renew(): Promise<void> {
+  async #restart(): Promise<void> {
     this.close();
     this.theirs = await sideOf(this.theirs.server);
     await this.ours.server.stop("SIGKILL");
     this.ours = await sideOf(await startSubject(this.scope, FLAGS));
-    await this.#empty();
+    await this.#flush();
   }
 }
 
@@ -174,7 +176,7 @@ function requestsOf({ settings, requests, dumped }: Script): readonly Request[] 
  */
 async function send(client: Client, requests: readonly Request[]): Promise<Reply[]> {
   const replies: Reply[] = [];
-  const endAtMs = performance.now() + PATIENCE_MS;
+  const endAtMs = performance.now() + BATCH_TIMEOUT_MS;
   try {
     client.write(Buffer.concat(requests.map(({ args }) => encodeRequest(args))));
     while (replies.length < requests.length)
@@ -185,7 +187,7 @@ async function send(client: Client, requests: readonly Request[]): Promise<Reply
   return replies;
 }
 
-function partingOf(
+function findDifference(
   requests: readonly Request[],
   theirs: readonly Reply[],
   ours: readonly Reply[],
@@ -197,17 +199,17 @@ function partingOf(
       return `${who} did not reply\n${recent(requests, i)}`;
     }
     const difference = (request.compare ?? sameBytes)(a, b);
-    if (difference === undefined || intended(request, a, b, "alone") !== undefined) continue;
+    if (difference === undefined || reasonIfIntended(request, a, b, "alone") !== undefined) continue;
     return `${difference}\n    theirs "${printable(a.raw)}"\n    ours   "${printable(b.raw)}"\n${recent(requests, i)}`;
   }
   return undefined;
 }
 
 /** Number of requests shown before a difference. */
-const SHOWN = 25;
+const CONTEXT_REQUESTS = 25;
 
 function recent(requests: readonly Request[], at: number): string {
-  const shown = requests.slice(Math.max(0, at - SHOWN), at + 1);
+  const shown = requests.slice(Math.max(0, at - CONTEXT_REQUESTS), at + 1);
   return shown.map(({ args }) => `      ${show(args)}`).join("\n");
 }
 

@@ -12,7 +12,7 @@ export type Args = readonly Argument[];
 /** Configuration values by directive name. */
 export type Settings = Readonly<Record<string, string>>;
 
-export interface Scene {
+export interface Fixture {
   readonly key: string;
   /** A second key, which has the same type or does not exist. */
   readonly other: string;
@@ -33,7 +33,7 @@ export interface NondeterministicCommand {
   readonly reads: readonly Args[];
 }
 
-export type CommandGenerator = (random: Random, scene: Scene) => Args | NondeterministicCommand;
+export type CommandGenerator = (random: Random, scene: Fixture) => Args | NondeterministicCommand;
 
 export interface ScriptGenerator {
   readonly name: string;
@@ -42,11 +42,11 @@ export interface ScriptGenerator {
   /** Sizes that are slow to build and are therefore used only occasionally. */
   readonly rareSizes: readonly number[];
   readonly settings: (random: Random) => Settings;
-  readonly scene: (random: Random, size: number, key: string, other: string) => Scene;
+  readonly scene: (random: Random, size: number, key: string, other: string) => Fixture;
   /** Request generators by lower-case command name. */
   readonly commands: Readonly<Record<string, CommandGenerator>>;
   /** Returns requests that read the value. Their replies must have a defined order. */
-  readonly reads: (random: Random, scene: Scene) => readonly Args[];
+  readonly reads: (random: Random, scene: Fixture) => readonly Args[];
 }
 
 export interface Script {
@@ -75,10 +75,15 @@ export const DEFAULTS: Settings = {
 const isBlocking = (name: string): boolean => name.startsWith("b");
 
 /** Probabilities that a script changes the settings while its value exists, and that it dumps the value. */
-const CHANGES = 0.15;
-const DUMPS = 0.25;
+const CONFIG_CHANGE_PROBABILITY = 0.15;
+const DUMP_PROBABILITY = 0.25;
 
-export function scriptOf(random: Random, generator: ScriptGenerator, command: string, size: number): Script {
+export function generateScript(
+  random: Random,
+  generator: ScriptGenerator,
+  command: string,
+  size: number,
+): Script {
   const settings = { ...DEFAULTS, ...generator.settings(random) };
   const scene = generator.scene(random, size, keyName(random, "k"), keyName(random, "o"));
   const requests: Request[] = [];
@@ -103,25 +108,26 @@ export function scriptOf(random: Random, generator: ScriptGenerator, command: st
     // Keep the stream node size constant while a stream exists. See `resized` in streams.stream.ts for the
     // reason.
     const { "stream-node-max-bytes": _, ...changed } = generator.settings(random);
-    if (Object.keys(changed).length > 0 && random.chance(CHANGES)) push(configSet(changed));
+    if (Object.keys(changed).length > 0 && random.chance(CONFIG_CHANGE_PROBABILITY)) push(configSet(changed));
   };
   change();
   push(...readsOf(random, generator, scene));
-  let isSettled = run(command);
+  let isDeterministic = run(command);
   const others = Object.keys(generator.commands).filter((name) => !isBlocking(name));
   for (let more = random.pick([0, 0, 1, 2, 3]); more > 0; more--) {
-    if (!isSettled) break;
+    if (!isDeterministic) break;
     change();
-    isSettled = run(random.pick(others));
+    isDeterministic = run(random.pick(others));
   }
-  if (isSettled && random.chance(0.2)) push(["COPY", scene.key, "copy"], ["DEBUG", "DIGEST-VALUE", "copy"]);
-  const dumped = isSettled && random.chance(DUMPS) ? scene.key : undefined;
-  if (!isSettled) push(["DEL", scene.key, scene.other, "copy"]);
+  if (isDeterministic && random.chance(0.2))
+    push(["COPY", scene.key, "copy"], ["DEBUG", "DIGEST-VALUE", "copy"]);
+  const dumped = isDeterministic && random.chance(DUMP_PROBABILITY) ? scene.key : undefined;
+  if (!isDeterministic) push(["DEL", scene.key, scene.other, "copy"]);
   push(["DEBUG", "DIGEST"]);
   return { name: `${generator.name} of ${size}: ${command}`, settings, requests, dumped };
 }
 
-function readsOf(random: Random, generator: ScriptGenerator, scene: Scene): readonly Args[] {
+function readsOf(random: Random, generator: ScriptGenerator, scene: Fixture): readonly Args[] {
   return [
     ["OBJECT", "ENCODING", scene.key],
     ["DEBUG", "DIGEST-VALUE", scene.key],
@@ -133,7 +139,7 @@ function readsOf(random: Random, generator: ScriptGenerator, scene: Scene): read
  * Returns requests that delete the previous script's keys and write other keys of about the same size as the
  * tested value, so that it has neighbours in memory.
  */
-function neighbours(random: Random, { key, other, size }: Scene): readonly Args[] {
+function neighbours(random: Random, { key, other, size }: Fixture): readonly Args[] {
   const near = (): string => textOf(random, Math.max(1, Math.min(size, 2000) + random.between(-16, 16)));
   return [
     ["DEL", key, other, "copy", "r"],

@@ -2,7 +2,7 @@
 // intset, the size of the key's entry in the keyspace, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import { sameShape } from "../harness/compare.ts";
-import type { Args, NondeterministicCommand, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, NondeterministicCommand, Fixture, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "64", "128", "512", "512", "100000"] as const;
@@ -40,7 +40,7 @@ function membersOf(random: Random, count: number): string[] {
   return members;
 }
 
-function builds(random: Random, key: string, members: readonly string[]): Args[] {
+function buildRequests(random: Random, key: string, members: readonly string[]): Args[] {
   if (members.length === 0) return [];
   const shuffled = random.shuffle(members);
   return random.weighted<Args[]>([
@@ -52,20 +52,20 @@ function builds(random: Random, key: string, members: readonly string[]): Args[]
   ]); // prettier-ignore
 }
 
-const known = (random: Random, { parts }: Scene): string =>
+const known = (random: Random, { parts }: Fixture): string =>
   parts.length === 0 || random.chance(0.4) ? member(random) : random.pick(parts);
 
-const several = (random: Random, scene: Scene): string[] =>
+const several = (random: Random, scene: Fixture): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, scene));
 
 /** Returns one to three source keys, which may repeat or be missing. */
-const inputs = (random: Random, { key, other }: Scene): string[] =>
+const inputs = (random: Random, { key, other }: Fixture): string[] =>
   random.pick([[key, other], [other, key], [key], [key, key], [key, "none"], ["none", key], [other, "none", key]]); // prettier-ignore
 
-const store = (name: string) => (random: Random, scene: Scene): Args => [name, random.pick([scene.key, scene.other]), ...inputs(random, scene)]; // prettier-ignore
+const store = (name: string) => (random: Random, scene: Fixture): Args => [name, random.pick([scene.key, scene.other]), ...inputs(random, scene)]; // prettier-ignore
 
 /** Returns an SPOP. The remaining members are random, and so is the resulting encoding. */
-function pop(random: Random, { key, size }: Scene): NondeterministicCommand {
+function pop(random: Random, { key, size }: Fixture): NondeterministicCommand {
   const count = random.pick([[], [1], [size - 1], [size >> 1], [size], [size + 100], [6], [2]]);
   return { args: ["SPOP", key, ...count], compare: sameShape, reads: [["SCARD", key]] };
 }
@@ -78,7 +78,7 @@ export const sets: ScriptGenerator = {
   scene: (random, size, key, other) => {
     const parts = membersOf(random, size);
     const second = random.chance(0.7) ? [...membersOf(random, random.pick([1, 2, 8, 64])), ...(random.chance(0.5) ? [random.pick(parts)] : [])] : [];
-    return { key, other, size, parts: [...parts, ...second], build: [...builds(random, key, parts), ...builds(random, other, second)] };
+    return { key, other, size, parts: [...parts, ...second], build: [...buildRequests(random, key, parts), ...buildRequests(random, other, second)] };
   },
   commands: {
     sadd: (random, scene) => ["SADD", scene.key, ...several(random, scene)],

@@ -2,7 +2,7 @@
 // member length, the size of the key's entry in the keyspace, scores encoded as integers or as text, tree
 // node capacity, and hash table growth.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const ENTRIES = ["0", "1", "2", "3", "8", "16", "62", "128", "128", "512", "100000"] as const;
@@ -14,9 +14,9 @@ const SCORES = ["0", "-0", "1.5", "0.1", "inf", "-inf", "1e17", "1e16", "-1e17",
  * Fixtures whose members all have, and keep, the same score. Lexicographic ranges are defined only for such
  * sorted sets.
  */
-const lexical = new WeakSet<Scene>();
+const lexical = new WeakSet<Fixture>();
 
-const scoreIn = (random: Random, scene: Scene): string => (lexical.has(scene) ? "0" : score(random));
+const scoreIn = (random: Random, scene: Fixture): string => (lexical.has(scene) ? "0" : score(random));
 
 const score = (random: Random): string =>
   random.weighted([
@@ -38,7 +38,7 @@ const STYLES = 5;
 const ONE_SCORE = 1;
 
 /** Returns score-member pairs. `style` selects ascending, equal or random scores. */
-function cellsOf(
+function pairsOf(
   random: Random,
   count: number,
   style: number,
@@ -52,41 +52,41 @@ function cellsOf(
   });
 }
 
-function builds(random: Random, key: string, cells: readonly (readonly [string, string])[]): Args[] {
-  if (cells.length === 0) return [];
-  const shuffled = random.shuffle(cells);
+function buildRequests(random: Random, key: string, pairs: readonly (readonly [string, string])[]): Args[] {
+  if (pairs.length === 0) return [];
+  const shuffled = random.shuffle(pairs);
   return random.weighted<Args[]>([
-    [4, () => [["ZADD", key, ...cells.flat()]]],
+    [4, () => [["ZADD", key, ...pairs.flat()]]],
     [2, () => [["ZADD", key, ...shuffled.flat()]]],
-    [2, () => (cells.length > 64 ? [["ZADD", key, ...cells.toReversed().flat()]] : shuffled.map((cell) => ["ZADD", key, ...cell]))],
+    [2, () => (pairs.length > 64 ? [["ZADD", key, ...pairs.toReversed().flat()]] : shuffled.map((pair) => ["ZADD", key, ...pair]))],
     [2, () => [["ZADD", key, "3", "gone", ...shuffled.flat(), "-5", "gone2"], ["ZREM", key, "gone", "gone2"]]],
   ]); // prettier-ignore
 }
 
-const known = (random: Random, { parts }: Scene): string =>
+const known = (random: Random, { parts }: Fixture): string =>
   parts.length === 0 || random.chance(0.4) ? member(random) : random.pick(parts);
 
-const several = (random: Random, scene: Scene): string[] =>
+const several = (random: Random, scene: Fixture): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, scene));
 
-const rank = (random: Random, { size }: Scene): number =>
+const rank = (random: Random, { size }: Fixture): number =>
   random.pick([0, 1, 2, -1, -2, size >> 1, size - 1, size, -size, 61, 62, 63]);
 
 const bound = (random: Random): string =>
   `${random.pick(["", "", "("])}${random.chance(0.3) ? random.pick(["-inf", "+inf"]) : random.between(-25, 200)}`;
 
-const lexBound = (random: Random, scene: Scene): string =>
+const lexBound = (random: Random, scene: Fixture): string =>
   random.chance(0.4) || !lexical.has(scene)
     ? random.pick(["-", "+"])
     : random.pick(["[", "("]) + known(random, scene);
 
-const inputs = (random: Random, { key, other }: Scene): (string | number)[] =>
+const inputs = (random: Random, { key, other }: Fixture): (string | number)[] =>
   random.pick([[2, key, other], [2, other, key], [1, key], [2, key, key], [2, key, "none"], [3, "none", key, other]]); // prettier-ignore
 
-const popCount = (random: Random, { size }: Scene): number =>
+const popCount = (random: Random, { size }: Fixture): number =>
   random.pick([1, 2, Math.max(1, size - 1), size, size + 1, 61, 62, 63]);
 
-const target = (random: Random, scene: Scene): string =>
+const target = (random: Random, scene: Fixture): string =>
   lexical.has(scene) || random.chance(0.6) ? scene.other : scene.key;
 
 /**
@@ -95,14 +95,14 @@ const target = (random: Random, scene: Scene): string =>
  */
 const radius = (random: Random): number => random.pick([0, 1, 1000, 50_000]);
 
-const combined = (name: string) => (random: Random, scene: Scene): Args => {
+const combined = (name: string) => (random: Random, scene: Fixture): Args => {
   const sources = inputs(random, scene);
   const weights = name === "ZDIFFSTORE" || random.chance(0.6) ? [] : ["WEIGHTS", ...sources.slice(1).map(() => random.pick(["1", "0", "-1", "2.5", "1e300"]))]; // prettier-ignore
   const aggregate = name === "ZDIFFSTORE" || random.chance(0.6) ? [] : ["AGGREGATE", random.pick(["SUM", "MIN", "MAX"])];
   return [name, target(random, scene), ...sources, ...weights, ...aggregate];
 }; // prettier-ignore
 
-const pop = (name: string) => (random: Random, scene: Scene): Args => [name, scene.key, ...(random.chance(0.4) ? [] : [popCount(random, scene)])]; // prettier-ignore
+const pop = (name: string) => (random: Random, scene: Fixture): Args => [name, scene.key, ...(random.chance(0.4) ? [] : [popCount(random, scene)])]; // prettier-ignore
 
 export const sortedSets: ScriptGenerator = {
   name: "a sorted set",
@@ -114,9 +114,9 @@ export const sortedSets: ScriptGenerator = {
   }),
   scene: (random, size, key, other) => {
     const style = random.below(STYLES);
-    const cells = cellsOf(random, size, style);
-    const second = random.chance(0.7) ? cellsOf(random, random.pick([1, 2, 8, 62, 64, 128, 129]), random.below(STYLES)) : [];
-    const scene = { key, other, size, parts: cells.map(([, name]) => name), build: [...builds(random, key, cells), ...builds(random, other, second)] };
+    const pairs = pairsOf(random, size, style);
+    const second = random.chance(0.7) ? pairsOf(random, random.pick([1, 2, 8, 62, 64, 128, 129]), random.below(STYLES)) : [];
+    const scene = { key, other, size, parts: pairs.map(([, name]) => name), build: [...buildRequests(random, key, pairs), ...buildRequests(random, other, second)] };
     if (style === ONE_SCORE) lexical.add(scene);
     return scene;
   },

@@ -2,19 +2,19 @@
 // consumer group that has read half of the entries.
 import type { Random } from "../../support/random.ts";
 import { around, textOf } from "../harness/sizes.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 
 /** Returns a random entry ID. The initial entries have the IDs 1-0 to `size`-0. */
-const id = (random: Random, { size }: Scene): string =>
+const id = (random: Random, { size }: Fixture): string =>
   `${random.pick([1, size >> 1, Math.max(1, size - 1), size, size + 1, random.between(1, size + 1)])}-0`;
 
-const ids = (random: Random, scene: Scene): string[] =>
+const ids = (random: Random, scene: Fixture): string[] =>
   Array.from({ length: random.pick([1, 1, 2, 10]) }, () => id(random, scene));
 
 /** Returns an XADD ID above all initial entries. */
-const next = ({ size }: Scene): string => `${size + 1000}-*`;
+const next = ({ size }: Fixture): string => `${size + 1000}-*`;
 
-const least = (random: Random, scene: Scene): Args => [
+const trimThreshold = (random: Random, scene: Fixture): Args => [
   ...random.pick([["MAXLEN", random.pick([0, 1, scene.size >> 1, scene.size - 1])], ["MINID", id(random, scene)]]),
 ]; // prettier-ignore
 
@@ -36,7 +36,7 @@ export const streams: ScriptGenerator = {
   commands: {
     xadd: (random, scene) => ["XADD", scene.key, ...random.pick([[], ["MAXLEN", "~", scene.size >> 1], ["MAXLEN", scene.size]]), next(scene), "a", random.pick(scene.parts)],
     xdel: (random, scene) => ["XDEL", scene.key, ...ids(random, scene)],
-    xtrim: (random, scene) => ["XTRIM", scene.key, ...least(random, scene)],
+    xtrim: (random, scene) => ["XTRIM", scene.key, ...trimThreshold(random, scene)],
     xsetid: (random, scene) => ["XSETID", scene.key, `${scene.size + random.pick([2000, 3000])}-0`],
     xreadgroup: (random, scene) => ["XREADGROUP", "GROUP", "g", random.pick(["ann", "bob"]), "COUNT", random.pick([1, 5, 1000]), "STREAMS", scene.key, random.pick([">", ">", "0"])],
     xack: (random, scene) => ["XACK", scene.key, "g", ...ids(random, scene)],

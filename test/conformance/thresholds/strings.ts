@@ -1,7 +1,7 @@
 // Generates test scripts for strings around their size thresholds: the integer encoding, the 44-byte embstr
 // limit, the two layouts of a keyspace entry, the allocator's size classes, and spare capacity for appends.
 import type { Random } from "../../support/random.ts";
-import type { Args, Scene, ScriptGenerator } from "./script.ts";
+import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { around, INTEGERS, integer, lengthOf, textOf } from "../harness/sizes.ts";
 
 const MEGABYTE = 1048576;
@@ -15,7 +15,7 @@ const content = (random: Random, size: number): string => {
  * Returns requests that build the string: with SET, APPEND or SETRANGE, or by overwriting another string, an
  * integer or a list.
  */
-function builds(random: Random, key: string, value: string): Args[] {
+function buildRequests(random: Random, key: string, value: string): Args[] {
   return random.weighted<Args[]>([
     [4, () => [["SET", key, value]]],
     [1, () => [["SET", key, value, "EX", "1000000"]]],
@@ -28,7 +28,7 @@ function builds(random: Random, key: string, value: string): Args[] {
 }
 
 /** Returns a new value: about as long as the current one, an integer, or of a length at another threshold. */
-const near = (random: Random, { size }: Scene): string =>
+const near = (random: Random, { size }: Fixture): string =>
   random.weighted([
     [3, () => textOf(random, Math.max(0, size + random.between(-5, 5)))],
     [2, () => integer(random)],
@@ -37,7 +37,7 @@ const near = (random: Random, { size }: Scene): string =>
   ]);
 
 /** Returns text to append: a few bytes, a threshold length, the current length, or an integer. */
-const added = (random: Random, { size }: Scene): string =>
+const added = (random: Random, { size }: Fixture): string =>
   random.weighted([
     [4, () => textOf(random, random.between(0, 5))],
     [2, () => textOf(random, lengthOf(random, 300))],
@@ -45,12 +45,12 @@ const added = (random: Random, { size }: Scene): string =>
     [1, () => integer(random)],
   ]);
 
-const offset = (random: Random, { size }: Scene): number =>
+const offset = (random: Random, { size }: Fixture): number =>
   random.pick([0, 1, size >> 1, Math.max(0, size - 1), size, size + 1, size * 2, 43, 44, 45]);
 
 const expiry = (random: Random): Args => random.pick<Args>([["EX", 1_000_000], ["PX", 1_000_000_000], ["EXAT", 4_000_000_000]]); // prettier-ignore
 
-const pairs = (random: Random, scene: Scene): Args =>
+const pairs = (random: Random, scene: Fixture): Args =>
   [scene.key, near(random, scene), scene.other, near(random, scene), scene.key, near(random, scene)].slice(0, random.pick([2, 4, 6])); // prettier-ignore
 
 export const strings: ScriptGenerator = {
@@ -61,7 +61,7 @@ export const strings: ScriptGenerator = {
   scene: (random, size, key, other) => {
     const value = content(random, size);
     const second = random.chance(0.3) ? [["SET", other, near(random, { key, other, size: Math.min(size, 5000), build: [], parts: [] })]] : [];
-    return { key, other, size, parts: [value], build: [...builds(random, key, value), ...second] };
+    return { key, other, size, parts: [value], build: [...buildRequests(random, key, value), ...second] };
   },
   commands: {
     set: (random, scene) => ["SET", scene.key, near(random, scene), ...random.pick<Args>([[], [], ["XX"], ["KEEPTTL"], ["GET"], expiry(random)])],

@@ -97,13 +97,13 @@ test("BITFIELD INCRBY handles every width and overflow mode", async () => {
       const reach = random.pick([width, width, 64, 5]);
       const amount = BigInt.asIntN(reach, BigInt(`0x${random.bytes(8).toString("hex")}`));
       const overflow = random.pick(["WRAP", "SAT", "FAIL"]);
-      const [least, most] = isSigned
+      const [min, max] = isSigned
         ? [-(1n << BigInt(width - 1)), (1n << BigInt(width - 1)) - 1n]
         : [0n, (1n << BigInt(width)) - 1n];
       const sum = old + amount;
-      const fits = sum >= least && sum <= most;
+      const fits = sum >= min && sum <= max;
       const wrapped = isSigned ? BigInt.asIntN(width, sum) : BigInt.asUintN(width, sum);
-      const stored = fits || overflow === "WRAP" ? wrapped : sum < least ? least : most;
+      const stored = fits || overflow === "WRAP" ? wrapped : sum < min ? min : max;
       const type = `${isSigned ? "i" : "u"}${width}`;
       const { reply } = engine.run("BITFIELD", "k", "OVERFLOW", overflow, "INCRBY", type, at, String(amount));
       const isDone = fits || overflow !== "FAIL";

@@ -124,11 +124,11 @@ function ltrim(list: string[], start: number, stop: number): Outcome {
 
 function lpos(random: Random, list: string[], element: string): Outcome {
   const rank = random.pick([1, 1, 2, 5, -1, -2]);
-  const most = random.chance(0.5) ? 0 : random.below(list.length + 5);
+  const maxLen = random.chance(0.5) ? 0 : random.below(list.length + 5);
   const order = rank > 0 ? list.map((_, i) => i) : list.map((_, i) => list.length - 1 - i);
-  const seen = most === 0 ? order : order.slice(0, most);
+  const seen = maxLen === 0 ? order : order.slice(0, maxLen);
   const matches = seen.filter((i) => list[i] === element).slice(Math.abs(rank) - 1);
-  const args = ["k", element, "RANK", rank, "maxlen", most];
+  const args = ["k", element, "RANK", rank, "maxlen", maxLen];
   if (random.chance(0.5)) return ["lpos", args, matches.length === 0 ? NIL : `:${matches[0]}\r\n`];
   const count = random.below(4);
   const shown = count === 0 ? matches : matches.slice(0, count);

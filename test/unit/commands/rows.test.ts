@@ -52,10 +52,10 @@ each("%s has a syntax that matches its arity and key specs", (_, row) => {
   const { command } = row;
   const parts = parseSyntax(command.syntax ?? "", command.keys?.length ?? 0);
   for (const keySpec of keySpecsIn(parts)) expect(command.keys?.[keySpec]).toBeDefined();
-  const least = (row.container === undefined ? 1 : 2) + shortest(parts);
-  if (command.arity >= 0) expect(least).toBe(command.arity);
+  const minArgs = (row.container === undefined ? 1 : 2) + shortest(parts);
+  if (command.arity >= 0) expect(minArgs).toBe(command.arity);
   else if (command.subcommands === undefined && !LOOSE_ARITY.has(row.fullName))
-    expect(least).toBeLessThanOrEqual(-command.arity);
+    expect(minArgs).toBeLessThanOrEqual(-command.arity);
 });
 
 each("%s is in exactly one of the ACL categories fast and slow", (_, row: Row) => {

@@ -12,15 +12,15 @@ for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {
         (_, i) => `${"k".repeat(random.pick([0, 1, 7, 300]))}${i}`,
       );
       const names = distinct.map((name) => (random.chance(0.1) ? random.pick(distinct) : name));
-      const there = new Set(distinct.filter(() => random.chance(0.8)).concat(names[0]!));
-      for (const name of there) space.put(name, "value");
+      const existing = new Set(distinct.filter(() => random.chance(0.8)).concat(names[0]!));
+      for (const name of existing) space.put(name, "value");
       space.run("mget", ...names);
       const moving = space.keys.moving(1, names.length + 1)!;
-      const named = new Set(names.filter((name) => there.has(name)));
+      const named = new Set(names.filter((name) => existing.has(name)));
       const has = (name: string): boolean => moving.has(space.keys.copyIn(Buffer.from(name)));
       for (const name of [...distinct, "", "k", "another"]) expect(has(name), name).toBe(named.has(name));
       while (moving.pack(true, true) !== "all") continue;
-      const sent = names.filter((name) => there.has(name));
+      const sent = names.filter((name) => existing.has(name));
       const ackCount = random.pick([0, 1, sent.length >> 1, sent.length - 1, sent.length]);
       moving.drop(ackCount);
       const gone = moving.deletedKeys().map((name) => Buffer.from(name).toString());

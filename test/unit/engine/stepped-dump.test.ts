@@ -147,7 +147,7 @@ describe("an incremental DUMP", () => {
         memory.nowMs = 1_000_000;
         bench.put("key", textOf(random, 3 * WHOLE), 2_000_000);
       };
-      const ways: (() => void)[] = [
+      const removals: (() => void)[] = [
         () => bench.run("del", "key"),
         () => bench.keys.flushAll(),
         () => memory.wasm.flushSlot(memory.slotOf(bench.slice("key"))),
@@ -155,7 +155,7 @@ describe("an incremental DUMP", () => {
         () => memory.wasm.swapDatabases(DATABASE, 0),
         () => bench.run("set", "key", "another"),
       ];
-      for (const remove of ways) {
+      for (const remove of removals) {
         for (let steps = 0; steps < 8; steps++) {
           bench.keys.flushAll();
           put();

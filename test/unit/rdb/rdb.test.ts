@@ -34,14 +34,14 @@ function recording(): { seen: Seen; sink: RdbSink } {
     aux: (name, value) => void (seen.aux[name] = value),
     collection: noCollection,
     resize: (...sizes) => void seen.sizes.push(sizes),
-    string: (about: RdbKey, value) =>
+    string: (entry: RdbKey, value) =>
       void seen.keys.push({
-        database: about.database,
-        key: text(about.key),
+        database: entry.database,
+        key: text(entry.key),
         value: text(value),
-        ...(about.expireAtMs === undefined ? {} : { expireAtMs: about.expireAtMs }),
-        ...(about.idleSeconds === undefined ? {} : { idle: about.idleSeconds }),
-        ...(about.frequency === undefined ? {} : { frequency: about.frequency }),
+        ...(entry.expireAtMs === undefined ? {} : { expireAtMs: entry.expireAtMs }),
+        ...(entry.idleSeconds === undefined ? {} : { idle: entry.idleSeconds }),
+        ...(entry.frequency === undefined ? {} : { frequency: entry.frequency }),
       }),
   };
   return { seen, sink };

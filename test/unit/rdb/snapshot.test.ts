@@ -19,12 +19,12 @@ class Bench {
   snapshot: Snapshot | undefined;
 
   set(database: number, key: string, value: string, expireAtMs?: number): void {
-    this.about(database, key);
+    this.prepareWrite(database, key);
     this.keys.setString(bytes(key), bytes(value), expireAtMs === undefined ? {} : { expireAtMs });
   }
 
   delete(database: number, key: string): void {
-    this.about(database, key);
+    this.prepareWrite(database, key);
     this.keys.delete(bytes(key));
   }
 
@@ -63,7 +63,7 @@ class Bench {
     return found;
   }
 
-  private about(database: number, key: string): void {
+  private prepareWrite(database: number, key: string): void {
     this.memory.database = database;
     this.snapshot?.prepareSync(this.keys.slotOf(bytes(key)), bytes(key));
   }

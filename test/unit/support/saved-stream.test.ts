@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { shortened } from "../../conformance/harness/saved-stream.ts";
+import { shrink } from "../../conformance/harness/saved-stream.ts";
 import { seeded } from "../../support/random.ts";
 
 test("a failing stream is shrunk to the steps that the failure needs, in order", () =>
@@ -11,14 +11,14 @@ test("a failing stream is shrunk to the steps that the failure needs, in order",
       tries++;
       return [...needed].every((index) => kept.includes(index));
     };
-    const kept = await shortened(count, fails, () => true);
+    const kept = await shrink(count, fails, () => true);
     expect(kept).toEqual([...needed].toSorted((a, b) => a - b));
     expect(tries).toBeLessThan(400);
   }));
 
 test("a stream is left unchanged when there is no time to shrink it", async () => {
   expect(
-    await shortened(
+    await shrink(
       3,
       () => Promise.resolve(true),
       () => false,

@@ -81,7 +81,7 @@ class LinkPair {
   }
 
   /** Exchanges a PING and a PONG, which negotiates the format. */
-  greet(): this {
+  negotiate(): this {
     this.send(this.caller, heartbeat("ping"));
     this.send(this.called, heartbeat("pong"));
     return this;
@@ -98,7 +98,7 @@ test("any sequence of messages survives encoding and decoding in both directions
   const sent = fc.array(fc.tuple(fc.boolean(), message), { minLength: 1, maxLength: 12 });
   fc.assert(
     fc.property(sent, (messages) => {
-      const ends = new LinkPair().greet();
+      const ends = new LinkPair().negotiate();
       for (const [isCaller, one] of messages) ends.send(isCaller ? ends.caller : ends.called, one);
     }),
     { numRuns: 200 },
@@ -115,7 +115,7 @@ test("subscription messages round-trip, are not resent in full, and never go to 
     { type: "interestAdded", number: 4, key: Buffer.from("new") },
     { type: "interestAck", number: 4 },
   ];
-  const ends = new LinkPair().greet();
+  const ends = new LinkPair().negotiate();
   const lengths = bodies.map((body) => ends.send(ends.called, { header: HEADER, body }).length);
   expect(lengths[1]).toBeGreaterThan(64);
   expect(lengths[2]).toBeLessThan(16);
@@ -124,7 +124,7 @@ test("subscription messages round-trip, are not resent in full, and never go to 
 });
 
 test("overlong strings are truncated as in Redis's format, and the link stays open", () => {
-  const ends = new LinkPair().greet();
+  const ends = new LinkPair().negotiate();
   const long = "x".repeat(300);
   const [entry] = gossipOf(1);
   const sent: BusMessage = {
@@ -179,7 +179,7 @@ describe("format negotiation", () => {
   });
 
   test("a compact frame without prior negotiation is malformed", () => {
-    const ends = new LinkPair().greet();
+    const ends = new LinkPair().negotiate();
     const frame = ends.caller.encode(heartbeat("ping"), true);
     const unnegotiated = new LinkCodec(new SharedCodec(true), false);
     expect(feed(unnegotiated.frames, frame).malformed).toBe(
@@ -192,14 +192,14 @@ describe("unchanged data is not resent", () => {
   const bytesOf = (ends: LinkPair, sent: BusMessage): number => ends.send(ends.caller, sent).length;
 
   test("in a repeated heartbeat with ten gossip entries", () => {
-    const ends = new LinkPair().greet();
+    const ends = new LinkPair().negotiate();
     const gossip = gossipOf(10);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeGreaterThan(400);
     expect(bytesOf(ends, heartbeat("ping", gossip))).toBeLessThan(40);
   });
 
   test("when only one node's flags have changed", () => {
-    const ends = new LinkPair().greet();
+    const ends = new LinkPair().negotiate();
     const gossip = gossipOf(10);
     bytesOf(ends, heartbeat("ping", gossip));
     const changed = gossip.with(3, { ...gossip[3]!, flags: 5 });
@@ -207,7 +207,7 @@ describe("unchanged data is not resent", () => {
   });
 
   test("in a Pub/Sub message, whose frame is shared by all links", () => {
-    const [some, others] = [new LinkPair().greet(), new LinkPair().greet()];
+    const [some, others] = [new LinkPair().negotiate(), new LinkPair().negotiate()];
     for (const ends of [some, others]) bytesOf(ends, heartbeat("ping"));
     const publication: BusMessage = {
       header: { ...HEADER, offset: 99_999 },
@@ -276,7 +276,7 @@ test("a brief heartbeat with arbitrary content is either decoded or reported as 
     .map((nodes) => nodes.flatMap(([a, b, c, rest]) => [a, b, c, ...rest]));
   fc.assert(
     fc.property(fc.nat(127), fc.oneof(bytes, fc.array(fc.nat(255), { maxLength: 60 })), (first, rest) => {
-      const ends = new LinkPair().greet();
+      const ends = new LinkPair().negotiate();
       ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
       const head = [COMPACT, 0, 0, 0, rest.length + 1, first];
       const { messages, malformed } = feed(ends.called.frames, Uint8Array.from([...head, ...rest]));
@@ -299,7 +299,7 @@ test("an array with arbitrary values is either decoded or reported as malformed"
   const types: Body["type"][] = [];
   fc.assert(
     fc.property(fc.nat(11), fc.nat(127), fc.array(value, { maxLength: 14 }), (type, marks, rest) => {
-      const ends = new LinkPair().greet();
+      const ends = new LinkPair().negotiate();
       ends.send(ends.caller, heartbeat("ping", gossipOf(9)));
       const array = pack([type, marks, ...rest]);
       const head = Uint8Array.of(COMPACT, 0, 0, array.length >> 8, array.length & 255);

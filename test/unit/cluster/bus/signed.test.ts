@@ -143,7 +143,7 @@ test.each([
   ["the accepting side", 1, 83],
 ] as const)("altering any byte from %s is detected, during and after the handshake", (_, side, length) => {
   /** Sends two words in each direction, and flips a bit in the byte at `place` of this side's output. */
-  const talk = (place: number): [End, End] => {
+  const exchangeWithBitFlip = (place: number): [End, End] => {
     const ends = pair();
     let at = place;
     const alter: Middle = (bytes, from) => {
@@ -159,7 +159,7 @@ test.each([
     return ends;
   };
   for (let place = 0; place < length; place++) {
-    const ends = talk(place);
+    const ends = exchangeWithBitFlip(place);
     const victim = ends[1 - side]!;
     expect(["", "first"]).toContain(victim.receivedText);
     // An increased length field makes the receiver wait for more data. Supply it, so that the signature check
@@ -167,7 +167,7 @@ test.each([
     if (ends.every(({ reason }) => reason === undefined)) victim.signed.received(new Uint8Array(0x1_0000));
     expect(ends.some(({ reason }) => reason !== undefined)).toBeTrue();
   }
-  expect(talk(length)[1 - side]!.receivedText).toBe("firstsecond");
+  expect(exchangeWithBitFlip(length)[1 - side]!.receivedText).toBe("firstsecond");
 });
 
 test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8Array[], string]>([

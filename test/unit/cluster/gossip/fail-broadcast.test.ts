@@ -11,8 +11,8 @@ const MASTERS = [20, 21, 22];
 const SLOTS = ["0-5460", "5461-10922", "10923-16383"];
 const [DEAD, SECOND, THIRD] = MASTERS.map(idOf) as [string, string, string];
 /** Returns the ID of the node with this rank. */
-const behind = (rank: number): string => idOf((MASTERS[0]! + rank) % COUNT);
-const REPLICA = behind(4);
+const idAtRank = (rank: number): string => idOf((MASTERS[0]! + rank) % COUNT);
+const REPLICA = idAtRank(4);
 
 function lineOf(index: number, myself: string): string {
   const slots = SLOTS[MASTERS.indexOf(index)];
@@ -27,7 +27,7 @@ function lineOf(index: number, myself: string): string {
  * @param silent other nodes that have timed out
  */
 function agreedAt(rank: number, silent: readonly string[] = []): ScriptedNode {
-  const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, behind(rank)));
+  const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, idAtRank(rank)));
   const node = new ScriptedNode(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`);
   node.live(1800, [DEAD, ...silent]);
   for (const master of [SECOND, THIRD]) node.receive(master, report(DEAD, FLAG_MASTER | FLAG_PFAIL));
@@ -64,7 +64,7 @@ test.each([
 });
 
 test("unresponsive nodes are not counted in the ranking", () => {
-  expect(broadcastDelayMs(agreedAt(9, [behind(5)]))).toBe(0);
+  expect(broadcastDelayMs(agreedAt(9, [idAtRank(5)]))).toBe(0);
 });
 
 test("a node broadcasts FAIL to all peers once when its delay ends", () => {

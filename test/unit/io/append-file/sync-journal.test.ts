@@ -38,7 +38,7 @@ const test = anyTest.skipIf([0x6969, 0x65735546, 0x1021997].includes(statfsSync(
 /** Offset of the journal's first record, and size of a record header in bytes. */
 const [FIRST_AT, HEAD] = [64, 24];
 /** Maximum payload of one journal record, in bytes. */
-const MOST = 32_768 - HEAD;
+const MAX_RECORD_BYTES = 32_768 - HEAD;
 
 const ALL = Buffer.from(Array.from({ length: 4_000_000 }, (_, i) => 97 + (i % 23)));
 /** Returns the expected file content in the range [from, to). */
@@ -82,7 +82,18 @@ test("recovery restores every synced byte, at any crash point", () =>
     const run = async (): Promise<void> => {
       await untilJournaled(file);
       for (let i = 0; i < 45; i++) {
-        grow(file, random.pick([1, 5000, MOST - 1, MOST, MOST, MOST, MOST + 1]));
+        grow(
+          file,
+          random.pick([
+            1,
+            5000,
+            MAX_RECORD_BYTES - 1,
+            MAX_RECORD_BYTES,
+            MAX_RECORD_BYTES,
+            MAX_RECORD_BYTES,
+            MAX_RECORD_BYTES + 1,
+          ]),
+        );
         if (random.chance(0.9)) sync(file);
         if (random.chance(0.02)) file.syncNow();
         if (random.chance(0.1)) await new Promise((done) => file.sync(done));

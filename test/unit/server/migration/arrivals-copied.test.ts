@@ -31,7 +31,7 @@ const STEPS = 1200;
 const LONG = 200_000;
 
 /** Returns a random write command whose effect depends only on the existing data. */
-function change(random: Random, tag: string): Words {
+function randomWrite(random: Random, tag: string): Words {
   const key = (kind: string): string => `{${tag}}${kind}${random.below(KEYS / 4)}`;
   const text = (): string => "x".repeat(random.chance(0.02) ? LONG : random.below(100));
   return random.pick<() => Words>([
@@ -145,7 +145,7 @@ class Moving {
     else if (this.state === "theirs") this.#begin(random);
     else if (this.state === "arriving") this.#continueImport(random);
     else if (random.chance(0.02)) this.#lose();
-    else this.client.ask(...change(random, this.tag));
+    else this.client.ask(...randomWrite(random, this.tag));
   }
 
   /** Takes ownership of the slot without an import. Clients then create its keys. */
@@ -163,13 +163,13 @@ class Moving {
     const { importStaging } = this.node;
     const source = bareNode(scope);
     const peer = new Peer(source);
-    for (let i = 0; i < KEYS * 2; i++) peer.ask(...change(random, this.tag));
+    for (let i = 0; i < KEYS * 2; i++) peer.ask(...randomWrite(random, this.tag));
     this.#rdb = rdbOf(source);
     this.#behind = [];
     for (let i = 0; i < KEYS; i++) {
       const requests = random.chance(0.2)
-        ? [["MULTI"], change(random, this.tag), change(random, this.tag), ["EXEC"]]
-        : [change(random, this.tag)];
+        ? [["MULTI"], randomWrite(random, this.tag), randomWrite(random, this.tag), ["EXEC"]]
+        : [randomWrite(random, this.tag)];
       for (const request of requests) peer.ask(...request);
       this.#behind.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
     }

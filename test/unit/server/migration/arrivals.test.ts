@@ -166,7 +166,7 @@ test("writes to staged keys do not reach subscribers, monitors, blocked clients 
 
 test.each(["the node itself", "its master"])(
   "tracking, WATCH and blocked clients are notified of imported keys when %s commits the import",
-  (whose) => {
+  (committer) => {
     const source = bareNode(scope);
     runAll(new Peer(source), [
       ["MSET", "read", 1, "watched", 1, "{watched}", 1, "expired", 1],
@@ -186,7 +186,7 @@ test.each(["the node itself", "its master"])(
     node.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
     stream.onControlRecord = (text) => node.importStaging.onControlRecord(stream, text);
-    if (whose === "the node itself") node.importStaging.commit(ALL);
+    if (committer === "the node itself") node.importStaging.commit(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.takeOutput()).toContain("1-1");
     for (const watcher of watchers) watcher.ask("MULTI");

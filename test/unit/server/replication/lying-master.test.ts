@@ -113,7 +113,7 @@ function head(random: Random, size: number): string {
 }
 
 /** Corrupts RDB data by changing or removing bytes, inserting extreme values, or truncating it. */
-function damaged(random: Random, whole: Uint8Array): Uint8Array {
+function corrupt(random: Random, whole: Uint8Array): Uint8Array {
   let bytes = Buffer.from(whole);
   const absurd = [
     [0x81, 0, 8, 0, 0, 0, 0, 0, 0],
@@ -243,10 +243,10 @@ function randomFaultyReply(random: Random): Lie {
       3,
       () => ({
         step: "psync",
-        pieces: [randomPsyncReply(random), ...(random.chance(0.5) ? [damaged(random, FILE)] : [])],
+        pieces: [randomPsyncReply(random), ...(random.chance(0.5) ? [corrupt(random, FILE)] : [])],
       }),
     ],
-    [8, () => ({ step: "psync", pieces: fullSync(damaged(random, FILE)) })],
+    [8, () => ({ step: "psync", pieces: fullSync(corrupt(random, FILE)) })],
     [
       8,
       () => ({

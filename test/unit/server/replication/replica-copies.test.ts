@@ -75,19 +75,19 @@ const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate
  */
 async function quiet(node: Node, peers: readonly Peer[]): Promise<number> {
   const sent = (): number => peers.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
-  let [before, madeBefore, most, calm] = [sent(), piecesOf(node), 0, 0];
+  let [before, madeBefore, maxBytes, calm] = [sent(), piecesOf(node), 0, 0];
   const other = new Peer(node);
   while (calm < 5) {
     await nextIteration();
     expect(other.ask("PING")).toBe("+PONG\r\n");
     const [now, made] = [sent(), piecesOf(node)];
-    most = Math.max(most, now - before);
+    maxBytes = Math.max(maxBytes, now - before);
     calm = now === before && made === madeBefore ? calm + 1 : 0;
     before = now;
     madeBefore = made;
   }
   other.close();
-  return most;
+  return maxBytes;
 }
 
 /** Advances the system clock and runs the master's replication tick. */
@@ -120,8 +120,8 @@ test("twenty replicas that do not read cost one buffer window, and output per it
   const node = filled(60);
   const asked: ReplicaOptions[] = [{ request: ["SYNC"] }, {}, { capabilities: ["eof"] }];
   const peers = Array.from({ length: 20 }, (_, i) => replica(node, { ...asked[i % 3], reads: false }));
-  const most = await quiet(node, peers);
-  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
+  const maxBytes = await quiet(node, peers);
+  expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (2 << 20));
   for (const { queuedBytes } of peers) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   // The master has serialised one window, once: about a quarter of the values.
@@ -141,8 +141,8 @@ test("stalled replicas do not hold up the other replicas, which all receive the 
   await quiet(node, [...stuck, ...readers]);
   later(node, 0); // This tick notices the stalled replicas.
   later(node, 2000);
-  const most = await quiet(node, readers);
-  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
+  const maxBytes = await quiet(node, readers);
+  expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   expect(piecesOf(node)).toBe(240);
   const sent = readers.map((reader) => reader.takeOutput());
   expect(read(node, sent[0] as string).keys).toBe(240);
@@ -243,8 +243,8 @@ test("replicas that need the RDB size in advance share one file", async () => {
   const all = Array.from({ length: 12 }, (_, i) =>
     replica(node, { reads: i % 2 === 0, capabilities: [], request: i < 6 ? ["SYNC"] : ["PSYNC", "?", -1] }),
   );
-  const most = await quiet(node, all);
-  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 12 * 65536);
+  const maxBytes = await quiet(node, all);
+  expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 12 * 65536);
   expect(piecesOf(node)).toBe(200);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(3 << 20);
   for (const [i, peer] of all.entries()) {
@@ -259,15 +259,15 @@ test("a replica whose RDB file cannot be written is disconnected and retains no 
   const reader = replica(node);
   rmSync(node.directory, { recursive: true });
   const refused = replica(node, { capabilities: [] });
-  let most = 0;
+  let maxBytes = 0;
   for (let i = 0; i < 400; i++) {
     await nextIteration();
-    most = Math.max(most, node.replication.master.fullSyncBytes);
+    maxBytes = Math.max(maxBytes, node.replication.master.fullSyncBytes);
   }
   await quiet(node, [reader]);
   expect(refused.isClosed).toBe(true);
   expect(read(node, reader.takeOutput()).keys).toBe(400);
-  expect(most).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
+  expect(maxBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
 }, 60_000);
 
 test("writes during a full sync are not in the snapshot and follow it in the stream", async () => {
@@ -320,8 +320,8 @@ test("many replicas in a partial resync from an old offset share the backlog", a
   const request = ["PSYNC", id, Number(offset) + 1];
   const stuck = Array.from({ length: 50 }, () => replica(node, { reads: false, request }));
   const readers = Array.from({ length: 2 }, () => replica(node, { request }));
-  const most = await quiet(node, [...stuck, ...readers]);
-  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
+  const maxBytes = await quiet(node, [...stuck, ...readers]);
+  expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   for (const { queuedBytes } of stuck) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   const sets = readers.map(
     (peer) => peer.takeOutput().split(encodeRequest(["SET"]).toString().slice(4)).length - 1,

@@ -130,7 +130,7 @@ test("a replica closes the link and resets its election offset if a write does n
 });
 
 /** Builds RDB data with one AUX field and one key. */
-const about = (name: string, value: string): Buffer => {
+const rdbWithAuxField = (name: string, value: string): Buffer => {
   const text = (part: string): string => String.fromCharCode(part.length) + part;
   const head = `REDIS0010\xfa${text(name)}${text(value)}\xfe\0\0\x03old\x01o\xff`;
   return Buffer.concat([Buffer.from(head, "latin1"), Buffer.alloc(8)]);
@@ -142,7 +142,11 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
     const turns: number[] = [];
     const master = await startFakeMaster(scope, (socket, turn) => {
       turns.push(turn);
-      socket.write(headed(turn === 0 ? about("repl-stream-db", database) : about("repl-stream-db", "3")));
+      socket.write(
+        headed(
+          turn === 0 ? rdbWithAuxField("repl-stream-db", database) : rdbWithAuxField("repl-stream-db", "3"),
+        ),
+      );
       socket.write(encodeRequest(["SET", "new", "n"]));
     });
     const node = bareNode(scope);

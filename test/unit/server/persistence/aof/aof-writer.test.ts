@@ -151,42 +151,42 @@ class World implements AofWriterHost {
 }
 
 test("always: the writes of one event-loop iteration share a write and an fsync, and all replies wait for it, even to reads", async () => {
-  const world = new World("always");
+  const host = new World("always");
   const [a, b] = [new Client(), new Client()];
-  world.set("1");
-  world.answer(a, "a1");
-  world.set("2");
-  world.answer(b, "b1");
+  host.set("1");
+  host.answer(a, "a1");
+  host.set("2");
+  host.answer(b, "b1");
   await nextIteration();
-  expect([world.file.appends, world.file.syncs.length, a.seen, b.seen]).toEqual([1, 1, "", ""]);
-  world.answer(b, "read");
-  world.set("3");
-  world.answer(a, "a2");
+  expect([host.file.appends, host.file.syncs.length, a.seen, b.seen]).toEqual([1, 1, "", ""]);
+  host.answer(b, "read");
+  host.set("3");
+  host.answer(a, "a2");
   await nextIteration();
-  expect([world.file.appends, world.file.syncs.length]).toEqual([1, 1]);
-  world.ms += 5; // Slow enough that the next fsync also runs in the background.
-  world.file.synced();
+  expect([host.file.appends, host.file.syncs.length]).toEqual([1, 1]);
+  host.ms += 5; // Slow enough that the next fsync also runs in the background.
+  host.file.synced();
   expect([a.seen, b.seen]).toEqual(["a1", "b1"]);
-  world.ms += 5;
+  host.ms += 5;
   await nextIteration();
-  expect([world.file.appends, world.file.syncs.length]).toEqual([2, 1]);
-  world.file.synced();
+  expect([host.file.appends, host.file.syncs.length]).toEqual([2, 1]);
+  host.file.synced();
   expect([a.seen, b.seen]).toEqual(["a1a2", "b1read"]);
-  world.answer(a, "idle");
+  host.answer(a, "idle");
   await nextIteration();
-  expect([world.file.syncs.length, a.seen]).toEqual([0, "a1a2idle"]);
+  expect([host.file.syncs.length, a.seen]).toEqual([0, "a1a2idle"]);
 });
 
 test("always: the next fsync waits for the clients of the previous batch, for at most the duration of one fsync", async () => {
-  const world = new World("always");
+  const host = new World("always");
   const [a, b] = [new Client(), new Client()];
   const ask = (client: Client): void => {
-    world.set("key");
-    world.answer(client, "+");
+    host.set("key");
+    host.answer(client, "+");
   };
   const sync = (): void => {
-    world.ms += 8;
-    world.file.synced();
+    host.ms += 8;
+    host.file.synced();
   };
   ask(a);
   ask(b);
@@ -194,77 +194,77 @@ test("always: the next fsync waits for the clients of the previous batch, for at
   sync();
   ask(a);
   await nextIteration();
-  expect(world.file.syncs.length).toBe(0);
+  expect(host.file.syncs.length).toBe(0);
   ask(b);
   await nextIteration();
-  expect(world.file.syncs.length).toBe(1);
+  expect(host.file.syncs.length).toBe(1);
   sync();
   expect([a.seen, b.seen]).toEqual(["++", "++"]);
   ask(a);
   await nextIteration();
-  expect(world.file.syncs.length).toBe(0);
-  world.ms += 8;
-  await eventually(() => world.file.syncs.length === 1, 5000, "the writer stops waiting for client b");
+  expect(host.file.syncs.length).toBe(0);
+  host.ms += 8;
+  await eventually(() => host.file.syncs.length === 1, 5000, "the writer stops waiting for client b");
   sync();
   ask(a); // Client b is no longer expected.
   await nextIteration();
-  expect(world.file.syncs.length).toBe(1);
+  expect(host.file.syncs.length).toBe(1);
 });
 
 test("always: fsync blocks the event loop on a fast disk, and moves to the background after a slow fsync", async () => {
-  const world = new World("always");
-  const { file } = world;
+  const host = new World("always");
+  const { file } = host;
   const client = new Client();
   const ask = async (): Promise<"held" | "in the background"> => {
     const { syncsWithin } = file;
-    world.set("key");
-    world.answer(client, "+");
+    host.set("key");
+    host.answer(client, "+");
     await nextIteration();
     if (file.syncsWithin > syncsWithin) return "held";
     expect(file.syncs.length).toBe(1);
-    world.ms += 1;
+    host.ms += 1;
     file.synced();
     return "in the background";
   };
   expect([await ask(), await ask(), await ask()]).toEqual(["in the background", "held", "held"]);
-  world.isSaving = true; // A background save adds disk load.
+  host.isSaving = true; // A background save adds disk load.
   expect(await ask()).toBe("in the background");
-  world.isSaving = false;
-  file.duringBlockingSync = () => (world.ms += 10);
+  host.isSaving = false;
+  file.duringBlockingSync = () => (host.ms += 10);
   expect(await ask()).toBe("held"); // One moderately slow fsync among fast ones.
   file.duringBlockingSync = () => {};
   expect(await ask()).toBe("held");
-  file.duringBlockingSync = () => (world.ms += 50);
+  file.duringBlockingSync = () => (host.ms += 50);
   expect([await ask(), await ask(), await ask()]).toEqual(["held", "in the background", "in the background"]);
-  world.ms += 60_000;
+  host.ms += 60_000;
   expect([await ask(), await ask()]).toEqual(["in the background", "held"]);
   expect(client.seen).toBe("+".repeat(11));
 });
 
 test("always: if a fast disk stalls, the event loop continues and client replies stay buffered", async () => {
-  const world = new World("always");
-  const { file } = world;
+  const host = new World("always");
+  const { file } = host;
   const [a, b, peer] = [new Client(), new Client(), new Client()];
   const ask = async (): Promise<void> => {
-    world.set("key");
-    world.answer(a, "+");
+    host.set("key");
+    host.answer(a, "+");
     await nextIteration();
   };
   await ask();
-  world.ms += 1;
+  host.ms += 1;
   file.synced();
   file.isStalling = true;
   await ask();
   expect([file.syncsWithin, a.seen]).toEqual([1, "+"]);
   const pong = Buffer.from("PONG");
   if (!writeBatch.take(peer, pong, 0, pong.length)) peer.write(pong, 0, pong.length); // Cluster bus output does not wait for the fsync.
-  world.answer(b, "read");
+  host.answer(b, "read");
   await ask();
   expect([peer.seen, a.seen, b.seen, file.appends]).toEqual(["PONG", "+", "", 2]);
-  world.ms += 3000;
+  host.ms += 3000;
   file.synced();
   expect([a.seen, b.seen]).toEqual(["++", ""]);
-  world.ms += 10;
+  host.ms += 10;
   await nextIteration();
   expect([file.syncsWithin, file.syncs.length]).toEqual([1, 1]); // The next fsync runs in the background.
   file.synced();
@@ -274,13 +274,13 @@ test("always: if a fast disk stalls, the event loop continues and client replies
 test("always: a reply is sent only after all writes that preceded it are on disk", async () => {
   const seed = 4711;
   const random = new Random(seed);
-  const world = new World("always");
+  const host = new World("always");
   let answered = 0;
   const client = (): Outlet => ({
     write: (bytes, from, to) => {
       for (const end of Buffer.from(bytes.subarray(from, to)).toString().split(" ").slice(0, -1)) {
         answered++;
-        if (Number(end) > world.writer.syncedTo)
+        if (Number(end) > host.writer.syncedTo)
           throw new Error(`seed ${seed}: reply sent before offset ${end} was synced`);
       }
     },
@@ -289,56 +289,56 @@ test("always: a reply is sent only after all writes that preceded it are on disk
   let asked = 0;
   for (let step = 0; step < 3000; step++) {
     for (let left = random.below(4); left > 0; left--) {
-      if (random.chance(0.7)) world.set(`key ${step}`);
-      const text = Buffer.from(`${world.stream.end} `);
+      if (random.chance(0.7)) host.set(`key ${step}`);
+      const text = Buffer.from(`${host.stream.end} `);
       asked++;
-      world.output.take(random.pick(clients), text, 0, text.length);
+      host.output.take(random.pick(clients), text, 0, text.length);
     }
     if (random.chance(0.5)) await nextIteration();
-    world.ms += random.below(3);
-    if (world.file.syncs.length > 0 && random.chance(0.4)) world.file.synced();
-    if (random.chance(0.01)) world.writer.finish();
+    host.ms += random.below(3);
+    if (host.file.syncs.length > 0 && random.chance(0.4)) host.file.synced();
+    if (random.chance(0.01)) host.writer.finish();
   }
-  world.writer.finish();
+  host.writer.finish();
   expect(answered).toBe(asked);
 });
 
 test("always: replies of any length keep their order, and afterAll callbacks run after the earlier replies", async () => {
-  const world = new World("always");
+  const host = new World("always");
   const client = new Client();
   const texts = ["short", "l".repeat(300_000), "behind", "m".repeat(20_000), ..."x".repeat(100)];
-  world.set("1");
-  for (const text of texts) world.answer(client, text);
+  host.set("1");
+  for (const text of texts) host.answer(client, text);
   let seenAtEnd = "";
-  world.output.afterAll(() => (seenAtEnd = client.seen));
-  world.answer(client, "late");
+  host.output.afterAll(() => (seenAtEnd = client.seen));
+  host.answer(client, "late");
   await nextIteration();
   expect(client.seen).toBe("");
-  world.file.synced();
+  host.file.synced();
   expect(seenAtEnd).toBe(texts.join(""));
   expect(client.seen).toBe(`${texts.join("")}late`);
 });
 
 test("always: too much buffered output forces a blocking fsync", async () => {
-  const world = new World("always");
+  const host = new World("always");
   const client = new Client();
-  world.set("1");
+  host.set("1");
   await nextIteration();
   const much = "x".repeat(40_000_000);
-  world.answer(client, much);
-  world.answer(client, much);
-  world.set("2");
+  host.answer(client, much);
+  host.answer(client, much);
+  host.set("2");
   await nextIteration();
-  expect([world.file.syncsNow, client.seen.length]).toEqual([1, 2 * much.length]);
+  expect([host.file.syncsNow, client.seen.length]).toEqual([1, 2 * much.length]);
 });
 
 test("always: a write or fsync error stops the node without sending replies", async () => {
   const [full, broken] = [new World("always"), new World("always")];
   const client = new Client();
   full.file.isFull = true;
-  for (const world of [full, broken]) {
-    world.set("1");
-    world.answer(client, "OK");
+  for (const host of [full, broken]) {
+    host.set("1");
+    host.answer(client, "OK");
   }
   await nextIteration();
   broken.file.synced(new DiskError("file", "Input/output error"));
@@ -348,25 +348,25 @@ test("always: a write or fsync error stops the node without sending replies", as
 });
 
 test("always: an error in a blocking fsync also stops the node", async () => {
-  const blockingOperations: readonly ((world: World) => void)[] = [
+  const blockingOperations: readonly ((host: World) => void)[] = [
     ({ writer }) => writer.finish(),
     ({ writer }) => writer.stop(),
     ({ writer }) => (writer.policy = "everysec"),
     ({ writer }) => expect(() => writer.switchTo(new TestFile())).toThrow("Input/output error"),
   ];
   for (const operation of blockingOperations) {
-    const world = new World("always");
+    const host = new World("always");
     const client = new Client();
-    world.set("1");
-    world.answer(client, "OK");
+    host.set("1");
+    host.answer(client, "OK");
     await nextIteration();
     // The kernel reports an fsync error only once, so a retry would succeed.
-    world.file.duringBlockingSync = () => {
-      world.file.duringBlockingSync = () => {};
+    host.file.duringBlockingSync = () => {
+      host.file.duringBlockingSync = () => {};
       throw new DiskError("file", "Input/output error");
     };
-    operation(world);
-    expect([world.exitReason, client.seen]).toEqual([
+    operation(host);
+    expect([host.exitReason, client.seen]).toEqual([
       expect.stringContaining("Can't recover from AOF write error"),
       "",
     ]);
@@ -374,193 +374,193 @@ test("always: an error in a blocking fsync also stops the node", async () => {
 });
 
 test("everysec: data is written before replies are sent, and synced once per second if there is unsynced data", async () => {
-  const world = new World("everysec");
+  const host = new World("everysec");
   const client = new Client();
-  world.set("1");
-  world.answer(client, "OK");
+  host.set("1");
+  host.answer(client, "OK");
   await nextIteration();
-  expect([world.file.appends, client.seen]).toEqual([1, "OK"]);
-  world.writer.tick();
-  expect(world.file.syncs.length).toBe(0);
-  world.ms += 1000;
-  world.writer.tick();
-  expect(world.file.syncs.length).toBe(1);
-  world.file.synced();
-  world.ms += 5000;
-  world.writer.tick();
-  expect(world.file.syncs.length).toBe(0);
+  expect([host.file.appends, client.seen]).toEqual([1, "OK"]);
+  host.writer.tick();
+  expect(host.file.syncs.length).toBe(0);
+  host.ms += 1000;
+  host.writer.tick();
+  expect(host.file.syncs.length).toBe(1);
+  host.file.synced();
+  host.ms += 5000;
+  host.writer.tick();
+  expect(host.file.syncs.length).toBe(0);
 });
 
 test("everysec: writes are postponed for up to two seconds during a slow fsync", async () => {
-  const world = new World("everysec");
-  world.set("1");
+  const host = new World("everysec");
+  host.set("1");
   await nextIteration();
-  world.ms += 1000;
-  world.writer.tick();
-  world.set("2");
+  host.ms += 1000;
+  host.writer.tick();
+  host.set("2");
   await nextIteration();
-  expect([world.file.appends, world.writer.delayedSyncs]).toEqual([1, 0]);
-  world.ms += 1999;
-  world.writer.tick();
-  expect(world.file.appends).toBe(1);
-  world.ms += 1;
-  world.writer.tick();
-  expect([world.file.appends, world.writer.delayedSyncs]).toEqual([2, 1]);
-  expect(world.log.join()).toContain("Asynchronous AOF fsync is taking too long");
-  world.set("3");
+  expect([host.file.appends, host.writer.delayedSyncs]).toEqual([1, 0]);
+  host.ms += 1999;
+  host.writer.tick();
+  expect(host.file.appends).toBe(1);
+  host.ms += 1;
+  host.writer.tick();
+  expect([host.file.appends, host.writer.delayedSyncs]).toEqual([2, 1]);
+  expect(host.log.join()).toContain("Asynchronous AOF fsync is taking too long");
+  host.set("3");
   await nextIteration();
-  expect(world.file.appends).toBe(2);
-  world.file.synced();
-  expect(world.file.appends).toBe(3);
+  expect(host.file.appends).toBe(2);
+  host.file.synced();
+  expect(host.file.appends).toBe(3);
 });
 
 test("fsync is skipped while no-appendfsync-on-rewrite applies", async () => {
   for (const policy of ["everysec", "always"] as const) {
-    const world = new World(policy);
+    const host = new World(policy);
     const client = new Client();
-    world.skipsSync = true;
-    world.set("1");
-    world.answer(client, "OK");
+    host.skipsSync = true;
+    host.set("1");
+    host.answer(client, "OK");
     await nextIteration();
-    world.ms += 2000;
-    world.writer.tick();
-    expect([world.file.appends, world.file.syncs.length, client.seen]).toEqual([1, 0, "OK"]);
+    host.ms += 2000;
+    host.writer.tick();
+    expect([host.file.appends, host.file.syncs.length, client.seen]).toEqual([1, 0, "OK"]);
   }
 });
 
 test.each(["everysec", "no"] as const)(
   "%s: a full disk is reported once, and the buffered data is written when space is available",
   async (policy) => {
-    const world = new World(policy);
-    world.file.isFull = true;
-    world.set("1");
+    const host = new World(policy);
+    host.file.isFull = true;
+    host.set("1");
     await nextIteration();
-    world.set("2");
+    host.set("2");
     await nextIteration();
-    world.writer.tick();
-    expect([world.writer.writeError, world.errorChanges, world.log]).toEqual([
+    host.writer.tick();
+    expect([host.writer.writeError, host.errorChanges, host.log]).toEqual([
       FULL,
       1,
       [`Error writing to the AOF file: ${FULL}`],
     ]);
-    const waiting = world.stream.length;
-    world.file.isFull = false;
-    world.writer.tick();
-    expect([world.writer.writeError, world.errorChanges, world.stream.length]).toEqual([undefined, 2, 0]);
-    expect(world.file.sizeBytes).toBe(waiting);
+    const waiting = host.stream.length;
+    host.file.isFull = false;
+    host.writer.tick();
+    expect([host.writer.writeError, host.errorChanges, host.stream.length]).toEqual([undefined, 2, 0]);
+    expect(host.file.sizeBytes).toBe(waiting);
   },
 );
 
 test("everysec: an fsync error persists until an fsync succeeds, and triggers a rewrite", async () => {
-  const world = new World("everysec");
-  world.set("1");
+  const host = new World("everysec");
+  host.set("1");
   await nextIteration();
-  world.ms += 1000;
-  world.writer.tick();
-  world.file.synced(new DiskError("file", "Input/output error"));
-  expect(world.writer.writeError).toBe("Input/output error");
-  world.writer.tick();
-  expect(world.writer.writeError).toBe("Input/output error");
-  world.ms += 1000;
-  world.writer.tick();
-  world.file.synced();
-  expect([world.writer.writeError, world.errorChanges, world.basesNeeded]).toEqual([undefined, 2, 1]);
+  host.ms += 1000;
+  host.writer.tick();
+  host.file.synced(new DiskError("file", "Input/output error"));
+  expect(host.writer.writeError).toBe("Input/output error");
+  host.writer.tick();
+  expect(host.writer.writeError).toBe("Input/output error");
+  host.ms += 1000;
+  host.writer.tick();
+  host.file.synced();
+  expect([host.writer.writeError, host.errorChanges, host.basesNeeded]).toEqual([undefined, 2, 1]);
 });
 
 test("switching files flushes the old file first, and fails without losing data if the disk is full", async () => {
-  const world = new World("everysec");
-  world.set("1");
+  const host = new World("everysec");
+  host.set("1");
   const next = new TestFile();
-  world.file.isFull = true;
-  expect(() => world.writer.switchTo(next)).toThrow(FULL);
-  world.file.isFull = false;
-  world.writer.switchTo(next);
-  expect([world.file.appends, next.appends]).toEqual([1, 0]);
-  world.set("2");
+  host.file.isFull = true;
+  expect(() => host.writer.switchTo(next)).toThrow(FULL);
+  host.file.isFull = false;
+  host.writer.switchTo(next);
+  expect([host.file.appends, next.appends]).toEqual([1, 0]);
+  host.set("2");
   await nextIteration();
-  expect([world.file.appends, next.appends]).toEqual([1, 0]); // The new file is not written until the old one is synced.
-  world.file.synced();
-  expect([world.file.appends, next.appends]).toEqual([1, 1]);
-  expect(world.file.sizeBytes).toBe(next.sizeBytes); // Both files begin with SELECT.
+  expect([host.file.appends, next.appends]).toEqual([1, 0]); // The new file is not written until the old one is synced.
+  host.file.synced();
+  expect([host.file.appends, next.appends]).toEqual([1, 1]);
+  expect(host.file.sizeBytes).toBe(next.sizeBytes); // Both files begin with SELECT.
 });
 
 test("the synced offset covers only data written before the last successful fsync started", async () => {
-  const world = new World("everysec");
-  const { file, stream, writer } = world;
-  world.set("1");
+  const host = new World("everysec");
+  const { file, stream, writer } = host;
+  host.set("1");
   const first = stream.end;
   await nextIteration();
   expect(writer.syncedTo).toBe(0);
-  world.ms += 1000;
+  host.ms += 1000;
   writer.tick();
-  world.set("2"); // Not covered by the fsync in progress.
+  host.set("2"); // Not covered by the fsync in progress.
   file.synced();
-  expect([world.syncedTo, world.syncsBegun]).toEqual([[first], 1]);
-  world.ms += 1000;
+  expect([host.syncedTo, host.syncsBegun]).toEqual([[first], 1]);
+  host.ms += 1000;
   writer.tick();
   file.synced(new DiskError("file", "Input/output error"));
-  expect([world.syncedTo, writer.syncedTo]).toEqual([[first], first]);
+  expect([host.syncedTo, writer.syncedTo]).toEqual([[first], first]);
 });
 
 test("unsynced data in the previous file holds back the synced offset until it is synced or rewritten", async () => {
   for (const isRewritten of [false, true]) {
-    const world = new World("everysec");
-    const { stream, writer } = world;
-    world.set("1");
+    const host = new World("everysec");
+    const { stream, writer } = host;
+    host.set("1");
     const next = new TestFile();
     writer.switchTo(next);
     const middle = stream.end;
-    world.set("2");
+    host.set("2");
     await nextIteration();
-    world.ms += 2000; // After two seconds, writes stop waiting for the previous file's fsync.
+    host.ms += 2000; // After two seconds, writes stop waiting for the previous file's fsync.
     writer.tick();
     next.synced();
     expect(writer.syncedTo).toBe(0);
-    if (isRewritten) world.file.synced(new DiskError("file", "Input/output error"));
-    expect([writer.syncedTo, world.basesNeeded]).toEqual([0, isRewritten ? 1 : 0]);
+    if (isRewritten) host.file.synced(new DiskError("file", "Input/output error"));
+    expect([writer.syncedTo, host.basesNeeded]).toEqual([0, isRewritten ? 1 : 0]);
     if (isRewritten) writer.onRewritten();
-    else world.file.synced();
+    else host.file.synced();
     expect(stream.end).toBeGreaterThan(middle);
-    expect([writer.syncedTo, world.syncedTo.at(-1)]).toEqual([stream.end, stream.end]);
+    expect([writer.syncedTo, host.syncedTo.at(-1)]).toEqual([stream.end, stream.end]);
   }
 });
 
 test("always: an fsync skipped during a rewrite runs afterwards, even without another write", async () => {
-  const world = new World("always");
-  world.skipsSync = true;
-  world.set("1");
+  const host = new World("always");
+  host.skipsSync = true;
+  host.set("1");
   await nextIteration();
-  world.writer.tick();
+  host.writer.tick();
   await nextIteration();
-  expect(world.file.syncs.length).toBe(0);
-  world.skipsSync = false;
-  world.writer.tick();
+  expect(host.file.syncs.length).toBe(0);
+  host.skipsSync = false;
+  host.writer.tick();
   await nextIteration();
-  world.file.synced();
-  expect(world.writer.syncedTo).toBe(world.stream.end);
+  host.file.synced();
+  expect(host.writer.syncedTo).toBe(host.stream.end);
 });
 
 test("buffered replies are sent when the policy changes from always", async () => {
-  const world = new World("always");
+  const host = new World("always");
   const client = new Client();
-  world.set("1");
-  world.answer(client, "OK");
+  host.set("1");
+  host.answer(client, "OK");
   await nextIteration();
-  world.set("2");
-  world.answer(client, "OK");
-  world.writer.policy = "no";
-  expect([client.seen, world.output]).toEqual(["OKOK", writeBatch]);
-  expect([world.stream.length, world.file.syncsNow]).toEqual([0, 1]); // The data was written and synced before the replies were sent.
-  world.file.synced();
+  host.set("2");
+  host.answer(client, "OK");
+  host.writer.policy = "no";
+  expect([client.seen, host.output]).toEqual(["OKOK", writeBatch]);
+  expect([host.stream.length, host.file.syncsNow]).toEqual([0, 1]); // The data was written and synced before the replies were sent.
+  host.file.synced();
   await nextIteration();
   expect(client.seen).toBe("OKOK");
 });
 
 test("switching to always syncs the previous incremental file first, so that acknowledged data has no gap before it", () => {
-  const world = new World("everysec");
-  world.set("1");
-  world.writer.switchTo(new TestFile());
-  expect(world.file.syncedBytes).toBe(0);
-  world.writer.policy = "always";
-  expect(world.file.syncedBytes).toBe(world.file.sizeBytes);
+  const host = new World("everysec");
+  host.set("1");
+  host.writer.switchTo(new TestFile());
+  expect(host.file.syncedBytes).toBe(0);
+  host.writer.policy = "always";
+  expect(host.file.syncedBytes).toBe(host.file.sizeBytes);
 });
