@@ -22,7 +22,7 @@ async function dump(client: Client, key: string): Promise<Buffer> {
 }
 
 /** Returns redis-server's DUMP payloads of strings and collections, in sizes that cover every encoding. */
-async function redisPayloads(judge: Client, random: Random): Promise<Buffer[]> {
+async function redisPayloads(redis: Client, random: Random): Promise<Buffer[]> {
   const all: Buffer[] = [];
   for (const count of [1, 3, 30, 150, 600]) {
     const words = Array.from({ length: count }, (_, i) => `${i}${"x".repeat(random.below(70))}`);
@@ -37,9 +37,9 @@ async function redisPayloads(judge: Client, random: Random): Promise<Buffer[]> {
       ["SET", "seed", words.join("")],
     ];
     for (const request of requests) {
-      await judge.reply("DEL", "seed");
-      await judge.reply(...request);
-      all.push(await dump(judge, "seed"));
+      await redis.reply("DEL", "seed");
+      await redis.reply(...request);
+      all.push(await dump(redis, "seed"));
     }
   }
   return all;
@@ -50,10 +50,10 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
     startSlotmesh(scope),
     startRedis(scope, { "sanitize-dump-payload": "yes" }),
   ]);
-  const [subject, judge] = await Promise.all([ours.connect(), theirs.connect()]);
+  const [subject, redis] = await Promise.all([ours.connect(), theirs.connect()]);
   await seeded(async (random) => {
     const fuzzer = new RestoreFuzzer(random.below(2 ** 31));
-    const values = await redisPayloads(judge, random);
+    const values = await redisPayloads(redis, random);
     const pick = (): Buffer => {
       const value = random.pick(values);
       return value.subarray(0, value.length - FOOTER);
@@ -68,8 +68,8 @@ test("every corrupted payload that slotmesh accepts results in a value that Redi
       }
       accepted++;
       const again = await dump(subject, "k");
-      expect(await judge.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
-      const digest = await judge.ask("DEBUG", "DIGEST-VALUE", "k");
+      expect(await redis.ask("RESTORE", "k", 0, again, "REPLACE")).toBe("OK");
+      const digest = await redis.ask("DEBUG", "DIGEST-VALUE", "k");
       expect(await subject.ask("DEBUG", "DIGEST-VALUE", "k")).toEqual(digest);
     }
     expect(accepted).toBeGreaterThan(CASES / 20);

@@ -14,18 +14,18 @@ const KEY = "big";
 /** slotmesh restores payloads incrementally if they are larger than this many bytes. */
 const BIG = 262_144;
 
-let judge: StreamListener;
+let redis: StreamListener;
 let subject: StreamListener;
 
 beforeAll(async () => {
   const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 3600 };
-  judge = await listenToStream(scope, await startRedis(scope, flags));
+  redis = await listenToStream(scope, await startRedis(scope, flags));
   subject = await listenToStream(scope, await startSubject(scope, flags));
 }, 60_000);
 
 async function expectEqual(...request: Argument[]): Promise<string> {
   const [expected, found] = await Promise.all([
-    judge.client.reply(...request),
+    redis.client.reply(...request),
     subject.client.reply(...request),
   ]);
   if (!found.raw.equals(expected.raw))
@@ -71,10 +71,10 @@ for (const [name, make] of Object.entries(VALUES))
   test(`RESTORE of a large ${name} behaves as in Redis`, async () => {
     await seeded(async (random) => {
       for (const request of make(random)) await expectEqual(...request);
-      const { raw } = await judge.client.reply("DUMP", KEY);
+      const { raw } = await redis.client.reply("DUMP", KEY);
       const payload = raw.subarray(raw.indexOf("\r\n") + 2, -2);
       expect(payload.length).toBeGreaterThan(BIG);
-      await Promise.all([judge.next(), subject.next()]);
+      await Promise.all([redis.next(), subject.next()]);
       await expectEqual("RESTORE", "copy", 0, payload);
       expect(await expectEqual("RESTORE", "copy", 0, payload)).toStartWith("-BUSYKEY");
       await digest();
@@ -96,15 +96,15 @@ for (const [name, make] of Object.entries(VALUES))
       await expectEqual("RESTORE", "copy", 0, payload);
       await expectEqual("RESTORE", "copy", 0, payload);
       await expectEqual("EXEC");
-      const [expected, found] = [await judge.next(), await subject.next()];
+      const [expected, found] = [await redis.next(), await subject.next()];
       if (found !== expected) throw new Error("the replication streams differ");
       // With a relative TTL, the expiry times differ between the servers, so compare the TTL approximately
       // and mask the time.
       const relative = await expectEqual("RESTORE", "copy", 3_600_000, payload, "REPLACE");
       expect(relative).toBe("+OK\r\n");
-      const ttls = await Promise.all([judge, subject].map(({ client }) => client.ask("PTTL", "copy")));
+      const ttls = await Promise.all([redis, subject].map(({ client }) => client.ask("PTTL", "copy")));
       for (const ms of ttls) expect(Number(ms)).toBeWithin(3_500_000, 3_600_001);
-      const records = await Promise.all([judge.next(), subject.next()]);
+      const records = await Promise.all([redis.next(), subject.next()]);
       const plain = records.map((record) => record.replaceAll(/\$13\r\n\d{13}\r\n/g, "AT "));
       expect(plain[1] === plain[0]).toBe(true);
       // Both servers accept slotmesh's DUMP of the restored value.
@@ -113,6 +113,6 @@ for (const [name, make] of Object.entries(VALUES))
       await expectEqual("RESTORE", "copy", 0, own, "REPLACE");
       await digest();
       await expectEqual("DEL", KEY, "copy");
-      await Promise.all([judge.next(), subject.next()]);
+      await Promise.all([redis.next(), subject.next()]);
     });
   }, 60_000);

@@ -60,7 +60,7 @@ async function views(redisPorts: readonly number[], ours: readonly BusNode[]): P
   return [...theirs, ...ours.map((node) => describeNodes(node.machine.state))].map(normalize);
 }
 
-async function agree(
+async function untilAgreed(
   redisPorts: readonly number[],
   ours: readonly BusNode[],
   nodes: number,
@@ -89,7 +89,7 @@ async function makeMixed(): Promise<{ redisPorts: number[]; ours: BusNode[] }> {
   for (const port of redisPorts.slice(1)) await cli(port, "cluster", "meet", "127.0.0.1", `${redisPorts[0]}`);
   for (const node of ours)
     node.ask({ type: "meet", ip: "127.0.0.1", port: redisPorts[0]!, busPort: redisPorts[0]! + 10_000 });
-  await agree(redisPorts, ours, 6);
+  await untilAgreed(redisPorts, ours, 6);
   return { redisPorts, ours };
 }
 
@@ -105,7 +105,7 @@ test("three Redis nodes and three slotmesh nodes converge on one view, including
   // A slotmesh node becomes the replica of a Redis master.
   const realId = await cli(redisPorts[0]!, "cluster", "myid");
   expect(third!.ask({ type: "replicate", node: realId })).toEqual({ status: "OK" });
-  const text = await agree(redisPorts, ours, 6);
+  const text = await untilAgreed(redisPorts, ours, 6);
   expect(text).toContain(`slave ${realId}`);
 
   // Migrate a slot from a slotmesh node to a Redis node and back, using only SETSLOT.
@@ -117,13 +117,13 @@ test("three Redis nodes and three slotmesh nodes converge on one view, including
   });
   expect(await cli(redisPorts[1]!, "cluster", "setslot", "6000", "node", target)).toBe("OK");
   expect(first!.ask({ type: "setSlot", slot: 6000, to: "node", node: target })).toEqual({ status: "OK" });
-  await agree(redisPorts, ours, 6);
+  await untilAgreed(redisPorts, ours, 6);
   expect(second!.machine.state.slots.owner(6000)?.id).toBe(target);
   first!.ask({ type: "setSlot", slot: 6000, to: "importing", node: target });
   await cli(redisPorts[1]!, "cluster", "setslot", "6000", "migrating", source);
   first!.ask({ type: "setSlot", slot: 6000, to: "node", node: source });
   await cli(redisPorts[1]!, "cluster", "setslot", "6000", "node", source);
-  await agree(redisPorts, ours, 6);
+  await untilAgreed(redisPorts, ours, 6);
   expect(second!.machine.state.slots.owner(6000)?.id).toBe(source);
   for (const node of ours) expect(node.malformedCount).toBe(0);
 });
@@ -145,7 +145,7 @@ test("all nodes mark a stopped slotmesh node as FAIL, and remove it after CLUSTE
   for (const port of redisPorts) expect(await cli(port, "cluster", "forget", dead)).toBe("OK");
   for (const node of [second!, third!])
     expect(node.ask({ type: "forget", node: dead })).toEqual({ status: "OK" });
-  await agree(redisPorts, [second!, third!], 5);
+  await untilAgreed(redisPorts, [second!, third!], 5);
 });
 
 test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async () => {
@@ -158,7 +158,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   // masters can vote.
   const dying = await cli(redisPorts[0]!, "cluster", "myid");
   third!.ask({ type: "replicate", node: dying });
-  await agree(redisPorts, ours, 6);
+  await untilAgreed(redisPorts, ours, 6);
   await servers.get(redisPorts[0]!)!.stop("SIGKILL");
   await eventually(() => third!.machine.state.slots.owner(0)?.id === idOf(third), LIMIT_MS);
   const left = redisPorts.slice(1);
@@ -177,9 +177,9 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   // A Redis node replicates a slotmesh master, which is then stopped.
   const fresh = await startRedisNode();
   await cli(fresh, "cluster", "meet", "127.0.0.1", `${left[0]}`);
-  await agree([...left, fresh], ours, 6);
+  await untilAgreed([...left, fresh], ours, 6);
   expect(await cli(fresh, "cluster", "replicate", idOf(first))).toBe("OK");
-  await agree([...left, fresh], ours, 6);
+  await untilAgreed([...left, fresh], ours, 6);
   first!.stop();
   const promotedId = await cli(fresh, "cluster", "myid");
   await eventually(() => second!.machine.state.slots.owner(6000)?.id === promotedId, LIMIT_MS);
@@ -191,7 +191,7 @@ test("Redis ignores the PING extension that offers compact frames, which is sent
   const port = await startRedisNode();
   const node = await startBus();
   node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
-  await agree([port], [node], 2);
+  await untilAgreed([port], [node], 2);
 
   // Restart the Redis node. The first packet on the new link is then a PING from a known node, so Redis
   // parses its extensions.
@@ -204,6 +204,6 @@ test("Redis ignores the PING extension that offers compact frames, which is sent
   const warnings = second.child.output.match(/Received unknown extension type 29549/g) ?? [];
   expect(warnings.length).toBeGreaterThan(0);
   expect(warnings.length).toBeLessThan(pongCount() - before);
-  await agree([port], [node], 2);
+  await untilAgreed([port], [node], 2);
   expect(node.malformedCount).toBe(0);
 });

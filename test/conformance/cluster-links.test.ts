@@ -13,13 +13,13 @@ const MESSAGE = "m".repeat(400_000);
 
 async function pair(start: (flags: Flags) => Promise<Server>): Promise<readonly [Server, Server]> {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 30_000 };
-  const [sender, sleeper] = await Promise.all([start(flags), start(flags)]);
+  const [sender, peer] = await Promise.all([start(flags), start(flags)]);
   const client = await sender!.connect();
-  await client.ok("CLUSTER", "MEET", "127.0.0.1", sleeper!.port);
+  await client.ok("CLUSTER", "MEET", "127.0.0.1", peer!.port);
   const linked = async (): Promise<boolean> =>
     ((await client.ask("CLUSTER", "LINKS")) as unknown[]).length === 2;
   await eventually(linked, 20_000, "the links in both directions exist");
-  return [sender!, sleeper!];
+  return [sender!, peer!];
 }
 
 /** Returns the total bytes in the send buffers of a node's links, according to CLUSTER LINKS. */
@@ -37,9 +37,9 @@ test.each([
 ])(
   "%s closes the link of a peer that does not read",
   async (_, start) => {
-    const [sender, sleeper] = await pair(start);
+    const [sender, peer] = await pair(start);
     const client = await sender.connect();
-    sleeper.child.kill("SIGSTOP");
+    peer.child.kill("SIGSTOP");
     const publish = async (): Promise<void> => {
       await client.ask("PUBLISH", "news", MESSAGE);
     };
@@ -71,16 +71,16 @@ test.each([
     );
     expect(await queuedBytes(client)).toBeLessThan(LIMIT + MESSAGE.length * 2);
     expect(String(await client.ask("PING"))).toBe("PONG");
-    sleeper.child.kill("SIGCONT");
+    peer.child.kill("SIGCONT");
   },
   90_000,
 );
 
 test("the send buffer limit is checked after each message that a transaction publishes", async () => {
   const flags = { "cluster-link-sendbuf-limit": "1mb" };
-  const [sender, sleeper] = await pair((others) => startSlotmesh(scope, { ...others, ...flags }));
+  const [sender, peer] = await pair((others) => startSlotmesh(scope, { ...others, ...flags }));
   const client = await sender.connect();
-  sleeper.child.kill("SIGSTOP");
+  peer.child.kill("SIGSTOP");
   await client.ok("MULTI");
   for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more than the kernel buffers
   await client.ask("EXEC");
@@ -88,7 +88,7 @@ test("the send buffer limit is checked after each message that a transaction pub
   await eventually(() => closing.test(sender.child.output), 20_000, "the link was closed");
   const [, bytes] = closing.exec(sender.child.output)!;
   expect(Number(bytes)).toBeLessThan(LIMIT + MESSAGE.length * 2);
-  sleeper.child.kill("SIGCONT");
+  peer.child.kill("SIGCONT");
 }, 60_000);
 
 test.each([

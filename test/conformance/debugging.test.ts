@@ -72,7 +72,7 @@ test("watched keys and subscriptions count towards client memory", async () => {
 test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given type", async () => {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 1000 };
   const [node, other] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
-  const [client, listener, speaker] = await Promise.all([node.connect(), node.connect(), other.connect()]);
+  const [client, listener, publisher] = await Promise.all([node.connect(), node.connect(), other.connect()]);
   await client.ok("CLUSTER", "MEET", "127.0.0.1", other.port);
   const heartbeats = async (): Promise<number> =>
     Number(/messages_ping_received:(\d+)/.exec(await client.text("CLUSTER", "INFO"))?.[1] ?? 0);
@@ -84,9 +84,9 @@ test("DEBUG DROP-CLUSTER-PACKET-FILTER drops cluster bus packets of the given ty
   await listener.ask("SUBSCRIBE", "news");
   const PUBLISH = 4;
   await client.ok("DEBUG", "DROP-CLUSTER-PACKET-FILTER", PUBLISH);
-  await speaker.ask("PUBLISH", "news", "lost");
+  await publisher.ask("PUBLISH", "news", "lost");
   await untilMorePings();
   await client.ok("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -1);
-  await speaker.ask("PUBLISH", "news", "heard");
+  await publisher.ask("PUBLISH", "news", "heard");
   expect(plain((await listener.read()).value)).toEqual(["message", "news", "heard"]);
 }, 60_000);

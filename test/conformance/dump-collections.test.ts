@@ -10,11 +10,11 @@ import { startSlotmesh, startRedis } from "../support/servers.ts";
 type Argument = string | number | Uint8Array;
 
 const scope = fileScope();
-let judge: Client;
+let redis: Client;
 let subject: Client;
 
 beforeAll(async () => {
-  judge = await (await startRedis(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
   subject = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
 }, 60_000);
 
@@ -89,21 +89,21 @@ const BUILDERS: Readonly<Record<string, (random: Random, count: number) => Argum
 const PACKED_ENCODINGS = ["listpack", "intset", "quicklist"];
 
 async function restoreBothWays(): Promise<void> {
-  const payload = await bytesOf(judge, "DUMP", "key");
+  const payload = await bytesOf(redis, "DUMP", "key");
   // Take the expected encoding from a restored copy: a hash that once had a long value stays a hashtable, but
   // is restored as a listpack.
-  expect(await textOf(judge, "RESTORE", "restored", 0, payload, "REPLACE")).toBe("+OK\r\n");
-  const encoding = await textOf(judge, "OBJECT", "ENCODING", "restored");
+  expect(await textOf(redis, "RESTORE", "restored", 0, payload, "REPLACE")).toBe("+OK\r\n");
+  const encoding = await textOf(redis, "OBJECT", "ENCODING", "restored");
   expect(await textOf(subject, "RESTORE", "key", 0, payload, "REPLACE")).toBe("+OK\r\n");
   expect(await textOf(subject, "OBJECT", "ENCODING", "key")).toBe(encoding);
-  const digest = await textOf(judge, "DEBUG", "DIGEST-VALUE", "key");
+  const digest = await textOf(redis, "DEBUG", "DIGEST-VALUE", "key");
   expect(await textOf(subject, "DEBUG", "DIGEST-VALUE", "key")).toBe(digest);
   const ours = await bytesOf(subject, "DUMP", "key");
   if (PACKED_ENCODINGS.some((name) => encoding.includes(name)))
-    expect(ours.equals(await bytesOf(judge, "DUMP", "restored"))).toBe(true);
-  expect(await textOf(judge, "RESTORE", "copy", 0, ours, "REPLACE")).toBe("+OK\r\n");
-  expect(await textOf(judge, "DEBUG", "DIGEST-VALUE", "copy")).toBe(digest);
-  expect(await textOf(judge, "OBJECT", "ENCODING", "copy")).toBe(encoding);
+    expect(ours.equals(await bytesOf(redis, "DUMP", "restored"))).toBe(true);
+  expect(await textOf(redis, "RESTORE", "copy", 0, ours, "REPLACE")).toBe("+OK\r\n");
+  expect(await textOf(redis, "DEBUG", "DIGEST-VALUE", "copy")).toBe(digest);
+  expect(await textOf(redis, "OBJECT", "ENCODING", "copy")).toBe(encoding);
   await copyAndMove(digest, encoding);
 }
 
@@ -130,8 +130,8 @@ describe("DUMP and RESTORE of collections work in both directions", () => {
         await seeded(async (random) => {
           for (let i = 0; i < 120; i++) {
             const count = 1 + random.below(random.pick([3, 40, 140, 1200]));
-            await judge.reply("DEL", "key");
-            await judge.reply(...build(random, count));
+            await redis.reply("DEL", "key");
+            await redis.reply(...build(random, count));
             await restoreBothWays();
           }
         });
@@ -142,19 +142,19 @@ describe("DUMP and RESTORE of collections work in both directions", () => {
 
   test("DEBUG DIGEST of a keyspace with all these types is the same as in Redis", async () => {
     await seeded(async (random) => {
-      for (const client of [judge, subject]) await client.reply("FLUSHALL");
+      for (const client of [redis, subject]) await client.reply("FLUSHALL");
       for (const [name, build] of Object.entries(BUILDERS)) {
-        await judge.reply("DEL", "key");
-        await judge.reply(...build(random, 50));
-        const payload = await bytesOf(judge, "DUMP", "key");
-        for (const client of [judge, subject]) {
+        await redis.reply("DEL", "key");
+        await redis.reply(...build(random, 50));
+        const payload = await bytesOf(redis, "DUMP", "key");
+        for (const client of [redis, subject]) {
           await client.reply("RESTORE", name, 0, payload);
           await client.reply("RESTORE", `${name} that expires`, 1e6, payload);
           await client.reply("SET", `text of ${name}`, name);
           await client.reply("DEL", "key");
         }
       }
-      const digest = await textOf(judge, "DEBUG", "DIGEST");
+      const digest = await textOf(redis, "DEBUG", "DIGEST");
       expect(await textOf(subject, "DEBUG", "DIGEST")).toBe(digest);
     });
   });

@@ -8,16 +8,16 @@ import { near } from "./harness/compare.ts";
 type Request = readonly (string | number | Uint8Array)[];
 
 const scope = fileScope();
-let judge: Client;
+let redis: Client;
 let subject: Client;
 
 beforeAll(async () => {
-  judge = await (await startRedis(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
   subject = await (await startSubject(scope)).connect();
 }, 60_000);
 
 async function both(request: Request): Promise<[string, string]> {
-  const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
+  const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);
   return [expected.raw.toString("latin1"), found.raw.toString("latin1")];
 }
 
@@ -33,7 +33,7 @@ async function expectEqual(...request: Request): Promise<string> {
  * TTL.
  */
 async function expectNear(...request: Request): Promise<void> {
-  const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
+  const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);
   expect(near(30)(expected, found), request.map(String).join(" ")).toBeUndefined();
 }
 

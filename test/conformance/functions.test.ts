@@ -13,14 +13,14 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 let redisServer: Server;
 let subjectServer: Server;
-const clients: { judge: Client; subject: Client }[] = [];
+const clients: { redis: Client; subject: Client }[] = [];
 
 beforeAll(async () => {
   redisServer = await startRedis(scope, { "enable-debug-command": "yes" });
   subjectServer = await startSubject(scope, { "enable-debug-command": "yes", "cluster-enabled": "no" });
   for (const protocol of [2, 3] as const)
     clients.push({
-      judge: await redisServer.connect({ protocol }),
+      redis: await redisServer.connect({ protocol }),
       subject: await subjectServer.connect({ protocol }),
     });
 }, 60_000);
@@ -33,8 +33,8 @@ beforeEach(() => same("FUNCTION", "FLUSH"));
  */
 async function same(...request: Argument[]): Promise<Buffer> {
   let last: Buffer = Buffer.alloc(0);
-  for (const { judge, subject } of clients) {
-    const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
+  for (const { redis, subject } of clients) {
+    const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);
     expect([request.join(" "), found.raw.toString("latin1")]).toEqual([
       request.join(" "),
       expected.raw.toString("latin1"),

@@ -47,8 +47,8 @@ async function survivors(server: Server): Promise<string[]> {
 
 test("the idle timeout does not close blocked clients, subscribers, monitors or replicas", async () => {
   const flags = { timeout: 1, "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
-  const [judge, subject] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
-  const [expected, found] = await Promise.all([survivors(judge), survivors(subject)]);
+  const [redis, subject] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
+  const [expected, found] = await Promise.all([survivors(redis), survivors(subject)]);
   expect(expected).toContain("monitor");
   expect(found).toEqual(expected);
 });

@@ -9,12 +9,12 @@ import { startRedis, startSubject } from "../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = { "cluster-enabled": "no", "busy-reply-threshold": 20 };
-const pairs: { runs: Client; observer: Client; witness(): Promise<Client> }[] = [];
+const pairs: { runner: Client; observer: Client; witness(): Promise<Client> }[] = [];
 
 beforeAll(async () => {
   for (const server of [await startRedis(scope, FLAGS), await startSubject(scope, FLAGS)])
     pairs.push({
-      runs: await server.connect(),
+      runner: await server.connect(),
       observer: await server.connect(),
       witness: () => server.connect(),
     });
@@ -43,8 +43,8 @@ async function repliesWhileBusy(
   release = (_server: number): void => {},
 ): Promise<string[][]> {
   const all: string[][] = [];
-  for (const [i, { runs, observer }] of pairs.entries()) {
-    const answer = runs.reply("EVAL", script, 0);
+  for (const [i, { runner, observer }] of pairs.entries()) {
+    const answer = runner.reply("EVAL", script, 0);
     const text = async (line: string): Promise<string> =>
       (await observer.reply(...line.split(" "))).raw.toString();
     await eventually(
@@ -112,8 +112,8 @@ test.each([
   const [theirs, ours] = await Promise.all(
     [startRedis, startSubject].map(async (start) => {
       const server = await start(scope, FLAGS);
-      const [runs, observer] = [await server.connect(), await server.connect()];
-      runs.write(encodeRequest(["EVAL", script, 0]));
+      const [runner, observer] = [await server.connect(), await server.connect()];
+      runner.write(encodeRequest(["EVAL", script, 0]));
       const text = async (line: string): Promise<string> =>
         (await observer.reply(...line.split(" "))).raw.toString();
       await eventually(
@@ -125,7 +125,7 @@ test.each([
       for (const words of ["", " SAVE", " NOW", " FORCE", " ABORT", " NOSAVE x"])
         results.push(await text(`SHUTDOWN${words}`));
       observer.write(encodeRequest(["SHUTDOWN", "NOSAVE"]));
-      for (const client of [observer, runs]) results.push((await client.untilClosed()).toString());
+      for (const client of [observer, runner]) results.push((await client.untilClosed()).toString());
       results.push((await server.child.exited).code);
       return results;
     }),
@@ -137,7 +137,7 @@ test("SIGTERM waits for a script that has written to finish, and all its writes 
   const flags = { ...FLAGS, save: "3600 1" };
   for (const start of [startRedis, startSubject]) {
     const server = await start(scope, flags);
-    const [runs, observer, witness] = [
+    const [runner, observer, witness] = [
       await server.connect(),
       await server.connect(),
       await server.connect(),
@@ -146,7 +146,7 @@ test("SIGTERM waits for a script that has written to finish, and all its writes 
     await witness.ok("CLIENT", "SETNAME", "witness");
     const script =
       "redis.call('set', 'a', 1) while redis.call('client', 'list'):find('name=witness') do for i = 1, 100000 do end end redis.call('set', 'b', 2)";
-    runs.write(encodeRequest(["EVAL", script, 0]));
+    runner.write(encodeRequest(["EVAL", script, 0]));
     const isBusy = async (): Promise<boolean> =>
       (await observer.reply("GET", "a")).raw.toString().startsWith("-BUSY");
     await eventually(isBusy, 10_000, "the server replies BUSY");

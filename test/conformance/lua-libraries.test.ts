@@ -11,18 +11,18 @@ const BATCHES = 50;
 const BATCH = 100;
 
 const scope = fileScope();
-let judge: Client;
+let redis: Client;
 let subject: Client;
 
 beforeAll(async () => {
-  judge = await (await startRedis(scope)).connect();
+  redis = await (await startRedis(scope)).connect();
   subject = await (await startSubject(scope)).connect();
 }, 60_000);
 
 /** Evaluates the calls on both servers. Returns the calls whose results differ, each with both results. */
 async function differences(calls: readonly string[]): Promise<string[]> {
   const script = scriptOf(calls);
-  const wanted = (await judge.text("EVAL", script, 0)).split("\n");
+  const wanted = (await redis.text("EVAL", script, 0)).split("\n");
   const found = (await subject.text("EVAL", script, 0)).split("\n");
   return calls.flatMap((call, i) =>
     wanted[i] === found[i] ? [] : [`${call}\n  redis: ${wanted[i]}\n  ours:  ${found[i]}`],

@@ -79,20 +79,20 @@ for (const mode of ["alone", "cluster"] as const) {
 
 describe("malformed input, through the proxy", () => {
   const scope = fileScope();
-  let judge: Server;
+  let redis: Server;
   let proxy: RunningProxy;
   beforeAll(async () => {
     const [first, ...shards] = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
-    judge = first!;
+    redis = first!;
     proxy = await startProxy(scope, { servers: serverLines(shards) });
   }, 60_000);
 
   test.each(INPUTS.map((input) => [title(input), input]))("%s", async (_, input) => {
-    await sameTranscript({ theirs: judge, ours: proxy }, input, false);
+    await sameTranscript({ theirs: redis, ours: proxy }, input, false);
   });
 
   test.each(TRUNCATED_INPUTS.map((input) => [title(input), input]))("truncated: %s", async (_, input) => {
-    await sameTranscript({ theirs: judge, ours: proxy }, input, true);
+    await sameTranscript({ theirs: redis, ours: proxy }, input, true);
   });
 });
 

@@ -10,19 +10,19 @@ import { type Server, startRedis, startSubject } from "../support/servers.ts";
 const scope = fileScope();
 let redisServer: Server;
 let subjectServer: Server;
-let judge: Client;
+let redis: Client;
 let subject: Client;
 
 beforeAll(async () => {
   const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
   redisServer = await startRedis(scope, flags);
   subjectServer = await startSubject(scope, flags);
-  judge = await redisServer.connect();
+  redis = await redisServer.connect();
   subject = await subjectServer.connect();
 }, 60_000);
 
 async function expectEqual(...request: (string | number)[]): Promise<string> {
-  const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
+  const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);
   expect({ request, reply: found.raw.toString() }).toEqual({ request, reply: expected.raw.toString() });
   return expected.raw.toString();
 }
@@ -72,7 +72,7 @@ describe("a master without replicas", () => {
 
   test("INFO replication has the same fields", async () => {
     const lines = async (client: Client): Promise<string[]> => [...(await replicationInfo(client)).keys()];
-    expect(await lines(subject)).toEqual(await lines(judge));
+    expect(await lines(subject)).toEqual(await lines(redis));
   });
 });
 
@@ -86,7 +86,7 @@ test("slotmesh and redis-server report the same state as replicas of one master,
   await master.ok("SET", "a", "1");
   await expectEqual("REPLICAOF", "127.0.0.1", masterServer.port);
   await expectEqual("REPLICAOF", "127.0.0.1", masterServer.port);
-  for (const client of [judge, subject]) {
+  for (const client of [redis, subject]) {
     await eventually(
       async () => (await replicationInfo(client)).get("master_link_status") === "up",
       20_000,
@@ -109,7 +109,7 @@ test("slotmesh and redis-server report the same state as replicas of one master,
   const written = (await replicationInfo(master)).get("master_repl_offset");
   await eventually(
     async () => {
-      const [one, other] = [await info(judge), await info(subject)];
+      const [one, other] = [await info(redis), await info(subject)];
       expect(other).toEqual(one);
       expect(one).toContainEqual(["slave_repl_offset", written]);
       return true;
@@ -125,7 +125,7 @@ test("slotmesh and redis-server report the same state as replicas of one master,
   // Kill the master. Compare the replicas while the link is down, after promotion, and with an unreachable
   // new master.
   await masterServer.stop("SIGKILL");
-  for (const client of [judge, subject]) {
+  for (const client of [redis, subject]) {
     await eventually(
       async () => (await replicationInfo(client)).get("master_link_status") === "down",
       10_000,
@@ -133,10 +133,10 @@ test("slotmesh and redis-server report the same state as replicas of one master,
     );
   }
   const names = async (client: Client): Promise<string[]> => [...(await replicationInfo(client)).keys()];
-  expect(await names(subject)).toEqual(await names(judge));
+  expect(await names(subject)).toEqual(await names(redis));
   await expectEqual("PSYNC", "?", -1);
   await expectEqual("REPLICAOF", "NO", "ONE");
-  const [one, other] = [await replicationInfo(judge), await replicationInfo(subject)];
+  const [one, other] = [await replicationInfo(redis), await replicationInfo(subject)];
   for (const name of [
     "role",
     "master_replid2",

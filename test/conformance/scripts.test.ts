@@ -8,14 +8,14 @@ import type { Argument } from "../support/resp.ts";
 import { startRedis, startSubject } from "../support/servers.ts";
 
 const scope = fileScope();
-const clients: { judge: Client; subject: Client }[] = [];
+const clients: { redis: Client; subject: Client }[] = [];
 
 beforeAll(async () => {
-  const judge = await startRedis(scope);
+  const redis = await startRedis(scope);
   const subject = await startSubject(scope, { "cluster-enabled": "no" });
   for (const protocol of [2, 3]) {
-    const pair = { judge: await judge.connect(), subject: await subject.connect() };
-    await pair.judge.reply("HELLO", protocol);
+    const pair = { redis: await redis.connect(), subject: await subject.connect() };
+    await pair.redis.reply("HELLO", protocol);
     await pair.subject.reply("HELLO", protocol);
     clients.push(pair);
   }
@@ -23,8 +23,8 @@ beforeAll(async () => {
 
 /** Asserts that both servers reply with the same bytes, in RESP2 and in RESP3. */
 async function same(...request: Argument[]): Promise<void> {
-  for (const { judge, subject } of clients) {
-    const [expected, found] = await Promise.all([judge.reply(...request), subject.reply(...request)]);
+  for (const { redis, subject } of clients) {
+    const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);
     expect(found.raw.toString("latin1")).toBe(expected.raw.toString("latin1"));
   }
 }

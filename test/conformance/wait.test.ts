@@ -67,7 +67,7 @@ test("WAIT waits only for writes up to the connection's previous command", async
     startRedis(scope, { "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 3600 }),
     startSubject(scope, { "cluster-enabled": "no", "repl-ping-replica-period": 3600 }),
   ]);
-  const judge = await collectReplies(theirs);
-  expect(judge[0]).toEqual([1, 0]);
-  expect(await collectReplies(ours)).toEqual(judge);
+  const expected = await collectReplies(theirs);
+  expect(expected[0]).toEqual([1, 0]);
+  expect(await collectReplies(ours)).toEqual(expected);
 }, 60_000);

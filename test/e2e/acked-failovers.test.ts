@@ -7,9 +7,9 @@ import { seeded } from "../support/random.ts";
 
 const LIMIT_MS = 300_000;
 
-function failOver(blow: Fault): Promise<void> {
+function failOver(fault: Fault): Promise<void> {
   return seeded(async (random) => {
-    const report = await failMasters(random, { requiredAcks: 1, replicas: 2 }, blow, 2);
+    const report = await failMasters(random, { requiredAcks: 1, replicas: 2 }, fault, 2);
     expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] });
   });
 }

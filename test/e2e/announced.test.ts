@@ -40,7 +40,7 @@ test.each([
     const id = await client.text("CLUSTER", "MYID");
     const peer = await (await startPeer(scope, { "cluster-enabled": "yes" })).connect();
     await meet(server, peer);
-    const agree = (
+    const untilBothReport = (
       ip: string,
       port = server.port,
       busPort = server.port + 10_000,
@@ -56,11 +56,11 @@ test.each([
         `both nodes report ${ip}:${port}`,
       );
     const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
-    await agree("127.0.0.1");
+    await untilBothReport("127.0.0.1");
     // Do not announce another bus port: the peer would connect to it and lose its link to this node.
     await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
     await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
-    await agree("127.0.0.9", 7, server.port + 10_000, ",nine.example");
+    await untilBothReport("127.0.0.9", 7, server.port + 10_000, ",nine.example");
     await eventually(
       () => file().includes("127.0.0.9:7@"),
       5000,
@@ -68,7 +68,7 @@ test.each([
     );
     await client.ok("CONFIG", "SET", "cluster-announce-ip", "", "cluster-announce-port", 0);
     await client.ok("CONFIG", "SET", "cluster-announce-hostname", "");
-    await agree("127.0.0.1");
+    await untilBothReport("127.0.0.1");
     await eventually(
       () => !/127\.0\.0\.9|nine/.test(file()),
       5000,
@@ -109,8 +109,8 @@ test("CONFIG SET rejects addresses that would corrupt nodes.conf or INFO", async
   await client.ok("CONFIG", "SET", "cluster-announce-ip", "fe80::1%eth_0.x-y");
   const id = await client.text("CLUSTER", "MYID");
   await server.stop("SIGTERM");
-  const again = await (await startSlotmesh(scope, {}, { dir: server.dir })).connect();
-  expect(await again.text("CLUSTER", "MYID")).toBe(id);
+  const restarted = await (await startSlotmesh(scope, {}, { dir: server.dir })).connect();
+  expect(await restarted.text("CLUSTER", "MYID")).toBe(id);
 });
 
 test("CLUSTER MEET accepts a host name", async () => {

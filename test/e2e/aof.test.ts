@@ -61,10 +61,10 @@ test("a killed cluster master that restarts within the node timeout keeps every 
   await killed;
 
   const { port, dir } = master!;
-  const again = await (await startSubject(scope, flags, { port, dir })).connect();
+  const restarted = await (await startSubject(scope, flags, { port, dir })).connect();
   const ports = servers.map((server) => server.port);
   await untilOk(ports);
-  const found = Number(await again.ask("GET", KEY));
+  const found = Number(await restarted.ask("GET", KEY));
   expect([acknowledged, acknowledged + 1]).toContain(found); // the last INCR may have been written but not acknowledged
   expect((await untilAgreed(ports)).find((node) => node.id === id)!.flags).toContain("master");
   const isReplicated = async (): Promise<boolean> => {
@@ -96,6 +96,6 @@ test("writes fail while the disk is full and resume when space is freed, and no 
   rmSync(ballast);
   await eventually(async () => (await write()) === "OK", 5000, "writes succeed again");
   await server.stop("SIGKILL");
-  const again = await (await startSlotmesh(scope, flags, { dir })).connect();
-  expect(await again.ask("DBSIZE")).toBe(acknowledged);
+  const restarted = await (await startSlotmesh(scope, flags, { dir })).connect();
+  expect(await restarted.ask("DBSIZE")).toBe(acknowledged);
 }, 60_000);

@@ -254,9 +254,9 @@ describe("in a cluster", () => {
 
   test("a script keeps its keys when their slot is lost while the node is in the minority", async () => {
     const [server, other] = await startMasters([0]);
-    const [taker, subscriber] = [await other!.connect(), await subscribe(server!)];
+    const [newOwner, subscriber] = [await other!.connect(), await subscribe(server!)];
     const take = [
-      ["CLUSTER", "SETSLOT", SLOT, "NODE", await taker.text("CLUSTER", "MYID")],
+      ["CLUSTER", "SETSLOT", SLOT, "NODE", await newOwner.text("CLUSTER", "MYID")],
       ["CLUSTER", "BUMPEPOCH"],
     ];
     // A node deletes the keys of a lost slot after two seconds.
@@ -267,7 +267,7 @@ describe("in a cluster", () => {
     other!.child.kill("SIGSTOP");
     scope.defer(() => other!.child.kill("SIGCONT"));
     await subscriber.read();
-    const taken = taker.pipeline(take);
+    const taken = newOwner.pipeline(take);
     other!.child.kill("SIGCONT");
     await taken;
     expect(await script.finish()).toBe(":1");

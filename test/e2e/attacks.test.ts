@@ -14,45 +14,46 @@ const MIB = 1024 * 1024;
  * Upper bound on the bytes that a client can send before it is disconnected: the kernel's socket buffers at
  * both ends, plus the input that the server discards before it closes.
  */
-const BORNE_BYTES = 24 * MIB;
+const MAX_SENT_BYTES = 24 * MIB;
 
 describe("misbehaving clients", () => {
   const scope = fileScope();
   let server: Server;
 
   afterEach(async () => {
-    const witness = await server.connect();
-    await witness.ok("SET", "k", "v");
-    expect(await witness.ask("GET", "k")).toBe("v");
-    witness.close();
+    const otherClient = await server.connect();
+    await otherClient.ok("SET", "k", "v");
+    expect(await otherClient.ask("GET", "k")).toBe("v");
+    otherClient.close();
   });
 
   interface Flood {
     readonly socket: Socket;
     received: string;
     sentBytes: number;
-    isOver: boolean;
+    isClosed: boolean;
   }
 
   /** Sends `first`, waits for a reply, then sends `bytes` repeatedly until the connection closes. */
   function flood(port: number, first: string, bytes: Uint8Array): Flood {
     const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
     scope.defer(() => void socket.destroy());
-    const self: Flood = { socket, received: "", sentBytes: 0, isOver: false };
-    socket.on("data", (chunk) => (self.received += chunk.toString()));
+    const peer: Flood = { socket, received: "", sentBytes: 0, isClosed: false };
+    socket.on("data", (chunk) => (peer.received += chunk.toString()));
     socket.on("error", () => {});
-    socket.on("close", () => (self.isOver = true));
+    socket.on("close", () => (peer.isClosed = true));
     const send = (): void => {
-      for (let more = true; more && !self.isOver; self.sentBytes += bytes.length) more = socket.write(bytes);
+      for (let more = true; more && !peer.isClosed; peer.sentBytes += bytes.length)
+        more = socket.write(bytes);
     };
     socket.on("drain", send);
     socket.once("connect", () => {
       socket.write(first);
       // Wait for the reply first: the flood resets the connection, which could discard an unread reply.
-      const begin = (): void => (self.received === "" ? void setTimeout(begin, 1) : send());
+      const begin = (): void => (peer.received === "" ? void setTimeout(begin, 1) : send());
       begin();
     });
-    return self;
+    return peer;
   }
 
   const CLOSING_REQUESTS: readonly (readonly [what: string, first: string, expectedReply: string])[] = [
@@ -64,26 +65,26 @@ describe("misbehaving clients", () => {
     "a client that keeps sending after %s is disconnected",
     async (_, first, expectedReply) => {
       server = await startSubject(scope);
-      const self = flood(server.port, first, new Uint8Array(65_536));
-      await eventually(() => self.isOver, 10_000, "the connection is closed");
-      expect(self.received).toBe(expectedReply);
-      expect(self.sentBytes).toBeLessThan(BORNE_BYTES);
+      const peer = flood(server.port, first, new Uint8Array(65_536));
+      await eventually(() => peer.isClosed, 10_000, "the connection is closed");
+      expect(peer.received).toBe(expectedReply);
+      expect(peer.sentBytes).toBeLessThan(MAX_SENT_BYTES);
     },
   );
 
   test("CLIENT KILL disconnects a client that keeps sending", async () => {
     server = await startSubject(scope);
     const operator = await server.connect();
-    const self = flood(server.port, "CLIENT ID\r\n", Buffer.from("PING\r\n".repeat(1000)));
-    self.socket.on("data", () => (self.received = self.received.slice(0, 20)));
-    await eventually(() => self.sentBytes > 100_000, 10_000, "the client has sent 100 KB");
-    await operator.ask("CLIENT", "KILL", "ID", self.received.slice(1).split("\r\n")[0]!);
-    await eventually(() => self.isOver, 10_000, "the connection is closed");
+    const peer = flood(server.port, "CLIENT ID\r\n", Buffer.from("PING\r\n".repeat(1000)));
+    peer.socket.on("data", () => (peer.received = peer.received.slice(0, 20)));
+    await eventually(() => peer.sentBytes > 100_000, 10_000, "the client has sent 100 KB");
+    await operator.ask("CLIENT", "KILL", "ID", peer.received.slice(1).split("\r\n")[0]!);
+    await eventually(() => peer.isClosed, 10_000, "the connection is closed");
   });
 
   test("a protocol error reaches a client that has sent another 100 KB, as in Redis", async () => {
     server = await startSubject(scope);
-    const judge = await startRedis(scope);
+    const redis = await startRedis(scope);
     const repliesFrom = async (port: number): Promise<string> => {
       const socket = connect({ port, host: "127.0.0.1" });
       scope.defer(() => void socket.destroy());
@@ -96,15 +97,15 @@ describe("misbehaving clients", () => {
       return received;
     };
     expect(await repliesFrom(server.port)).toBe("+PONG\r\n-ERR Protocol error: expected '$', got 'f'\r\n");
-    expect(await repliesFrom(judge.port)).toBe(await repliesFrom(server.port));
+    expect(await repliesFrom(redis.port)).toBe(await repliesFrom(server.port));
   });
 
   test("a subscriber that does not read is disconnected at its output buffer limit", async () => {
     server = await startSubject(scope, { "client-output-buffer-limit": "pubsub 4mb 0 0" });
-    const glutton = await server.connect();
-    glutton.write(encodeRequest(["SUBSCRIBE", "c"]));
-    await glutton.read();
-    glutton.pause();
+    const subscriber = await server.connect();
+    subscriber.write(encodeRequest(["SUBSCRIBE", "c"]));
+    await subscriber.read();
+    subscriber.pause();
     const publisher = await server.connect();
     const message = Buffer.alloc(500, "m");
     const batch = Array.from({ length: 2000 }, () => ["PUBLISH", "c", message] as const);
@@ -121,7 +122,7 @@ describe("misbehaving clients", () => {
 
   test("oversized requests from unauthenticated clients are rejected, as in Redis", async () => {
     server = await startSubject(scope, { requirepass: "pw" }, { password: "pw" });
-    const judge = await startRedis(scope, { requirepass: "pw" }, { password: "pw" });
+    const redis = await startRedis(scope, { requirepass: "pw" }, { password: "pw" });
     const attempts = [
       "*11\r\n",
       "*2\r\n$3\r\nGET\r\n$16385\r\n",
@@ -131,11 +132,11 @@ describe("misbehaving clients", () => {
     ];
     for (const attempt of attempts) {
       const received = await Promise.all(
-        [server, judge].map(async ({ port }) => {
-          const self = await Client.open(port);
-          scope.defer(() => self.close());
-          self.write(attempt);
-          return (await self.untilClosed()).toString();
+        [server, redis].map(async ({ port }) => {
+          const peer = await Client.open(port);
+          scope.defer(() => peer.close());
+          peer.write(attempt);
+          return (await peer.untilClosed()).toString();
         }),
       );
       expect(received[0]).not.toBe("");
@@ -145,9 +146,9 @@ describe("misbehaving clients", () => {
 
   test("CONFIG SET applies request size limits to existing connections, as in Redis", async () => {
     server = await startSubject(scope);
-    const judge = await startRedis(scope);
+    const redis = await startRedis(scope);
     const answers = await Promise.all(
-      [server, judge].map(async (each) => {
+      [server, redis].map(async (each) => {
         const [operator, client, waiting] = [
           await each.connect(),
           await each.connect(),

@@ -16,7 +16,7 @@ const MIB = 1024 * 1024;
 /** Far more than the kernel buffers for one loopback connection. */
 const QUEUED_BYTES = 24 * MIB;
 /** A connection delivers its input in chunks of this size, and queues longer output without splitting it. */
-const PIECE_BYTES = 16_384;
+const CHUNK_BYTES = 16_384;
 
 /** The number comes first: FNV-1a sends keys that differ only at the end to the same shard. */
 const keyOf = (i: number): string => `${String(i).padStart(5, "0")}:key`;
@@ -65,7 +65,7 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     const middleClient = await attachReplica(middle, master);
     const reader = await attachReplica(last, middle);
     last.child.kill("SIGSTOP");
-    const length = 3 * PIECE_BYTES;
+    const length = 3 * CHUNK_BYTES;
     const count = QUEUED_BYTES / length;
     await storeValues(writer, count, length);
     await untilCaughtUp(writer, middleClient);
@@ -92,8 +92,8 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     await client.pipeline(indexes(2000).map((i) => ["GET", keyOf(i)]));
     for (const shard of shards) shard.child.kill("SIGSTOP");
     // Each request fills exactly one chunk, so the proxy forwards it directly from the receive buffer.
-    const length = 2 * PIECE_BYTES - encodeRequest(["SET", keyOf(0), valueOf(0, PIECE_BYTES)]).length;
-    const count = QUEUED_BYTES / PIECE_BYTES;
+    const length = 2 * CHUNK_BYTES - encodeRequest(["SET", keyOf(0), valueOf(0, CHUNK_BYTES)]).length;
+    const count = QUEUED_BYTES / CHUNK_BYTES;
     for (let from = 0; from < count; from += 4) {
       const batch = indexes(4).map((i) => encodeRequest(["SET", keyOf(from + i), valueOf(from + i, length)]));
       client.write(Buffer.concat(batch));
@@ -105,7 +105,7 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     expect(await wrongReplies(client, count, length)).toEqual([]);
   }, 60_000);
 
-  test.each([PIECE_BYTES - 10, 8 * MIB])(
+  test.each([CHUNK_BYTES - 10, 8 * MIB])(
     "the proxy keeps replies of %d bytes intact and in order for a client that reads late",
     async (length) => {
       const shards = await Promise.all([startRedis(scope), startRedis(scope)]);

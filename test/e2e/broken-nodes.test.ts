@@ -55,9 +55,9 @@ async function untilNewOwner(
 
 /** Waits until CLIENT LIST shows a client whose last command is `command`. */
 async function untilReceived(node: BreakableNode, command: string): Promise<void> {
-  const isThere = async (): Promise<boolean> =>
+  const isReceived = async (): Promise<boolean> =>
     String(await ask(node, "CLIENT", "LIST")).includes(`cmd=${command}`);
-  await eventually(isThere, LIMIT_MS, `the node has received ${command}`);
+  await eventually(isReceived, LIMIT_MS, `the node has received ${command}`);
 }
 
 test("a killed master is failed over, clients continue, and it rejoins as a replica", async () => {
@@ -280,13 +280,13 @@ test("failover() and fill() reject immediately on a paused node", async () => {
 
 test("a server that is killed at any point during startup can be restarted", async () => {
   const server = await started(startServer());
-  for (let iterations = 0, isLate = false; !isLate; iterations++) {
-    const start = server.restart().then(() => (isLate = true));
+  for (let iterations = 0, hasStarted = false; !hasStarted; iterations++) {
+    const start = server.restart().then(() => (hasStarted = true));
     for (let iteration = 0; iteration < iterations; iteration++) await setImmediate();
-    const isOver: boolean = isLate;
+    const startedBeforeKill: boolean = hasStarted;
     await server.kill();
     await start.catch(() => {});
-    isLate = isOver;
+    hasStarted = startedBeforeKill;
   }
   await expect(Client.open(server.port)).rejects.toThrow();
   await server.restart();
@@ -313,9 +313,9 @@ test("sentinels fail over a killed master while one sentinel is down, and both r
   const hasNewData = async (): Promise<boolean> => (await ask(master!, "GET", "key")) === "after";
   await eventually(hasNewData, LIMIT_MS, "the former master has the promoted replica's data");
   const address = ["127.0.0.1", String(replica!.port)];
-  const knows = async (): Promise<boolean> =>
+  const knowsNewMaster = async (): Promise<boolean> =>
     Bun.deepEquals(await ask(sentinel!, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", master!.name), address);
-  await eventually(knows, LIMIT_MS, "the restarted sentinel knows the new master");
+  await eventually(knowsNewMaster, LIMIT_MS, "the restarted sentinel knows the new master");
 }, 60_000);
 
 test("nodes cannot be restarted after their cluster is disposed", async () => {

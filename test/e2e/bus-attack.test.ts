@@ -23,7 +23,7 @@ const GROWTH_BYTES = 150e6;
  * Starts a node whose nodes.conf lists the senders of the recorded packets. Nothing listens at their
  * addresses.
  */
-async function startAcquainted(): Promise<Server> {
+async function startWithKnownPeers(): Promise<Server> {
   const dir = tempDir(scope);
   const ids = [...new Set(packets.map((packet) => packet.toString("latin1", 40, 80)))];
   const self = `${"f".repeat(40)} 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383\n`;
@@ -53,9 +53,9 @@ async function expectLoads(server: Server): Promise<void> {
   const nodeId = await client.text("CLUSTER", "MYID");
   expect(parseNodesConf(readFileSync(`${server.dir}/nodes.conf`, "utf8")).nodes.length).toBeGreaterThan(0);
   await server.stop("SIGKILL");
-  const again = await startSlotmesh(scope, { "cluster-enabled": "yes" }, { dir: server.dir });
-  expect(await (await again.connect()).text("CLUSTER", "MYID")).toBe(nodeId);
-  await again.stop();
+  const restarted = await startSlotmesh(scope, { "cluster-enabled": "yes" }, { dir: server.dir });
+  expect(await (await restarted.connect()).text("CLUSTER", "MYID")).toBe(nodeId);
+  await restarted.stop();
 }
 
 async function attack(server: Server, random: Random): Promise<void> {
@@ -77,7 +77,7 @@ async function attack(server: Server, random: Random): Promise<void> {
 }
 
 test("a node survives mutated packets, in fragments of any size", async () => {
-  const server = await startAcquainted();
+  const server = await startWithKnownPeers();
   const client = await server.connect();
   const before = await residentBytes(client);
   await seeded(async (random) => {
@@ -90,7 +90,7 @@ test("a node survives mutated packets, in fragments of any size", async () => {
 });
 
 test("a node survives unknown peers that declare huge packets, send partial ones, or send one byte at a time", async () => {
-  const server = await startAcquainted();
+  const server = await startWithKnownPeers();
   const client = await server.connect();
   const before = await residentBytes(client);
   const unknownPeerPacket = Buffer.from(packets.find((packet) => packet.readUInt16BE(12) === 4)!); // a PUBLISH packet

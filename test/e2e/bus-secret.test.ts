@@ -24,7 +24,7 @@ async function serve(config: Record<string, string> = {}): Promise<EmbeddedServe
   return server;
 }
 
-const refusedAt = async (port: number): Promise<number> =>
+const refusedLinkCount = async (port: number): Promise<number> =>
   Number((await clusterInfo(port))["total_cluster_links_refused"] ?? 0);
 
 /** Waits until each of these nodes has received a PONG from every peer at or after `sinceMs`. */
@@ -38,7 +38,7 @@ async function untilAnswered(ports: readonly number[], sinceMs: number): Promise
   await eventually(areAnswered, 20_000, "all peers reply after the secret has changed");
 }
 
-const warnings = ({ dir }: { readonly dir: string }, text: string): number =>
+const countInLog = ({ dir }: { readonly dir: string }, text: string): number =>
   readFileSync(join(dir, "node.log"), "utf8").split(text).length - 1;
 
 test("redis-cli creates a cluster from nodes that share a secret", async () => {
@@ -47,7 +47,7 @@ test("redis-cli creates a cluster from nodes that share a secret", async () => {
   const ports = servers.map(({ port }) => port);
   await untilAgreed(ports);
   await untilOk(ports);
-  expect(await Promise.all(ports.map(refusedAt))).toEqual([0, 0, 0]);
+  expect(await Promise.all(ports.map(refusedLinkCount))).toEqual([0, 0, 0]);
 }, 60_000);
 
 test("a node without the secret cannot join, whichever side sends MEET, and each reason is logged once", async () => {
@@ -63,25 +63,32 @@ test("a node without the secret cannot join, whichever side sends MEET, and each
   const redis = await startRedis(scope, { "cluster-enabled": "yes", "cluster-node-timeout": 2000 });
   const member = first!.port;
   for (const { port } of [plain, other, redis]) {
-    const before = await refusedAt(member);
+    const before = await refusedLinkCount(member);
     await redisCli(["-p", port, "cluster", "meet", "127.0.0.1", member]);
-    await eventually(async () => (await refusedAt(member)) > before, 10_000, "the link is refused");
-    const then = await refusedAt(member);
+    await eventually(async () => (await refusedLinkCount(member)) > before, 10_000, "the link is refused");
+    const afterFirstMeet = await refusedLinkCount(member);
     await redisCli(["-p", member, "cluster", "meet", "127.0.0.1", port]);
-    await eventually(async () => (await refusedAt(member)) > then + 3, 10_000, "several retries are refused");
+    await eventually(
+      async () => (await refusedLinkCount(member)) > afterFirstMeet + 3,
+      10_000,
+      "several retries are refused",
+    );
   }
-  const isAlone = async (): Promise<boolean> => (await clusterInfo(member))["cluster_known_nodes"] === "3";
-  await eventually(isAlone, 20_000, "the handshakes time out");
+  const knowsOnlyMembers = async (): Promise<boolean> =>
+    (await clusterInfo(member))["cluster_known_nodes"] === "3";
+  await eventually(knowsOnlyMembers, 20_000, "the handshakes time out");
   await untilAgreed(cluster.ports);
   for (const { port } of [plain, other, redis]) {
-    expect(warnings(first!, `127.0.0.1:${port}: the peer closed the connection during authentication`)).toBe(
-      1,
-    );
+    expect(
+      countInLog(first!, `127.0.0.1:${port}: the peer closed the connection during authentication`),
+    ).toBe(1);
     expect((await clusterInfo(port))["cluster_slots_assigned"]).toBe("0");
   }
-  expect(warnings(first!, "the peer does not sign its messages: it is a redis-server or")).toBe(1);
-  expect(warnings(first!, "the peer does not know this node's cluster-bus-secret")).toBe(1);
-  expect(warnings(plain, "the peer uses a cluster-bus-secret, but none is configured on this node")).toBe(1);
+  expect(countInLog(first!, "the peer does not sign its messages: it is a redis-server or")).toBe(1);
+  expect(countInLog(first!, "the peer does not know this node's cluster-bus-secret")).toBe(1);
+  expect(countInLog(plain, "the peer uses a cluster-bus-secret, but none is configured on this node")).toBe(
+    1,
+  );
 }, 90_000);
 
 test("a secret can be set on all nodes of a running cluster at once", async () => {
@@ -108,5 +115,5 @@ test("a secret can be rotated node by node without any refused link", async () =
   expect(await redisCli(["-p", first!, "config", "set", SECRET, "a b c"])).toContain("at most two secrets");
   // Only this warning indicates a wrong secret. A connection may also close during its handshake because both
   // nodes connect to each other at the same time.
-  for (const node of cluster.nodes) expect(warnings(node, "the peer does not know this node's")).toBe(0);
+  for (const node of cluster.nodes) expect(countInLog(node, "the peer does not know this node's")).toBe(0);
 }, 60_000);

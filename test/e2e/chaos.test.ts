@@ -35,8 +35,7 @@ async function chaos(...words: readonly (string | number)[]): Promise<string> {
   return output;
 }
 
-const processOf = async (port: number): Promise<string | undefined> =>
-  (await info(port, "server"))["process_id"];
+const pidOf = async (port: number): Promise<string | undefined> => (await info(port, "server"))["process_id"];
 
 const roleOf = async (port: number): Promise<string | undefined> => (await info(port, "replication"))["role"];
 
@@ -69,14 +68,14 @@ test("a killed master is failed over, stays down, and rejoins as a replica after
 
 test("stop shuts a node down, and restart runs the same node in a new process", async () => {
   const port = ports[4]!;
-  const before = { process: await processOf(port), id: (await nodesOf(port))[0]?.id };
+  const before = { process: await pidOf(port), id: (await nodesOf(port))[0]?.id };
   await chaos("stop", port);
   expect(await acceptsConnections(port)).toBe(false);
   await chaos("restart", port);
-  const between = await processOf(port);
+  const between = await pidOf(port);
   expect(between).not.toBe(before.process);
   await chaos("restart", port);
-  expect(await processOf(port)).not.toBe(between);
+  expect(await pidOf(port)).not.toBe(between);
   expect((await nodesOf(port)).find(({ id }) => id === before.id)?.port).toBe(port);
 });
 
@@ -113,9 +112,9 @@ test("a paused node does not reply until it is resumed", async () => {
     isAnswered = true;
     return reply;
   });
-  const isMissed = async (): Promise<boolean> =>
+  const isMarkedFailed = async (): Promise<boolean> =>
     (await nodesOf(ports[1]!)).some((node) => node.port === port && node.flags.includes("fail"));
-  await eventually(isMissed, READY_MS, "another node marks the paused node as FAIL");
+  await eventually(isMarkedFailed, READY_MS, "another node marks the paused node as FAIL");
   expect(isAnswered).toBe(false);
   expect(await attempt("--port", ports[0]!, "failover", port)).toMatchObject({
     code: 1,
@@ -209,7 +208,7 @@ test("a socket directory that other users can access is rejected, and the error 
 test("paused nodes exit when their supervisor is killed", async () => {
   const port = await freePortRun(2);
   const cluster = await startCluster("--masters", 1, "--replicas", 1, "--port", port);
-  const processes = await Promise.all([port, port + 1].map(processOf));
+  const processes = await Promise.all([port, port + 1].map(pidOf));
   expect(await attempt("--port", port, "pause", "all")).toMatchObject({ code: 0 });
   await cluster.stop("SIGKILL");
   const areGone = (): boolean => processes.every((pid) => !existsSync(`/proc/${pid}`));
@@ -232,9 +231,9 @@ test("--port selects one of two clusters, and the stale socket of a killed clust
   );
   expect(await attempt("--port", port, "resume", port)).toMatchObject({ code: 1 });
   await startCluster(...flags);
-  const before = await processOf(port);
+  const before = await pidOf(port);
   expect(await attempt("--port", port, "restart", port)).toMatchObject({ code: 0 });
-  expect(await processOf(port)).not.toBe(before);
+  expect(await pidOf(port)).not.toBe(before);
 });
 
 test("a partitioned master is failed over, stays isolated across a restart, and becomes a replica after heal", async () => {
@@ -245,11 +244,11 @@ test("a partitioned master is failed over, stays isolated across a restart, and 
   const isReplaced = async (): Promise<boolean> => (await roleOf(replica.port)) === "master";
   await chaos("partition", master.port);
   await eventually(isReplaced, READY_MS, "the replica is promoted");
-  const isAlone = async (): Promise<boolean> =>
+  const isIsolated = async (): Promise<boolean> =>
     (await clusterInfo(master.port))["cluster_state"] === "fail" && (await roleOf(master.port)) === "master";
-  await eventually(isAlone, READY_MS, "the isolated master reports cluster_state:fail");
+  await eventually(isIsolated, READY_MS, "the isolated master reports cluster_state:fail");
   await chaos("restart", master.port);
-  await eventually(isAlone, READY_MS, "the restarted master is still isolated");
+  await eventually(isIsolated, READY_MS, "the restarted master is still isolated");
   await chaos("heal");
   expect(await roleOf(master.port)).toBe("slave");
 });

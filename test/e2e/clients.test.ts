@@ -113,9 +113,9 @@ describe("a cluster of three masters", () => {
     expect(await client.del("key")).toBe(1);
     expect(await client.get("key")).toBeNull();
     const nonOwner = nodes.find(({ slots }) => slots.includes("0-5460"));
-    const lost = new Bun.RedisClient(`redis://127.0.0.1:${nonOwner?.port}`);
-    scope.defer(() => lost.close());
-    await expectFailure(lost.get("key"), /MOVED 12539/);
+    const misdirected = new Bun.RedisClient(`redis://127.0.0.1:${nonOwner?.port}`);
+    scope.defer(() => misdirected.close());
+    await expectFailure(misdirected.get("key"), /MOVED 12539/);
   });
 });
 

@@ -16,11 +16,11 @@ import { type Twin, Twins } from "../support/twins.ts";
 const CONFIG = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
 const MASTERS = ["a", "b", "c"];
 const ALL = [...MASTERS, "d", "e"];
-const KEYS_OF_A_FORM = 12;
-const NOBODY = "0123456789012345678901234567890123456789";
+const KEYS_PER_ENCODING = 12;
+const UNKNOWN_ID = "0123456789012345678901234567890123456789";
 
-const HOW_MANY = "How many slots do you want to move (from 1 to 16384)? ";
-const TO_WHOM = "What is the receiving node ID? ";
+const SLOT_COUNT_PROMPT = "How many slots do you want to move (from 1 to 16384)? ";
+const RECEIVER_PROMPT = "What is the receiving node ID? ";
 const FIRST = "Source node #1: ";
 const SECOND = "Source node #2: ";
 const THIRD = "Source node #3: ";
@@ -47,7 +47,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     await twins.table(MASTERS);
     written = await twins.both(async (twin) => {
       await untilOk(twin.ports(MASTERS));
-      await fill(twin.server("a").port, KEYS_OF_A_FORM);
+      await fill(twin.server("a").port, KEYS_PER_ENCODING);
       return twin.readContents(MASTERS);
     });
   }, 120_000);
@@ -84,7 +84,7 @@ describe("a cluster of three masters and two spare nodes", () => {
 
   test("add-node rejects a non-empty node and an unknown master, and adds a replica and a master", async () => {
     expect(await twins.same("add-node @b @a")).toContain("[ERR] Node b is not empty.");
-    expect(await twins.same(`add-node @d @a --cluster-slave --cluster-master-id ${NOBODY}`)).toContain(
+    expect(await twins.same(`add-node @d @a --cluster-slave --cluster-master-id ${UNKNOWN_ID}`)).toContain(
       "[ERR]",
     );
     expect(await twins.same("add-node 127.0.0.1:1 @a")).toContain(
@@ -159,11 +159,11 @@ describe("a cluster of three masters and two spare nodes", () => {
     expect(await refused(`--cluster-from #a --cluster-to #d ${few}`)).toContain(
       "(<d>) is not known or not a master",
     );
-    expect(await refused(`--cluster-from ${NOBODY} --cluster-to #a ${few}`)).toContain(
-      `(${NOBODY}) is not known`,
+    expect(await refused(`--cluster-from ${UNKNOWN_ID} --cluster-to #a ${few}`)).toContain(
+      `(${UNKNOWN_ID}) is not known`,
     );
-    expect(await refused(`--cluster-from #a --cluster-to ${NOBODY} ${few}`)).toContain(
-      `(${NOBODY}) is not known`,
+    expect(await refused(`--cluster-from #a --cluster-to ${UNKNOWN_ID} ${few}`)).toContain(
+      `(${UNKNOWN_ID}) is not known`,
     );
     await expectDataIntact();
   });
@@ -172,25 +172,25 @@ describe("a cluster of three masters and two spare nodes", () => {
     expect(
       await runInteractive(
         "reshard @a",
-        [HOW_MANY, "0"],
-        [HOW_MANY, "16385"],
-        [HOW_MANY, "3"],
-        [TO_WHOM, "#e"],
+        [SLOT_COUNT_PROMPT, "0"],
+        [SLOT_COUNT_PROMPT, "16385"],
+        [SLOT_COUNT_PROMPT, "3"],
+        [RECEIVER_PROMPT, "#e"],
         [FIRST, "#e"],
         [FIRST, "done"],
       ),
     ).toContain("*** No source nodes given, operation aborted.");
-    expect(await runInteractive("reshard @a", [HOW_MANY, "3"], [TO_WHOM, "nosuch"])).toContain(
-      "(nosuch) is not known",
-    );
-    expect(await runInteractive("reshard @a", [HOW_MANY, "3"], [TO_WHOM, "#e"], [FIRST, "#d"])).toEndWith(
-      "(1)",
-    );
+    expect(
+      await runInteractive("reshard @a", [SLOT_COUNT_PROMPT, "3"], [RECEIVER_PROMPT, "nosuch"]),
+    ).toContain("(nosuch) is not known");
+    expect(
+      await runInteractive("reshard @a", [SLOT_COUNT_PROMPT, "3"], [RECEIVER_PROMPT, "#e"], [FIRST, "#d"]),
+    ).toEndWith("(1)");
     const before = await twins.table(ALL);
     const no = await runInteractive(
       "reshard @a",
-      [HOW_MANY, "3"],
-      [TO_WHOM, "#e"],
+      [SLOT_COUNT_PROMPT, "3"],
+      [RECEIVER_PROMPT, "#e"],
       [FIRST, "all"],
       [PROCEED, "no"],
     );
@@ -202,8 +202,8 @@ describe("a cluster of three masters and two spare nodes", () => {
   test("interactive reshard moves the requested slots", async () => {
     await runInteractive(
       "reshard @a",
-      [HOW_MANY, "12"],
-      [TO_WHOM, "#e"],
+      [SLOT_COUNT_PROMPT, "12"],
+      [RECEIVER_PROMPT, "#e"],
       [FIRST, "#a"],
       [SECOND, "#c"],
       [THIRD, "done"],
@@ -223,7 +223,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     expect(await twins.same("del-node @a #b")).toContain(
       "[ERR] Node b is not empty! Reshard data away and try again.",
     );
-    expect(await twins.same(`del-node @a ${NOBODY}`)).toContain(`[ERR] No such node ID ${NOBODY}`);
+    expect(await twins.same(`del-node @a ${UNKNOWN_ID}`)).toContain(`[ERR] No such node ID ${UNKNOWN_ID}`);
     expect(await twins.same("del-node @c #d")).toContain(
       ">>> Sending CLUSTER RESET SOFT to the deleted node.",
     );
@@ -252,10 +252,12 @@ describe("a cluster of three masters and two spare nodes", () => {
     expect(await size("own")).toEqual([5, 5]);
     await twins.same("import @a --cluster-from @redis");
     expect(await size("redis")).toEqual([0, 0]);
-    const news = ["imported", "moved"]
-      .flatMap((name) => FORMS.map((form) => `${name}:${form} is new`))
+    const addedKeys = ["imported", "moved"]
+      .flatMap((name) => KEY_TYPES.map((type) => `${name}:${type} is new`))
       .toSorted();
-    expect((await twins.changes(written, MASTERS)).toSorted()).toEqual([...news, ...news].toSorted());
+    expect((await twins.changes(written, MASTERS)).toSorted()).toEqual(
+      [...addedKeys, ...addedKeys].toSorted(),
+    );
     written = await twins.both((twin) => twin.readContents(MASTERS));
 
     // An existing key is overwritten only with --cluster-replace.
@@ -354,7 +356,7 @@ describe("a cluster of three masters and two spare nodes", () => {
   });
 });
 
-const FORMS = ["text", "list", "set", "hash", "zset"];
+const KEY_TYPES = ["text", "list", "set", "hash", "zset"];
 
 async function fillStandalone(twin: Twin, name: string, prefix: string): Promise<void> {
   const client = await twin.server(name).connect();
@@ -365,5 +367,5 @@ async function fillStandalone(twin: Twin, name: string, prefix: string): Promise
     ["HSET", `${prefix}:hash`, "field", "value"],
     ["ZADD", `${prefix}:zset`, "1.5", "member"],
   ]);
-  expect(await client.ask("DBSIZE")).toBe(FORMS.length);
+  expect(await client.ask("DBSIZE")).toBe(KEY_TYPES.length);
 }

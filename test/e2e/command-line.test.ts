@@ -121,7 +121,7 @@ describe("slotmesh cluster reports that it is ready", () => {
 });
 
 /** Scripts that print each shell's completions for `slotmesh server --maxmemory-p` and `slotmesh reb`. */
-const TRIES = {
+const COMPLETION_SCRIPTS = {
   bash: `
     try() { COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _slotmesh; echo "\${COMPREPLY[@]}"; }
     source "$1"; try slotmesh server --maxmemory-p; try slotmesh reb`,
@@ -142,7 +142,7 @@ const TRIES = {
 } as const;
 
 describe("completion", () => {
-  for (const [shell, script] of Object.entries(TRIES)) {
+  for (const [shell, script] of Object.entries(COMPLETION_SCRIPTS)) {
     test.skipIf(Bun.which(shell) === null)(`${shell} completes commands and directives`, async () => {
       const file = join(tempDir(scope), "completion");
       writeFileSync(file, (await slotmesh("completion", shell)).stdout);

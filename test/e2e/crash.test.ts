@@ -14,7 +14,7 @@ import { redisCli, MAIN, ROOT, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
-const CODE = 70;
+const CRASH_EXIT_CODE = 70;
 
 /** Crashes the node with DEBUG PANIC or DEBUG SEGFAULT. The node sends no reply. */
 async function crash(port: number, how: "PANIC" | "SEGFAULT" = "PANIC"): Promise<void> {
@@ -30,7 +30,7 @@ describe("a server", () => {
       const server = await startSlotmesh(scope);
       await crash(server.port, how);
       const { code, output } = await server.child.exited;
-      expect(code).toBe(CODE);
+      expect(code).toBe(CRASH_EXIT_CODE);
       expect(output).toContain(`Error: engine trap, RuntimeError: ${trapMessage}`);
       expect(output).toContain("Request: debug, from client");
       expect(output).toContain(`Arguments: 2, sizes in bytes: 5 ${how.length}\n`);
@@ -46,7 +46,7 @@ describe("a server", () => {
     const server = await startSlotmesh(scope, { "crash-log-enabled": "no" });
     await crash(server.port);
     const { code, output } = await server.child.exited;
-    expect(code).toBe(CODE);
+    expect(code).toBe(CRASH_EXIT_CODE);
     expect(output.trimEnd().split("\n").at(-1)).toContain("Error: engine trap, RuntimeError: ");
     expect(output).not.toContain("BUG REPORT");
   });
@@ -64,7 +64,7 @@ describe("a server", () => {
       await child.waitForOutput("Ready to accept");
       child.kill("SIGUSR2");
       const ended = await child.exited;
-      expect(ended.code).toBe(CODE);
+      expect(ended.code).toBe(CRASH_EXIT_CODE);
       expect(ended.output).toContain("Error: exception, Error: stray");
       expect(ended.output).toContain("stray.ts:1:");
     });
@@ -89,7 +89,7 @@ describe("a server", () => {
     const before = readFileSync(`${dir}/dump.rdb`);
     expect(existsSync(`${dir}/pid`)).toBe(true);
     await crash(first.port);
-    expect((await first.child.exited).code).toBe(CODE);
+    expect((await first.child.exited).code).toBe(CRASH_EXIT_CODE);
     expect(readFileSync(`${dir}/dump.rdb`).equals(before)).toBe(true);
     expect(existsSync(`${dir}/pid`)).toBe(false);
     const second = await startSlotmesh(scope, flags, { dir });
@@ -97,9 +97,9 @@ describe("a server", () => {
   });
 
   test("sends nothing of a transaction that crashes to clients or replicas", async () => {
-    const alone = { "cluster-enabled": "no" };
-    const master = await startSlotmesh(scope, alone);
-    const replica = await startSlotmesh(scope, { ...alone, replicaof: `127.0.0.1 ${master.port}` });
+    const standalone = { "cluster-enabled": "no" };
+    const master = await startSlotmesh(scope, standalone);
+    const replica = await startSlotmesh(scope, { ...standalone, replicaof: `127.0.0.1 ${master.port}` });
     await untilReplicating([replica.port]);
     const client = await master.connect();
     await client.ok("SET", "whole", "1");
@@ -112,7 +112,7 @@ describe("a server", () => {
       expect(await client.ask(...words)).toBe("QUEUED");
     expect(String(await client.ask("EXEC").catch((error: unknown) => error))).toContain("closed");
     const { code, output } = await master.child.exited;
-    expect(code).toBe(CODE);
+    expect(code).toBe(CRASH_EXIT_CODE);
     expect(output).toContain("Request: debug, inside EXEC, from client");
     expect(output).not.toContain("secret");
     const replicaClient = await replica.connect();
@@ -186,11 +186,11 @@ describe("slotmesh cluster", () => {
   test("retries the restart of a node whose port is briefly in use", async () => {
     const { child, ports } = await start(1, 0);
     const [port = 0] = ports;
-    const squatter = createServer();
+    const portBlocker = createServer();
     const takeBusPort = (): Promise<void> =>
       new Promise((resolve, reject) => {
-        squatter.once("error", reject);
-        squatter.listen(port + 10_000, "127.0.0.1", resolve);
+        portBlocker.once("error", reject);
+        portBlocker.listen(port + 10_000, "127.0.0.1", resolve);
       });
     process.kill(child.pid, "SIGSTOP"); // pause the supervisor, or it might restart the node before the port is taken
     await crash(port);
@@ -211,7 +211,7 @@ describe("slotmesh cluster", () => {
       20_000,
       "the restart fails because the port is in use",
     );
-    await new Promise((resolve) => squatter.close(resolve));
+    await new Promise((resolve) => portBlocker.close(resolve));
     await child.waitForOutput(`node ${port} was restarted`, 30_000);
     expect((await child.stop("SIGINT")).code).toBe(0);
   }, 120_000);

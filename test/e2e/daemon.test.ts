@@ -51,7 +51,7 @@ const start = ({ dir }: DaemonDir, ...args: readonly string[]): Promise<ExitResu
   run([program, "server", "redis.conf", ...args], { cwd: dir, env });
 
 /** Returns the parent PID and the title of a process. */
-async function seen(pid: string | undefined): Promise<string> {
+async function parentAndTitle(pid: string | undefined): Promise<string> {
   const { stdout } = await run(["ps", "-o", "ppid=,args=", "-p", String(pid)]);
   return stdout.trim();
 }
@@ -97,22 +97,22 @@ describe("a shell script that runs redis-server in six directories", () => {
 });
 
 test("under each runtime, the daemon is serving when the command exits, and keeps running", async () => {
-  const serves = async (runtime: Runtime): Promise<void> => {
+  const expectServes = async (runtime: Runtime): Promise<void> => {
     const { dir, port } = await createDaemonDir("logfile node.log", "proc-title-template {title}:{port}");
     const command = [...slotmesh(runtime), "server", "redis.conf"];
     expect(await run(command, { cwd: dir, env })).toMatchObject({ code: 0, output: "" });
     const { process_id: pid, config_file: file, runtime: reportedRuntime } = await info(port, "server");
     expect(reportedRuntime?.toLowerCase()).toStartWith(runtime);
     expect(readFileSync(join(dir, "slotmesh.pid"), "utf8")).toBe(`${pid}\n`);
-    expect(await seen(pid)).toBe(`1 slotmesh:${port}`);
+    expect(await parentAndTitle(pid)).toBe(`1 slotmesh:${port}`);
     expect(file).toBe(join(dir, "redis.conf"));
     await redisCli(["-p", port, "config", "set", "proc-title-template", `mine {title} ${"x".repeat(5000)}`]);
-    expect(await seen(pid)).toStartWith("1 mine slotmesh x"); // the title is truncated to the available space
+    expect(await parentAndTitle(pid)).toStartWith("1 mine slotmesh x"); // the title is truncated to the available space
     await redisCli(["-p", port, "shutdown"]);
     await eventually(() => !existsSync(join(dir, "slotmesh.pid")), 5000, "the pidfile is removed");
     expect(readFileSync(join(dir, "node.log"), "utf8")).toContain("Ready to accept connections");
   };
-  await Promise.all(RUNTIMES.map(serves));
+  await Promise.all(RUNTIMES.map(expectServes));
 });
 
 test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentinel", async () => {
@@ -124,7 +124,7 @@ test("runs as a sentinel when invoked as redis-sentinel or redis-server --sentin
       output: "",
     });
     const { process_id: pid, redis_mode: mode } = await info(port, "server");
-    expect([mode, await seen(pid)]).toEqual(["sentinel", `1 ./${name} *:${port} [sentinel]`]);
+    expect([mode, await parentAndTitle(pid)]).toEqual(["sentinel", `1 ./${name} *:${port} [sentinel]`]);
   };
   await Promise.all([begin("redis-sentinel"), begin("redis-server", "--sentinel")]);
 });
@@ -160,12 +160,12 @@ describe("a daemon that cannot start", () => {
   });
 
   test("does not disturb the daemon that already uses the port", async () => {
-    const where = await createDaemonDir("cluster-enabled no");
-    const both = await Promise.all([start(where), start(where)]);
+    const daemonDir = await createDaemonDir("cluster-enabled no");
+    const both = await Promise.all([start(daemonDir), start(daemonDir)]);
     expect(both.map(({ code }) => code).toSorted()).toEqual([0, 1]);
     expect(both.find(({ code }) => code === 1)?.output).toMatch(/^slotmesh: .*in use\n$/);
-    const { process_id: pid } = await info(where.port, "server");
-    expect(readFileSync(join(where.dir, "slotmesh.pid"), "utf8")).toBe(`${pid}\n`);
+    const { process_id: pid } = await info(daemonDir.port, "server");
+    expect(readFileSync(join(daemonDir.dir, "slotmesh.pid"), "utf8")).toBe(`${pid}\n`);
   });
 });
 
@@ -175,10 +175,10 @@ describe("during daemon startup", () => {
    * FIFO; `feed` writes to it.
    */
   async function begin(): Promise<DaemonDir & { child: Child; feed(text: string): void }> {
-    const where = await createDaemonDir("include more.conf");
-    const fifo = join(where.dir, "more.conf");
+    const daemonDir = await createDaemonDir("include more.conf");
+    const fifo = join(daemonDir.dir, "more.conf");
     await run(["mkfifo", fifo]);
-    const child = spawn(scope, [program, "server", "redis.conf"], { cwd: where.dir, env });
+    const child = spawn(scope, [program, "server", "redis.conf"], { cwd: daemonDir.dir, env });
     const reader = async (who: string): Promise<(text: string) => void> => {
       const open = (): number => openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK); // throws until the FIFO has a reader
       const writer = await eventually(open, 10_000, `${who} opens the FIFO`);
@@ -191,7 +191,7 @@ describe("during daemon startup", () => {
     const hasDaemon = async (): Promise<boolean> =>
       (await run(["pgrep", "-P", String(child.pid)])).code === 0;
     await eventually(hasDaemon, 10_000, "the parent has spawned the daemon");
-    return { ...where, child, feed: await reader("the daemon") };
+    return { ...daemonDir, child, feed: await reader("the daemon") };
   }
 
   test("the daemon survives SIGKILL of the parent process", async () => {
@@ -222,15 +222,15 @@ describe("supervised", () => {
   test.each(["@", ""])(
     "systemd is notified of loading, readiness and shutdown, with socket prefix %p",
     async (mark) => {
-      const where = await createDaemonDir();
-      const socket = new NotifySocket(scope, `${mark}${where.dir}/notify`);
+      const daemonDir = await createDaemonDir();
+      const socket = new NotifySocket(scope, `${mark}${daemonDir.dir}/notify`);
       const environment = { ...env, NOTIFY_SOCKET: socket.name };
       const command = [program, "server", "redis.conf", "--supervised", "systemd"];
-      const child = spawn(scope, command, { cwd: where.dir, env: environment });
+      const child = spawn(scope, command, { cwd: daemonDir.dir, env: environment });
       expect(await socket.next()).toBe("STATUS=Loading the data");
       expect(await socket.next()).toBe("READY=1\nSTATUS=Ready to accept connections");
-      const { process_id: pid, process_supervised: by } = await info(where.port, "server");
-      expect([pid, by]).toEqual([String(child.pid), "systemd"]); // daemonize is ignored
+      const { process_id: pid, process_supervised: supervisor } = await info(daemonDir.port, "server");
+      expect([pid, supervisor]).toEqual([String(child.pid), "systemd"]); // daemonize is ignored
       child.kill("SIGTERM");
       expect(await socket.next()).toBe("STOPPING=1");
       expect((await child.exited).code).toBe(0);
@@ -258,9 +258,9 @@ describe("supervised", () => {
   });
 
   test("a missing service manager is logged", async () => {
-    const where = await createDaemonDir("logfile node.log", "supervised systemd");
-    expect((await start(where)).code).toBe(0);
-    const log = (): string => readFileSync(join(where.dir, "node.log"), "utf8");
+    const daemonDir = await createDaemonDir("logfile node.log", "supervised systemd");
+    expect((await start(daemonDir)).code).toBe(0);
+    const log = (): string => readFileSync(join(daemonDir.dir, "node.log"), "utf8");
     await eventually(() => log().includes("Ready to accept"), 5000, "the server has logged that it is ready");
     expect(log()).toContain(
       "Could not notify the service manager that the node is ready: this process was not started by systemd",

@@ -25,7 +25,7 @@ async function started<T extends { stop(): Promise<void> }>(starting: Promise<T>
   return each;
 }
 
-async function isReached(port: number): Promise<boolean> {
+async function isReachable(port: number): Promise<boolean> {
   try {
     (await Client.open(port)).close();
     return true;
@@ -43,8 +43,8 @@ describe("startServer", () => {
     expect(existsSync(server.dir)).toBe(true);
     await server.stop();
     expect(existsSync(server.dir)).toBe(false);
-    expect(await isReached(server.port)).toBe(false);
-    expect(await isReached(server.port + 10_000)).toBe(false);
+    expect(await isReachable(server.port)).toBe(false);
+    expect(await isReachable(server.port + 10_000)).toBe(false);
   });
 
   test("accepts a port, a directory that is kept, and string, boolean and numeric directives", async () => {
@@ -94,9 +94,9 @@ async function expectReady(cluster: EmbeddedCluster, masters: number, replicas: 
   expect(cluster.ports.length).toBe(masters * (1 + replicas));
   expect(cluster.nodes.map(({ port }) => port)).toEqual([...cluster.ports]);
   const tables = await Promise.all(cluster.ports.map((port) => nodesOf(port)));
-  const story = (nodes: (typeof tables)[number]): string[] =>
+  const topologyOf = (nodes: (typeof tables)[number]): string[] =>
     nodes.map(({ id, slots, flags }) => `${id} ${flags.includes("master")} ${slots.join()}`).toSorted();
-  for (const nodes of tables) expect(story(nodes)).toEqual(story(tables[0]!));
+  for (const nodes of tables) expect(topologyOf(nodes)).toEqual(topologyOf(tables[0]!));
   for (const port of cluster.ports) {
     expect(await clusterInfo(port)).toMatchObject({
       cluster_state: "ok",
@@ -123,7 +123,7 @@ describe("startCluster", () => {
     const dirs = cluster.nodes.map(({ dir }) => dir);
     await cluster.stop();
     for (const dir of dirs) expect(existsSync(dir)).toBe(false);
-    for (const port of cluster.ports) expect(await isReached(port)).toBe(false);
+    for (const port of cluster.ports) expect(await isReachable(port)).toBe(false);
   });
 
   test("a cluster of three masters with one replica each replicates writes", async () => {
@@ -178,7 +178,7 @@ describe("startCluster", () => {
     const port = await freePortRun(2);
     await startRedis(scope, {}, { port: port + 1 });
     await expect(startCluster({ masters: 2, replicas: 0, port })).rejects.toThrow(/Address already in use/);
-    expect(await isReached(port)).toBe(false);
+    expect(await isReachable(port)).toBe(false);
   });
 
   test("a failed start does not constrain the next cluster in the same directory", async () => {

@@ -24,7 +24,7 @@ const DATA = [
 ] as const;
 
 /** Loads `DATA` into the server and returns the exported metric values, keyed by name and labels. */
-async function exported(server: Server): Promise<Map<string, string>> {
+async function scrapeMetrics(server: Server): Promise<Map<string, string>> {
   const client = await server.connect();
   for (const request of DATA) await client.reply(...request);
   const port = await freePort();
@@ -52,8 +52,8 @@ test.skipIf(!isInstalled)(
   "the exporter reports the same metrics for slotmesh and Redis",
   async () => {
     const [theirs, ours] = [
-      await exported(await startRedis(scope)),
-      await exported(await startSlotmesh(scope, { "cluster-enabled": "no" })),
+      await scrapeMetrics(await startRedis(scope)),
+      await scrapeMetrics(await startSlotmesh(scope, { "cluster-enabled": "no" })),
     ];
     const names = (metrics: Map<string, string>): string[] =>
       [...new Set([...metrics.keys()].map((name) => name.replace(/\{.*/, "")))].toSorted();
@@ -61,13 +61,13 @@ test.skipIf(!isInstalled)(
     expect(ours.get("redis_up")).toBe("1");
     expect(ours.get('redis_exporter_last_scrape_error{err=""}')).toBe("0");
     // Compare the values that come from XINFO and from the commands that count a key's elements.
-    const ofKeys = (metrics: Map<string, string>): string[] =>
+    const keyMetrics = (metrics: Map<string, string>): string[] =>
       [...metrics]
         .filter(([name]) => /stream|redis_key_size/.test(name) && !/idle|cmd=/.test(name))
         .map((pair) => pair.join(" "))
         .toSorted();
-    expect(ofKeys(ours)).toEqual(ofKeys(theirs));
-    expect(ofKeys(ours).length).toBeGreaterThan(10);
+    expect(keyMetrics(ours)).toEqual(keyMetrics(theirs));
+    expect(keyMetrics(ours).length).toBeGreaterThan(10);
   },
   60_000,
 );

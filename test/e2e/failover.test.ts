@@ -133,7 +133,7 @@ test.each<[string, (replica: Server) => Promise<unknown>]>([
   ["is dead", (replica) => replica.stop("SIGKILL")],
   ["refuses", (replica) => redisCli(["-p", replica.port, "config", "set", "requirepass", "unknown"])],
   ["is paused", async (replica) => replica.child.kill("SIGSTOP")],
-])("failover on shutdown promotes the second replica when the first %s", async (_, spoil) => {
+])("failover on shutdown promotes the second replica when the first %s", async (_, disable) => {
   const flags = {
     "auto-failover-on-shutdown": "yes",
     "cluster-node-timeout": 60_000,
@@ -158,11 +158,11 @@ test.each<[string, (replica: Server) => Promise<unknown>]>([
   const [first, second] = (await nodesOf(master.port))
     .filter(isReplica)
     .toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  const spoiled = replicas.find(({ port }) => port === first!.port)!;
-  await spoil(spoiled);
+  const disabled = replicas.find(({ port }) => port === first!.port)!;
+  await disable(disabled);
   void client.ask("SHUTDOWN").catch(() => {});
   await master.child.exited;
-  await spoiled.stop("SIGKILL");
+  await disabled.stop("SIGKILL");
   expect(isReplica(await lineOf(second!.port, second!.id))).toBe(false);
 });
 
@@ -170,18 +170,18 @@ test("a master that is paused and failed over acknowledges no pending write when
   const { servers, nodes } = await start({ ours: 6 });
   const candidate = nodes.find(isReplica)!;
   const master = nodes.find(({ id }) => id === candidate.master)!;
-  const sleeper = servers.find(({ port }) => port === master.port)!;
-  const [busy, ...others] = await Promise.all(Array.from({ length: 9 }, () => sleeper.connect()));
+  const pausedMaster = servers.find(({ port }) => port === master.port)!;
+  const [busy, ...others] = await Promise.all(Array.from({ length: 9 }, () => pausedMaster.connect()));
   // Queue all requests while the master is paused, so that it reads them in one event-loop iteration. The
   // first request keeps it busy in DEBUG SLEEP, where it is paused again.
-  sleeper.child.kill("SIGSTOP");
+  pausedMaster.child.kill("SIGSTOP");
   void busy!.pipeline([["SAVE"], ["DEBUG", "SLEEP", 3]]).catch(() => {});
   const waiting = others.map((client) => client.pipeline(KEYS.map((key) => ["SET", key, "too late"])));
-  sleeper.child.kill("SIGCONT");
-  await eventually(() => existsSync(join(sleeper.dir, "dump.rdb")), LIMIT_MS);
-  sleeper.child.kill("SIGSTOP");
+  pausedMaster.child.kill("SIGCONT");
+  await eventually(() => existsSync(join(pausedMaster.dir, "dump.rdb")), LIMIT_MS);
+  pausedMaster.child.kill("SIGSTOP");
   await eventually(async () => !isReplica(await lineOf(candidate.port, candidate.id)), LIMIT_MS);
-  sleeper.child.kill("SIGCONT");
+  pausedMaster.child.kill("SIGCONT");
   const replies = (await Promise.all(waiting)).flat().map(({ raw }) => raw.toString());
   expect(replies.filter((reply) => !reply.startsWith("-"))).toEqual([]);
   await untilOk(servers.map(({ port }) => port));

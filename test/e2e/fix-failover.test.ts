@@ -45,39 +45,41 @@ const roles = (kind: Kind): Role[] =>
   ]);
 
 const scope = fileScope();
-let stages: FixtureCluster[];
+let clusters: FixtureCluster[];
 let tags: Tag[];
 
 beforeAll(async () => {
   const kinds = ["redis", "ours"] as const;
-  stages = await Promise.all(kinds.map((kind) => FixtureCluster.start(scope, roles(kind), NODE_TIMEOUT_MS)));
-  for (const { nodes } of stages)
+  clusters = await Promise.all(
+    kinds.map((kind) => FixtureCluster.start(scope, roles(kind), NODE_TIMEOUT_MS)),
+  );
+  for (const { nodes } of clusters)
     for (const node of nodes) if (node.role.replicaOf !== undefined) await allowFailover(node, false);
-  tags = await slotsOfTags(stages[0]!.node("A").client, 20_000);
+  tags = await slotsOfTags(clusters[0]!.node("A").client, 20_000);
 }, 120_000);
 
 /**
  * Allows or forbids automatic failover of a replica. Only the replica under test is allowed, because healthy
  * masters can time out on a busy machine.
  */
-async function allowFailover({ client }: FixtureNode, may: boolean): Promise<void> {
-  await client.ok("CONFIG", "SET", "cluster-replica-no-failover", may ? "no" : "yes");
+async function allowFailover({ client }: FixtureNode, isAllowed: boolean): Promise<void> {
+  await client.ok("CONFIG", "SET", "cluster-replica-no-failover", isAllowed ? "no" : "yes");
 }
 
 /** Returns the current master and replica of a shard. */
 async function pairOf(
-  stage: FixtureCluster,
+  cluster: FixtureCluster,
   name: "A" | "B",
 ): Promise<{ master: FixtureNode; replica: FixtureNode }> {
-  const masters = await mastersOf(stage);
-  const [upper, lower] = [stage.node(name), stage.node(name.toLowerCase())];
+  const masters = await mastersOf(cluster);
+  const [upper, lower] = [cluster.node(name), cluster.node(name.toLowerCase())];
   return masters.includes(upper) ? { master: upper, replica: lower } : { master: lower, replica: upper };
 }
 
 /** Returns true if every running node sees `promoted` as a master that owns slots. */
-async function isPromoted(stage: FixtureCluster, promoted: FixtureNode): Promise<boolean> {
+async function isPromoted(cluster: FixtureCluster, promoted: FixtureNode): Promise<boolean> {
   const views = await Promise.all(
-    stage.running.map(async ({ port }) => {
+    cluster.running.map(async ({ port }) => {
       const line = (await nodesOf(port)).find(({ id }) => id === promoted.id);
       return line?.flags.join() === "master" && line.slots.some((range) => /^\d/.test(range));
     }),
@@ -85,16 +87,20 @@ async function isPromoted(stage: FixtureCluster, promoted: FixtureNode): Promise
   return views.every(Boolean);
 }
 
-type How = "a manual failover" | "a killed master";
+type FailoverTrigger = "a manual failover" | "a killed master";
 
 /** Fails over a shard to its replica, and returns the former master. */
-async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promise<FixtureNode> {
-  const { master, replica } = await pairOf(stage, name);
+async function takeOver(
+  cluster: FixtureCluster,
+  name: "A" | "B",
+  trigger: FailoverTrigger,
+): Promise<FixtureNode> {
+  const { master, replica } = await pairOf(cluster, name);
   await untilReplicating([replica.port]);
   await allowFailover(replica, true);
-  if (how === "a manual failover") await replica.client.ok("CLUSTER", "FAILOVER");
+  if (trigger === "a manual failover") await replica.client.ok("CLUSTER", "FAILOVER");
   else await master.kill();
-  await eventually(() => isPromoted(stage, replica), TAKEOVER_MS, `${replica.name} is promoted`);
+  await eventually(() => isPromoted(cluster, replica), TAKEOVER_MS, `${replica.name} is promoted`);
   if (master.isRunning) {
     await untilReplicating([master.port]);
     await allowFailover(master, false);
@@ -103,44 +109,47 @@ async function takeOver(stage: FixtureCluster, name: "A" | "B", how: How): Promi
 }
 
 /** Restarts the node if it was killed, and waits until it replicates from the promoted replica. */
-async function rejoin(stage: FixtureCluster, node: FixtureNode): Promise<void> {
+async function rejoin(cluster: FixtureCluster, node: FixtureNode): Promise<void> {
   if (node.isRunning) return;
   await node.start();
   await untilReplicating([node.port], TAKEOVER_MS);
   await allowFailover(node, false);
-  await stage.untilHeartbeats();
+  await cluster.untilHeartbeats();
 }
 
 interface ScenarioResult {
   /** Result of a plain `fix` while the former master is down. Undefined if no node is down. */
   readonly refused: CliSummary | undefined;
-  readonly mended: Outcome;
+  readonly repaired: Outcome;
   /** Where the keys are after the killed node has rejoined. */
   readonly keys: Readonly<Record<string, string>>;
   readonly slot: SlotViews;
 }
 
 async function runScenario(
-  stage: FixtureCluster,
+  cluster: FixtureCluster,
   end: "A" | "B",
-  how: How,
+  trigger: FailoverTrigger,
   { tag, slot }: Tag,
 ): Promise<{ end: ScenarioResult; hadGossipRace: boolean }> {
-  const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
-  const scene = new SlotFixture(stage, slot, tag);
-  await scene.fill(source.name);
-  await scene.open(source.name, target.name);
-  await scene.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
+  const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
+  const fixture = new SlotFixture(cluster, slot, tag);
+  await fixture.fill(source.name);
+  await fixture.open(source.name, target.name);
+  await fixture.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
-  const former = await takeOver(stage, end, how);
-  if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // slotmesh recovers without the fix
-  const refused = former.isRunning ? undefined : summarize(await stage.cli("fix", ENTRY));
+  const former = await takeOver(cluster, end, trigger);
+  if (cluster !== clusters[0] && !subjectIsRedis()) await untilOk(cluster.running.map(({ port }) => port)); // slotmesh recovers without the fix
+  const refused = former.isRunning ? undefined : summarize(await cluster.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
-  const { outcome: mended, hadGossipRace } = await checkAndFix(scene, ENTRY, { options, outcome: "fixed" });
-  await rejoin(stage, former);
-  const [slotAfter, keys] = [await slotViewsOf(scene), await scene.locateKeys()];
-  await clear(scene, (await pairOf(stage, "A")).master.name);
-  return { end: { refused, mended, keys, slot: slotAfter }, hadGossipRace };
+  const { outcome: repaired, hadGossipRace } = await checkAndFix(fixture, ENTRY, {
+    options,
+    outcome: "fixed",
+  });
+  await rejoin(cluster, former);
+  const [slotAfter, keys] = [await slotViewsOf(fixture), await fixture.locateKeys()];
+  await clear(fixture, (await pairOf(cluster, "A")).master.name);
+  return { end: { refused, repaired, keys, slot: slotAfter }, hadGossipRace };
 }
 
 /**
@@ -150,18 +159,18 @@ async function runScenario(
  * old master as the owner until the slot is fixed. slotmesh accepts the new owner, so its nodes agree and the
  * cluster is up even before the fix.
  */
-function agreeing(end: ScenarioResult): ScenarioResult {
+function withAgreement(end: ScenarioResult): ScenarioResult {
   const agree = ({ code, lines }: CliSummary): CliSummary => ({
     code,
     lines: lines
       .map((line) => line.replace("[ERR] Nodes don't agree about configuration!", AGREED))
       .toSorted(),
   });
-  const { before, fix } = end.mended;
+  const { before, fix } = end.repaired;
   return {
     ...end,
     refused: end.refused && agree(end.refused),
-    mended: { ...end.mended, before: agree(before), fix: agree(fix) },
+    repaired: { ...end.repaired, before: agree(before), fix: agree(fix) },
   };
 }
 
@@ -173,18 +182,18 @@ const CASES = [
 ] as const;
 
 describe("fix repairs a half-migrated slot as in Redis", () => {
-  test.each(CASES)("after the %s (%s) is replaced through %s", async (_, end, how) => {
+  test.each(CASES)("after the %s (%s) is replaced through %s", async (_, end, trigger) => {
     // Avoid the lowest slots: redis-cli takes those first, and the reshard tests below move them.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
-    const caseIndex = CASES.findIndex((each) => each[1] === end && each[2] === how);
+    const caseIndex = CASES.findIndex((each) => each[1] === end && each[2] === trigger);
     const ends = await retryOnGossipRace(late.slice(caseIndex * ATTEMPTS), (tag) =>
-      Promise.all(stages.map((stage) => runScenario(stage, end, how, tag))),
+      Promise.all(clusters.map((cluster) => runScenario(cluster, end, trigger, tag))),
     );
     const [theirs, ours] = ends.map((each) => each.end);
-    expect(ours!.mended.after.code).toBe(0);
+    expect(ours!.repaired.after.code).toBe(0);
     expect(isSettled(ours!.slot)).toBe(true);
     expect(Object.keys(ours!.keys).toSorted()).toEqual(SlotFixture.SAMPLES.toSorted());
-    expect(ours).toEqual(end === "A" && !subjectIsRedis() ? agreeing(theirs!) : theirs!);
+    expect(ours).toEqual(end === "A" && !subjectIsRedis() ? withAgreement(theirs!) : theirs!);
   });
 });
 
@@ -212,9 +221,9 @@ async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: s
 }
 
 describe("a failover during a reshard under load loses no key", () => {
-  test.each(CASES)("when the %s (%s) is replaced through %s", async (_, end, how) => {
-    const stage = stages[1]!;
-    const [source, target] = [(await pairOf(stage, "A")).master, (await pairOf(stage, "B")).master];
+  test.each(CASES)("when the %s (%s) is replaced through %s", async (_, end, trigger) => {
+    const cluster = clusters[1]!;
+    const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
     const moving = await firstSlots(source);
     const wanted = new Map<string, string>();
     for (const tag of moving.tags)
@@ -224,36 +233,37 @@ describe("a failover during a reshard under load loses no key", () => {
 
     // Replicas learn the result of the previous fix from later heartbeats, and redis-cli refuses to reshard
     // until all nodes agree.
-    const isFine = async (): Promise<boolean> => (await stage.cli("check", ENTRY)).code === 0;
-    await eventually(isFine, 20_000, "all nodes agree");
-    const writer = new Writer(stage, moving.tags);
-    const address = `127.0.0.1:${stage.node(ENTRY).port}`;
+    const passesCheck = async (): Promise<boolean> => (await cluster.cli("check", ENTRY)).code === 0;
+    await eventually(passesCheck, 20_000, "all nodes agree");
+    const writer = new Writer(cluster, moving.tags);
+    const address = `127.0.0.1:${cluster.node(ENTRY).port}`;
     const ends = `--cluster-from ${source.id} --cluster-to ${target.id} --cluster-slots ${MOVING_SLOTS}`;
     const words = `redis-cli --cluster reshard ${address} ${ends} --cluster-yes --cluster-pipeline 1`;
-    const mover = spawn(scope, words.split(" "));
+    const reshard = spawn(scope, words.split(" "));
     const quarter = wanted.size / 4;
     const hasMoved = async (): Promise<boolean> => {
-      if (!mover.isRunning && (await mover.exited).code !== 0) throw new Error(stage.named(mover.output));
+      if (!reshard.isRunning && (await reshard.exited).code !== 0)
+        throw new Error(cluster.named(reshard.output));
       return (await keysAt(target, moving.slots)) > quarter;
     };
     await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
     // As in Redis, keys that the target has not replicated are lost when it is killed. Pause redis-cli until
     // the target's replica has caught up.
-    const pausesReshard = how !== "a manual failover" && end === "B";
+    const pausesReshard = trigger !== "a manual failover" && end === "B";
     if (pausesReshard) {
-      mover.kill("SIGSTOP");
-      await untilCaughtUp(target.client, (await pairOf(stage, "B")).replica.client);
+      reshard.kill("SIGSTOP");
+      await untilCaughtUp(target.client, (await pairOf(cluster, "B")).replica.client);
     }
-    const taking = takeOver(stage, end, how);
-    if (pausesReshard) mover.kill("SIGCONT");
+    const taking = takeOver(cluster, end, trigger);
+    if (pausesReshard) reshard.kill("SIGCONT");
     const former = await taking;
-    const { output } = await mover.exited;
+    const { output } = await reshard.exited;
     await writer.stop();
     expect(writer.unexpectedReplies).toEqual([]);
 
     const fixed = await eventually(
       async () => {
-        const { code, output: text } = await stage.cli(
+        const { code, output: text } = await cluster.cli(
           "fix",
           ENTRY,
           ...(former.isRunning ? [] : [UNREACHABLE]),
@@ -264,24 +274,24 @@ describe("a failover during a reshard under load loses no key", () => {
       20_000,
       "fix succeeds",
     );
-    await rejoin(stage, former);
-    const diagnostics = `${stage.named(output).slice(-1500)}\n${fixed}`;
-    await eventually(isFine, 5000, `check succeeds\n${diagnostics}`);
+    await rejoin(cluster, former);
+    const diagnostics = `${cluster.named(output).slice(-1500)}\n${fixed}`;
+    await eventually(passesCheck, 5000, `check succeeds\n${diagnostics}`);
     for (const [key, value] of writer.replicated) wanted.set(key, value);
     expect(writer.replicated.size).toBeGreaterThan(0);
-    const { lost, doubled, changed } = await compare(stage, moving.slots, wanted);
-    expect({ lost, doubled, changed }, diagnostics).toEqual({ lost: [], doubled: [], changed: [] });
+    const { lost, duplicated, changed } = await compare(cluster, moving.slots, wanted);
+    expect({ lost, duplicated, changed }, diagnostics).toEqual({ lost: [], duplicated: [], changed: [] });
   });
 });
 
 /** Returns the expected keys that are missing, exist on more than one master, or have a wrong value. */
 async function compare(
-  stage: FixtureCluster,
+  cluster: FixtureCluster,
   slots: readonly number[],
   wanted: ReadonlyMap<string, string>,
-): Promise<{ lost: string[]; doubled: string[]; changed: string[] }> {
+): Promise<{ lost: string[]; duplicated: string[]; changed: string[] }> {
   const found = new Map<string, string[]>();
-  for (const node of await mastersOf(stage)) {
+  for (const node of await mastersOf(cluster)) {
     for (const slot of slots) {
       const keys = (await node.client.ask("CLUSTER", "GETKEYSINSLOT", slot, 100_000)) as string[];
       if (keys.length === 0) continue;
@@ -293,7 +303,7 @@ async function compare(
   }
   return {
     lost: [...wanted.keys()].filter((key) => !found.has(key)),
-    doubled: [...found].filter(([, values]) => values.length > 1).map(([key]) => key),
+    duplicated: [...found].filter(([, values]) => values.length > 1).map(([key]) => key),
     changed: [...wanted]
       .filter(([key, value]) => found.has(key) && found.get(key)![0] !== value)
       .map(([key]) => key),

@@ -6,11 +6,11 @@ import { describeFixCases } from "../support/cluster-fix/compare.ts";
 import { FIX_CASES } from "../support/cluster-fix/cases.ts";
 import { runDeadNodeCase } from "../support/cluster-fix/dead-node.ts";
 
-const kinds = FIX_CASES.filter(({ long }) => long !== true);
-const stages = describeFixCases(fileScope(), [["ours", "ours"]], kinds);
+const cases = FIX_CASES.filter(({ long }) => long !== true);
+const clusters = describeFixCases(fileScope(), [["ours", "ours"]], cases);
 
 test("fix handles a dead master without a replica that was the target of one migration and the source of another", async () => {
-  const { reference, subjects } = stages();
+  const { reference, subjects } = clusters();
   const [expected, ours] = await Promise.all([reference, ...subjects].map(runDeadNodeCase));
   expect(ours!.refused.code).toBe(1);
   expect([ours!.fix.code, ours!.after.code, ours!.returned.code]).toEqual([0, 0, 0]);

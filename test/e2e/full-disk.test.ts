@@ -9,7 +9,7 @@ import { eventually } from "../support/eventually.ts";
 import { startSlotmesh, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
-const NEW_FILE = (server: Server): string => `${server.dir}/nodes.conf.tmp-${server.child.pid}`;
+const tempFilePath = (server: Server): string => `${server.dir}/nodes.conf.tmp-${server.child.pid}`;
 
 /** Starts a master that owns all slots, and waits until no write to nodes.conf is pending. */
 async function startMaster(): Promise<Server> {
@@ -25,7 +25,7 @@ test("cluster configuration changes are rejected until nodes.conf can be saved a
   const client = await server.connect();
   const file = `${server.dir}/nodes.conf`;
   const saved = readFileSync(file, "utf8");
-  mkdirSync(NEW_FILE(server)); // a directory at this path makes every write of the temporary file fail
+  mkdirSync(tempFilePath(server)); // a directory at this path makes every write of the temporary file fail
 
   const before = await client.text("CLUSTER", "INFO");
   const error = "ERR error saving the cluster node config: ";
@@ -39,7 +39,7 @@ test("cluster configuration changes are rejected until nodes.conf can be saved a
   await client.ok("SET", "k", "v");
   expect(readFileSync(file, "utf8")).toBe(saved);
 
-  rmdirSync(NEW_FILE(server));
+  rmdirSync(tempFilePath(server));
   expect(String(await client.ask("CLUSTER", "BUMPEPOCH"))).toBe("BUMPED 1");
   expect(await client.text("INFO", "cluster")).toContain("cluster_config_last_write_status:ok");
   await server.child.waitForOutput("can be saved again");
@@ -50,7 +50,7 @@ test("cluster configuration changes are rejected until nodes.conf can be saved a
 test("the node retries the save after a transient failure", async () => {
   const server = await startMaster();
   const client = await server.connect();
-  symlinkSync("/dev/full", NEW_FILE(server)); // only the next write fails with ENOSPC
+  symlinkSync("/dev/full", tempFilePath(server)); // only the next write fails with ENOSPC
   const reply = String(await client.ask("CLUSTER", "BUMPEPOCH"));
   expect(reply).toContain("ERR error saving the cluster node config: No space left on device");
   const status = async (): Promise<boolean> =>

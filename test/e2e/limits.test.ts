@@ -21,17 +21,17 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     const server = await start({ "client-output-buffer-limit": "normal 8mb 0 0" });
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(MIB, "x"));
-    const glutton = await server.connect();
-    glutton.pause();
-    glutton.write(Buffer.concat(Array.from({ length: 200 }, () => encodeRequest(["GET", "big"]))));
+    const nonReader = await server.connect();
+    nonReader.pause();
+    nonReader.write(Buffer.concat(Array.from({ length: 200 }, () => encodeRequest(["GET", "big"]))));
     await eventually(
       async () => (await info(server.port, "clients"))["connected_clients"] === "2",
       10_000,
       "only the witness and the INFO client are connected",
     );
     expect(await witness.ask("PING")).toBe("PONG");
-    glutton.resume();
-    await glutton.untilClosed();
+    nonReader.resume();
+    await nonReader.untilClosed();
   });
 
   test("a reply larger than the output buffer limit is not sent, even to a fast reader", async () => {
@@ -109,15 +109,15 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     const server = await start({ "maxmemory-clients": "8mb" });
     const witness = await server.connect();
     const clients = await Promise.all(["small", "spared", "large"].map(() => server.connect()));
-    const [small, spared, large] = clients as [Client, Client, Client];
-    await spared.ok("CLIENT", "NO-EVICT", "on");
+    const [small, noEvict, large] = clients as [Client, Client, Client];
+    await noEvict.ok("CLIENT", "NO-EVICT", "on");
     /** Sends an ECHO request without its last byte and CRLF, so that it stays in the query buffer. */
     const sendPartialRequest = (client: Client, bytes: number): void =>
       client.write(
         Buffer.concat([Buffer.from(`*2\r\n$4\r\nECHO\r\n$${bytes + 1}\r\n`), Buffer.alloc(bytes, "x")]),
       );
     sendPartialRequest(small, MIB);
-    sendPartialRequest(spared, 5 * MIB);
+    sendPartialRequest(noEvict, 5 * MIB);
     await eventually(
       async () => Number((await info(server.port, "memory"))["mem_clients_normal"]) > 6 * MIB,
       10_000,
@@ -125,7 +125,7 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     );
     sendPartialRequest(large, 4 * MIB);
     await large.untilClosed();
-    for (const client of [small, spared]) {
+    for (const client of [small, noEvict]) {
       client.write(Buffer.from("y\r\n"));
       expect((await client.read()).value.kind).toBe("bulk");
     }
@@ -140,13 +140,13 @@ describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
     const next = await Client.open(server.port);
     expect((await next.untilClosed()).toString()).toBe("-ERR max number of clients reached\r\n");
     clients[0]?.close();
-    const fits = async (): Promise<boolean> => {
+    const canConnect = async (): Promise<boolean> => {
       const again = await Client.open(server.port);
       const pong = await again.ask("PING").catch(() => undefined);
       again.close();
       return pong === "PONG";
     };
-    await eventually(fits, 5000, "a new connection is accepted");
+    await eventually(canConnect, 5000, "a new connection is accepted");
   });
 
   test("maxmemory rejects writes with -OOM, while reads and deletes still work", async () => {

@@ -36,10 +36,10 @@ beforeAll(async () => {
  * Runs SCRIPT on `master`, which must own `{key}`, and keeps it running until `meanwhile` finishes.
  * @returns the script's reply
  */
-async function whileItRuns(master: NodeLine, meanwhile: () => Promise<unknown>): Promise<number> {
-  const [runs, prober, witness] = [await connect(master), await connect(master), await connect(master)];
+async function whileScriptRuns(master: NodeLine, meanwhile: () => Promise<unknown>): Promise<number> {
+  const [runner, prober, witness] = [await connect(master), await connect(master), await connect(master)];
   await witness.ok("CLIENT", "SETNAME", "witness");
-  const reply = runs.ask("EVAL", SCRIPT, 2, "{key}count", "{key}last");
+  const reply = runner.ask("EVAL", SCRIPT, 2, "{key}count", "{key}last");
   const isBusy = async (): Promise<boolean> => String(await prober.ask("GET", "{key}")).startsWith("-BUSY");
   await eventually(isBusy, 10_000, "the master replies with -BUSY");
   await meanwhile();
@@ -52,7 +52,7 @@ test("a master that runs a long script is not marked as failed, and a manual fai
   const master = nodes.find(({ slots }) => slots.includes("10923-16383"))!;
   const replica = nodes.find((node) => node.master === master.id)!;
   const other = nodes.find(({ id, flags }) => id !== master.id && flags.includes("master"))!;
-  await whileItRuns(master, async () => {
+  await whileScriptRuns(master, async () => {
     for (const untilMs = Date.now() + 2 * NODE_TIMEOUT_MS; Date.now() < untilMs; await Bun.sleep(50)) {
       const seen = (await nodesOf(other.port)).find(({ id }) => id === master.id)!;
       expect(seen.flags).toContain("master");
@@ -60,7 +60,7 @@ test("a master that runs a long script is not marked as failed, and a manual fai
     }
   });
   const replicaClient = await connect(replica);
-  const count = await whileItRuns(master, async () => {
+  const count = await whileScriptRuns(master, async () => {
     await replicaClient.ok("CLUSTER", "FAILOVER");
     await Bun.sleep(500);
     expect((await info(replica.port, "replication"))["role"]).toBe("slave");

@@ -91,9 +91,9 @@ describe.each([
 
   test("no node is flagged as failing after further gossip", async () => {
     const before = (await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"];
-    const later = async (): Promise<boolean> =>
+    const hasMoreMessages = async (): Promise<boolean> =>
       Number((await clusterInfo(ports[0] ?? 0))["cluster_stats_messages_received"]) > Number(before) + 20;
-    await eventually(later, 30_000, "the node has received 20 more bus messages");
+    await eventually(hasMoreMessages, 30_000, "the node has received 20 more bus messages");
     for (const node of await untilAgreed(ports)) expect(["master", "slave"]).toContain(node.flags.join());
   });
 });

@@ -22,13 +22,13 @@ import { run } from "../support/process.ts";
 import { serverLines, startProxy } from "../support/proxy.ts";
 import { encodeRequest } from "../support/resp.ts";
 
-const FULL = "-ERR max number of clients + cluster connections reached\r\n";
+const MAX_CLIENTS_ERROR = "-ERR max number of clients + cluster connections reached\r\n";
 const isLinux = process.platform === "linux";
 
 describe.if(isLinux)("open files", () => {
   const scope = fileScope();
 
-  interface Idler {
+  interface IdleConnection {
     readonly socket: Socket;
     received: string;
     isClosed: boolean;
@@ -38,28 +38,28 @@ describe.if(isLinux)("open files", () => {
    * Opens at least `count` connections, in batches of 50. Each sends `greeting`, then stays idle and never
    * closes its side.
    */
-  async function idle(port: number, count: number, greeting = ""): Promise<Idler[]> {
-    const open = (): Promise<Idler> =>
+  async function openIdleConnections(port: number, count: number, greeting = ""): Promise<IdleConnection[]> {
+    const open = (): Promise<IdleConnection> =>
       new Promise((resolve, reject) => {
         const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
-        const idler: Idler = { socket, received: "", isClosed: false };
+        const connection: IdleConnection = { socket, received: "", isClosed: false };
         scope.defer(() => void socket.destroy());
         socket.once("error", reject);
         socket.once("connect", () => {
-          socket.on("error", () => (idler.isClosed = true));
+          socket.on("error", () => (connection.isClosed = true));
           if (greeting !== "") socket.write(greeting);
-          resolve(idler);
+          resolve(connection);
         });
-        socket.on("data", (chunk) => (idler.received += chunk.toString()));
-        for (const event of ["end", "close"] as const) socket.on(event, () => (idler.isClosed = true));
+        socket.on("data", (chunk) => (connection.received += chunk.toString()));
+        for (const event of ["end", "close"] as const) socket.on(event, () => (connection.isClosed = true));
       });
-    const all: Idler[] = [];
+    const all: IdleConnection[] = [];
     while (all.length < count) all.push(...(await Promise.all(Array.from({ length: 50 }, open))));
     return all;
   }
 
   /** Asserts that the server still serves requests and can write dump.rdb and nodes.conf. */
-  async function isSound(server: Server, client: Client): Promise<void> {
+  async function expectHealthy(server: Server, client: Client): Promise<void> {
     expect(await client.ask("SET", "{a}k", "v")).toBe("OK");
     expect(await client.ask("GET", "{a}k")).toBe("v");
     expect(await client.ask("SAVE")).toBe("OK");
@@ -68,7 +68,7 @@ describe.if(isLinux)("open files", () => {
     expect(server.child.isRunning).toBe(true);
   }
 
-  async function restartsSoundly(server: Server, config: readonly string[]): Promise<void> {
+  async function expectRestartKeepsData(server: Server, config: readonly string[]): Promise<void> {
     server.child.kill("SIGKILL");
     await server.child.exited;
     const again = await startSubject(scope, {}, { port: server.port, dir: server.dir, config });
@@ -95,8 +95,8 @@ describe.if(isLinux)("open files", () => {
       ];
     };
     const ours = await startSubject(scope, {}, { openFiles: 256 });
-    const judge = await startRedis(scope, {}, { openFiles: 256 });
-    const [found, expected] = [await repliesOf(ours), await repliesOf(judge)];
+    const redis = await startRedis(scope, {}, { openFiles: 256 });
+    const [found, expected] = [await repliesOf(ours), await repliesOf(redis)];
     expect(found).toEqual(expected);
     expect(found[0]).toEqual(["maxclients", "224"]);
     await ours.child.waitForOutput(/maxclients has been reduced to 224/);
@@ -125,15 +125,15 @@ describe.if(isLinux)("open files", () => {
     // If two nodes connected to each other at once, one of the two links is closed shortly afterwards.
     const links = async (): Promise<string> => operator.text("INFO", "clients");
     await eventually(async () => (await links()).includes("cluster_connections:2\r\n"), 10_000);
-    const idlers = await idle(port, 300);
+    const idleConnections = await openIdleConnections(port, 300);
     await eventually(
-      () => idlers.filter(({ isClosed }) => isClosed).length >= 79,
+      () => idleConnections.filter(({ isClosed }) => isClosed).length >= 79,
       10_000,
       "the excess connections are refused",
     );
-    const refused = idlers.filter(({ isClosed }) => isClosed);
-    expect(new Set(refused.map(({ received }) => received))).toEqual(new Set([FULL]));
-    expect(idlers.length - refused.length).toBe(224 - 2 - 1); // maxclients minus two bus links and the operator's connection
+    const refused = idleConnections.filter(({ isClosed }) => isClosed);
+    expect(new Set(refused.map(({ received }) => received))).toEqual(new Set([MAX_CLIENTS_ERROR]));
+    expect(idleConnections.length - refused.length).toBe(224 - 2 - 1); // maxclients minus two bus links and the operator's connection
     others[0]!.child.kill("SIGKILL");
     for (const client of [operator, await others[1]!.connect()])
       await client.ok("CONFIG", "SET", "cluster-node-timeout", 1000);
@@ -145,7 +145,7 @@ describe.if(isLinux)("open files", () => {
     expect(await operator.ask("SAVE")).toBe("OK");
     expect(await operator.text("CLUSTER", "BUMPEPOCH")).toMatch(/^(BUMPED|STILL)/);
     expect(limited.openFileCount).toBeLessThan(250);
-    for (const { socket } of idlers) socket.destroy();
+    for (const { socket } of idleConnections) socket.destroy();
     const isServed = async (): Promise<boolean> => (await nodesOf(port)).length === 3;
     await eventually(isServed, 10_000, "new connections are accepted again");
     expect(limited.child.isRunning).toBe(true);
@@ -155,9 +155,9 @@ describe.if(isLinux)("open files", () => {
     const config = ["cluster-enabled yes", "maxclients 100", "requirepass pw"];
     const server = await startSubject(scope, {}, { config, openFiles: 400, password: "pw" });
     const operator = await server.connect();
-    const idlers = await idle(server.port, 600);
+    const idleConnections = await openIdleConnections(server.port, 600);
     await eventually(
-      () => idlers.filter(({ isClosed }) => isClosed).length === 501,
+      () => idleConnections.filter(({ isClosed }) => isClosed).length === 501,
       10_000,
       "501 connections are refused",
     );
@@ -173,46 +173,50 @@ describe.if(isLinux)("open files", () => {
     await ownAllSlots(server);
     const operator = await server.connect();
     for (let round = 0; round < 3; round++) {
-      const leavers = await idle(server.port, 150, round === 1 ? "*1\r\nfoo\r\n" : "QUIT\r\n");
+      const quitters = await openIdleConnections(
+        server.port,
+        150,
+        round === 1 ? "*1\r\nfoo\r\n" : "QUIT\r\n",
+      );
       await eventually(
-        () => leavers.every(({ isClosed }) => isClosed),
+        () => quitters.every(({ isClosed }) => isClosed),
         10_000,
         "the server has closed all the connections",
       );
-      expect(leavers.filter(({ received }) => /^(\+OK|-ERR Protocol)/.test(received)).length).toBeGreaterThan(
-        100,
-      );
+      expect(
+        quitters.filter(({ received }) => /^(\+OK|-ERR Protocol)/.test(received)).length,
+      ).toBeGreaterThan(100);
       await within(() => server.openFileCount < 120, 4000, "fewer than 120 files are open");
-      await isSound(server, operator);
+      await expectHealthy(server, operator);
     }
-    await restartsSoundly(server, config);
+    await expectRestartKeepsData(server, config);
   });
 
   test("the number of unknown peers on the cluster bus is limited, and real nodes can still connect", async () => {
     const [port = 0, other = 0] = await freePorts(2);
     const config = ["cluster-enabled yes", "cluster-node-timeout 5000"];
     const server = await startSlotmesh(scope, {}, { port, config, openFiles: 256 });
-    const friend = await startSlotmesh(scope, {}, { port: other, config });
+    const peer = await startSlotmesh(scope, {}, { port: other, config });
     await ownAllSlots(server);
     const operator = await server.connect();
-    const clients = await idle(port, 300);
-    const unknownPeers = await idle(port + BUS_OFFSET, 1000);
+    const clients = await openIdleConnections(port, 300);
+    const unknownPeers = await openIdleConnections(port + BUS_OFFSET, 1000);
     await eventually(
       () => unknownPeers.filter(({ isClosed }) => isClosed).length > 950,
       10_000,
       "most bus connections are closed",
     );
     expect(server.openFileCount).toBeLessThan(252);
-    await operator.ok("CLUSTER", "MEET", "127.0.0.1", friend.port);
+    await operator.ok("CLUSTER", "MEET", "127.0.0.1", peer.port);
     await eventually(
       async () =>
-        (await nodesOf(friend.port)).filter(({ linkState }) => linkState === "connected").length === 2,
+        (await nodesOf(peer.port)).filter(({ linkState }) => linkState === "connected").length === 2,
       15_000,
       "the two nodes are connected",
     );
-    await isSound(server, operator);
+    await expectHealthy(server, operator);
     for (const { socket } of [...clients, ...unknownPeers]) socket.destroy();
-    await restartsSoundly(server, config);
+    await expectRestartKeepsData(server, config);
   });
 
   test.if(Bun.which("prlimit") !== null)("a temporary lack of file descriptors fails only SAVE", async () => {
@@ -234,13 +238,13 @@ describe.if(isLinux)("open files", () => {
     const proxy = await startProxy(scope, { servers: serverLines([shard]) }, { openFiles: 256 });
     const [client, waiter] = await Promise.all([proxy.connect(), proxy.connect()]);
     await client.ok("SET", "key", 1);
-    const idlers = await idle(proxy.port, 300);
+    const idleConnections = await openIdleConnections(proxy.port, 300);
     await eventually(
-      () => idlers.filter(({ isClosed }) => isClosed).length > 150,
+      () => idleConnections.filter(({ isClosed }) => isClosed).length > 150,
       10_000,
       "clients above half of the open file limit are refused",
     );
-    const refused = idlers.filter(({ isClosed }) => isClosed);
+    const refused = idleConnections.filter(({ isClosed }) => isClosed);
     expect(new Set(refused.map(({ received }) => received))).toEqual(
       new Set(["-ERR max number of clients reached\r\n"]),
     );
@@ -262,12 +266,12 @@ describe.if(isLinux)("open files", () => {
   test("an unknown peer that declares a huge bus packet is disconnected", async () => {
     const [port = 0] = await freePorts(1);
     const server = await startSlotmesh(scope, {}, { port, config: ["cluster-enabled yes"] });
-    const [claimer] = await idle(port + BUS_OFFSET, 1);
+    const [unknownPeer] = await openIdleConnections(port + BUS_OFFSET, 1);
     const head = Buffer.alloc(400_000);
     head.write("RCmb");
     head.writeUInt32BE(1 << 29, 4);
-    claimer!.socket.write(head);
-    await eventually(() => claimer!.isClosed, 10_000, "the connection is closed");
+    unknownPeer!.socket.write(head);
+    await eventually(() => unknownPeer!.isClosed, 10_000, "the connection is closed");
     const client = await server.connect();
     client.write(encodeRequest(["PING"]));
     expect((await client.read()).raw.toString()).toBe("+PONG\r\n");

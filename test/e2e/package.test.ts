@@ -19,27 +19,28 @@ const PACKED = `${dir}/slotmesh.tgz`;
  * Installed project directories, keyed by packages and files. Projects that differ only in their command
  * share a directory.
  */
-const homes = new Map<string, Promise<string>>();
+const projectDirs = new Map<string, Promise<string>>();
 
 function install({ packages, files }: Pick<Project, "packages" | "files">): Promise<string> {
   const key = JSON.stringify([packages, files]);
-  const home = homes.get(key) ?? installAnew(`${dir}/project-${homes.size}`, packages, files);
-  homes.set(key, home);
-  return home;
+  const projectDir =
+    projectDirs.get(key) ?? installFresh(`${dir}/project-${projectDirs.size}`, packages, files);
+  projectDirs.set(key, projectDir);
+  return projectDir;
 }
 
-async function installAnew(
-  home: string,
+async function installFresh(
+  projectDir: string,
   packages: Project["packages"],
   files: Project["files"],
 ): Promise<string> {
-  mkdirSync(home);
+  mkdirSync(projectDir);
   const dependencies = Object.fromEntries(packages.map((each) => [each, versionOf(each)]));
   const manifest = { private: true, dependencies: { slotmesh: `file:${PACKED}`, ...dependencies } };
-  writeFileSync(`${home}/package.json`, JSON.stringify(manifest));
-  for (const [file, text] of Object.entries(files)) writeFileSync(`${home}/${file}`, text);
-  await succeeds(["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"], home);
-  return home;
+  writeFileSync(`${projectDir}/package.json`, JSON.stringify(manifest));
+  for (const [file, text] of Object.entries(files)) writeFileSync(`${projectDir}/${file}`, text);
+  await succeeds(["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"], projectDir);
+  return projectDir;
 }
 
 beforeAll(async () => {
@@ -111,10 +112,12 @@ describe("a fresh project installs the package and passes its tests", () => {
 test(
   "npx slotmesh starts a cluster when only Node is installed",
   async () => {
-    const home = await install({ packages: [], files: {} });
-    expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], home)).toMatch(/^slotmesh .*Node/);
+    const projectDir = await install({ packages: [], files: {} });
+    expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], projectDir)).toMatch(
+      /^slotmesh .*Node/,
+    );
     // Run the script directly: npx does not forward signals to the cluster (a terminal signals both).
-    await servesCluster(scope, [...NODE_ONLY, `${home}/node_modules/.bin/slotmesh`], home);
+    await servesCluster(scope, [...NODE_ONLY, `${projectDir}/node_modules/.bin/slotmesh`], projectDir);
   },
   INSTALL_MS,
 );

@@ -25,7 +25,7 @@ afterEach(() => scope.close());
 const SAVES: Flags = { save: "3600 100000" };
 
 /** Starts a server and sets `key` to `value`. */
-async function withKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Server; client: Client }> {
+async function startWithKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Server; client: Client }> {
   const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
   await client.ok("SET", "key", "value");
@@ -33,7 +33,7 @@ async function withKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Se
 }
 
 /** Starts a new server in `dir` and returns the value of `key`. */
-async function found(dir: string, flags: Flags = SAVES): Promise<unknown> {
+async function valueAfterRestart(dir: string, flags: Flags = SAVES): Promise<unknown> {
   const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
   const value = await client.ask("GET", "key");
@@ -45,9 +45,9 @@ describe("one node", () => {
   test.each(["SIGTERM", "SIGINT"] as const)(
     "%s saves the data if save points are configured",
     async (signal) => {
-      const { server } = await withKey(SAVES);
+      const { server } = await startWithKey(SAVES);
       expect((await server.child.stop(signal)).code).toBe(0);
-      expect(await found(server.dir)).toBe("value");
+      expect(await valueAfterRestart(server.dir)).toBe("value");
       expect(readdirSync(server.dir).filter((name) => name.includes("tmp"))).toEqual([]);
     },
   );
@@ -59,11 +59,11 @@ describe("one node", () => {
     ["SHUTDOWN SAVE", { save: "" }, "value"],
     ["SHUTDOWN NOW", SAVES, "value"],
   ] as const)("%s with %p", async (request, flags, expected) => {
-    const { server, client } = await withKey(flags);
+    const { server, client } = await startWithKey(flags);
     client.write(`${request}\r\n`);
     expect((await server.child.exited).code).toBe(0);
     expect(existsSync(join(server.dir, "dump.rdb"))).toBe(expected !== null);
-    expect(await found(server.dir)).toBe(expected);
+    expect(await valueAfterRestart(server.dir)).toBe(expected);
   });
 
   test.each([
@@ -71,13 +71,13 @@ describe("one node", () => {
     ["SIGTERM", "save now", { save: "" }, "value"],
     ["SIGINT", "nosave", SAVES, null],
   ] as const)("shutdown-on-%s %s", async (signal, how, flags, expected) => {
-    const { server } = await withKey({ ...flags, [`shutdown-on-${signal.toLowerCase()}`]: how });
+    const { server } = await startWithKey({ ...flags, [`shutdown-on-${signal.toLowerCase()}`]: how });
     expect((await server.child.stop(signal)).code).toBe(0);
-    expect(await found(server.dir)).toBe(expected);
+    expect(await valueAfterRestart(server.dir)).toBe(expected);
   });
 
   test("a second SIGINT stops a node that is waiting for a replica, without saving", async () => {
-    const { server, client } = await withKey(SAVES);
+    const { server, client } = await startWithKey(SAVES);
     const replica = await server.connect();
     replica.write("PSYNC ? -1\r\n");
     await eventually(() => replica.received.includes("repl-offset"), 5000, "the RDB transfer arrives");
@@ -99,7 +99,7 @@ describe("one node", () => {
   });
 
   test("every write acknowledged before shutdown is in the RDB file", async () => {
-    const { server } = await withKey(SAVES);
+    const { server } = await startWithKey(SAVES);
     const clients = await Promise.all(Array.from({ length: 8 }, () => server.connect()));
     const answered = clients.map(async (client, i) => {
       let last = -1;
@@ -116,11 +116,11 @@ describe("one node", () => {
       Number(await redisCli(["-p", server.port, "dbsize"])) === 9;
     await eventually(hasBegun, 10_000, "all clients have written");
     server.child.kill("SIGTERM");
-    const lasts = await Promise.all(answered);
+    const lastAcked = await Promise.all(answered);
     await server.child.exited;
     const again = await startSlotmesh(scope, SAVES, { dir: server.dir });
     const client = await again.connect();
-    for (const [i, last] of lasts.entries()) {
+    for (const [i, last] of lastAcked.entries()) {
       // One more SET may have run, with its reply lost when the connection closed.
       const kept = Number(await client.ask("GET", `counter:${i}`)) - last;
       expect(kept === 0 || kept === 1).toBe(true);
@@ -128,27 +128,27 @@ describe("one node", () => {
   });
 
   test("kill -9 keeps the data of the last background save", async () => {
-    const { server, client } = await withKey(SAVES);
+    const { server, client } = await startWithKey(SAVES);
     await client.ask("BGSAVE");
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
     await eventually(isSaved, 10_000, "the background save has finished");
     await client.ok("SET", "key", "too late");
     await server.stop("SIGKILL");
-    expect(await found(server.dir)).toBe("value");
+    expect(await valueAfterRestart(server.dir)).toBe("value");
   });
 
   test("a save point triggers a background save", async () => {
-    const { server } = await withKey({ save: "1 1" });
+    const { server } = await startWithKey({ save: "1 1" });
     const isSaved = async (): Promise<boolean> =>
       (await info(server.port, "persistence"))["rdb_changes_since_last_save"] === "0";
     await eventually(isSaved, 10_000, "the save point has triggered a save");
     await server.stop("SIGKILL");
-    expect(await found(server.dir)).toBe("value");
+    expect(await valueAfterRestart(server.dir)).toBe("value");
   });
 
   test("keys that expired while the server was down are not loaded", async () => {
-    const { server, client } = await withKey(SAVES);
+    const { server, client } = await startWithKey(SAVES);
     await client.ok("SET", "brief", "x", "PX", 60);
     await client.ok("SET", "long", "x", "EX", 1000);
     await server.stop();
@@ -162,7 +162,7 @@ describe("one node", () => {
   test("SAVE fails and logs the error if dir was removed, and succeeds once dir exists again", async () => {
     const dir = join(tempDir(scope), "data");
     mkdirSync(dir);
-    const { server, client } = await withKey({ "cluster-enabled": "no" }, dir);
+    const { server, client } = await startWithKey({ "cluster-enabled": "no" }, dir);
     rmSync(dir, { recursive: true });
     expect(await client.ask("SAVE")).toBe("-ERR");
     await server.child.waitForOutput("Write error saving DB on disk: No such file or directory");
@@ -174,7 +174,7 @@ describe("one node", () => {
   test("on a full disk, saves fail and keep the old RDB file, and shutdown requires FORCE", async () => {
     const dir = await smallDisk(scope, 1);
     if (dir === undefined) return;
-    const { server, client } = await withKey(SAVES, dir);
+    const { server, client } = await startWithKey(SAVES, dir);
     await client.ok("SAVE");
     const old = readFileSync(join(dir, "dump.rdb"));
     const random = Array.from({ length: 2_000 }, () => crypto.getRandomValues(new Uint8Array(1000)));

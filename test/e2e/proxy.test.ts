@@ -103,13 +103,14 @@ test("requests to a hung shard time out without delaying requests to other shard
   const shards = await Promise.all([0, 1].map(() => startRedis(scope)));
   const proxy = await startProxy(scope, { timeout: 1000, servers: serverLines(shards) });
   const [slow, quick] = await keysOf(shards, proxy.port);
-  const [patient, other, listener] = await Promise.all([0, 1, 2].map(() => proxy.connect()));
+  const [waiter, other, listener] = await Promise.all([0, 1, 2].map(() => proxy.connect()));
   process.kill(shards[0]!.child.pid, "SIGSTOP");
-  const owed = [patient!.reply("GET", slow!), listener!.reply("SUBSCRIBE", slow!)]; // channels are hashed to shards like keys
+  const pending = [waiter!.reply("GET", slow!), listener!.reply("SUBSCRIBE", slow!)]; // channels are hashed to shards like keys
   for (let i = 0; i < 50; i++) expect(await other!.ask("GET", quick!)).toBe("1");
-  for (const reply of owed) expect(JSON.stringify((await reply).value)).toContain("no reply within 1000 ms");
+  for (const reply of pending)
+    expect(JSON.stringify((await reply).value)).toContain("no reply within 1000 ms");
   process.kill(shards[0]!.child.pid, "SIGCONT");
-  await eventually(async () => (await patient!.ask("GET", slow!)) === "1", 5000, "the shard replies again");
+  await eventually(async () => (await waiter!.ask("GET", slow!)) === "1", 5000, "the shard replies again");
   expect((await listener!.reply("SUBSCRIBE", slow!)).value.kind).toBe("array");
 });
 
@@ -284,9 +285,9 @@ test("cluster backend: clients without cluster support keep writing through resh
   expect(errors).toEqual([]);
   const killed = servers.find(({ port }) => port === masters[2]!.port)!;
   await killed.stop("SIGKILL");
-  const mgetWorks = async (): Promise<boolean> =>
+  const canWriteAllSlots = async (): Promise<boolean> =>
     (await client.reply("MSET", ...keys.flatMap((key) => [key, 1]))).value.kind !== "error";
-  await eventually(mgetWorks, 30_000, "all slots accept writes again");
+  await eventually(canWriteAllSlots, 30_000, "all slots accept writes again");
   load.isOver = true;
   await writer;
 }, 120_000);
@@ -333,12 +334,12 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
 test("cluster backend: a shard channel subscription follows its slot to the new owner", async () => {
   const { servers, nodes } = await startCluster(scope, { redis: 3 }, 0);
   const proxy = await startProxy(scope, { cluster: [servers[0]!.address] });
-  const [early, late, speaker] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
+  const [early, late, publisher] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
   const [from, to, other] = nodes;
   const slot = Number(from!.slots[0]!.split("-")[0]);
   const channels = ["a", "b"].map((name) => `{${tagsFor([slot])[0]}}${name}`);
   const hasSubscriber = async (channel: string): Promise<boolean> =>
-    (await speaker.ask("SPUBLISH", channel, "message")) === 1;
+    (await publisher.ask("SPUBLISH", channel, "message")) === 1;
   await early.reply("SSUBSCRIBE", channels[0]!);
   expect(await hasSubscriber(channels[0]!)).toBe(true);
   await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // makes SETSLOT NODE bump the target's configEpoch

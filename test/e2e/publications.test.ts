@@ -20,7 +20,7 @@ const countOf = async ({ port }: Server, what: string): Promise<number> =>
  * Returns true if the first node filters messages for `server`: a message without subscribers does not reach
  * `server`.
  */
-async function isSpared(server: Server): Promise<boolean> {
+async function isFiltered(server: Server): Promise<boolean> {
   const before = await countOf(server, "publish_received");
   await publisher.ask("PUBLISH", "nobody", "");
   return (await countOf(server, "publish_received")) === before;
@@ -30,15 +30,15 @@ async function isSpared(server: Server): Promise<boolean> {
  * Publishes on the first node, as fast as possible, to a channel without subscribers.
  * @returns a function that stops the load
  */
-function publishInVain(): () => Promise<void> {
-  const chat = { isOver: false };
+function publishWithoutSubscribers(): () => Promise<void> {
+  const load = { isOver: false };
   const loop = (async () => {
     const client = await servers[0]!.connect();
     const batch = Array.from({ length: 20 }, () => ["PUBLISH", "nobody", "x".repeat(100)]);
-    while (!chat.isOver) await client.pipeline(batch);
+    while (!load.isOver) await client.pipeline(batch);
   })();
   return () => {
-    chat.isOver = true;
+    load.isOver = true;
     return loop;
   };
 }
@@ -53,7 +53,7 @@ beforeAll(async () => {
 }, 60_000);
 
 test("few messages are sent to a node that has no subscriber for them", async () => {
-  const stopLoad = publishInVain();
+  const stopLoad = publishWithoutSubscribers();
   const [, listening, idle] = servers as [Server, Server, Server];
   const listener = await listening.connect();
   await listener.ask("SUBSCRIBE", "somebody");
@@ -64,19 +64,19 @@ test("few messages are sent to a node that has no subscriber for them", async ()
   );
   // Retry: on a busy machine, a node may renew its subscription summary late, and receives every message
   // until it does.
-  const areFew = async (): Promise<boolean> => {
+  const areFewForwarded = async (): Promise<boolean> => {
     const before = await countOf(idle, "publish_received");
     for (let n = 0; n < 1000; n++) await publisher.ask("PUBLISH", "somebody", n);
     for (let n = 0; n < 1000; n++)
       expect(plain((await listener.read()).value)).toEqual(["message", "somebody", String(n)]);
     return (await countOf(idle, "publish_received")) - before < 500;
   };
-  await eventually(areFew, 20_000, "fewer than 500 messages reach the node without subscribers");
+  await eventually(areFewForwarded, 20_000, "fewer than 500 messages reach the node without subscribers");
   await stopLoad();
 }, 60_000);
 
 test("a message published on another node right after the subscription is confirmed is delivered", async () => {
-  const stopLoad = publishInVain();
+  const stopLoad = publishWithoutSubscribers();
   const listener = await servers[1]!.connect();
   for (let n = 0; n < 300; n++) {
     const [verb, name] = n % 2 === 0 ? ["SUBSCRIBE", `new:${n}:`] : ["PSUBSCRIBE", `new:${n}:*`];
@@ -88,13 +88,13 @@ test("a message published on another node right after the subscription is confir
 }, 60_000);
 
 test("a paused publisher delays a subscription's confirmation by about a second, and delivers to it after resuming", async () => {
-  const stopLoad = publishInVain();
+  const stopLoad = publishWithoutSubscribers();
   const [{ child }, , listening] = servers as [Server, Server, Server];
   const waits: number[] = [];
   for (let n = 0; n < 3; n++) {
     const listener = await listening.connect();
     await eventually(
-      () => isSpared(listening),
+      () => isFiltered(listening),
       10_000,
       "the publisher filters messages for the subscriber's node",
     );

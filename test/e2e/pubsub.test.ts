@@ -229,11 +229,11 @@ describe("one node", () => {
       slow.pause();
       const text = "x".repeat(10_000);
       let sent = 0;
-      const isCut = async (): Promise<boolean> => {
+      const isDisconnected = async (): Promise<boolean> => {
         for (let n = 0; n < 100; n++, sent++) await publisher.ask("PUBLISH", "news", text);
         return (await publisher.ask("PUBSUB", "NUMSUB", "news"))?.toString() === "news,1";
       };
-      await eventually(isCut, 30_000, "the slow subscriber is disconnected");
+      await eventually(isDisconnected, 30_000, "the slow subscriber is disconnected");
       expect((await messages(quick, sent)).length).toBe(sent);
       slow.resume();
       await slow.untilClosed();

@@ -21,7 +21,7 @@ const BIG = 30_000;
 const BATCH = 500;
 
 /** Yields the commands that build one collection of each type with `count` elements. */
-function* growing(count: number): Generator<(string | number)[]> {
+function* collectionCommands(count: number): Generator<(string | number)[]> {
   for (let from = 0; from < count; from += BATCH) {
     const numbers = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => from + i);
     yield ["RPUSH", `list:${count}`, ...numbers.map((n) => `element ${n} ${"of a list ".repeat(n % 5)}`)];
@@ -33,7 +33,7 @@ function* growing(count: number): Generator<(string | number)[]> {
 }
 
 async function fill(client: Client): Promise<void> {
-  const requests = [1, 2, 50, 300, BIG].flatMap((count) => Array.from(growing(count)));
+  const requests = [1, 2, 50, 300, BIG].flatMap((count) => Array.from(collectionCommands(count)));
   for (let n = 0; n < 3000; n++) {
     const type = n % 3;
     if (type === 0) requests.push(["HSET", `small:${n}`, "name", `name ${n}`, "age", n % 100]);
@@ -73,8 +73,8 @@ test.each([
     await first.stop("SIGKILL");
     expect(existsSync(join(first.dir, "dump.rdb"))).toBe(true);
     const second = await KINDS[reader]({}, first.dir);
-    const found = await second.connect();
-    expect(await digestOf(found)).toBe(digest);
+    const readerClient = await second.connect();
+    expect(await digestOf(readerClient)).toBe(digest);
   },
 );
 
@@ -99,9 +99,9 @@ test.each([
     }
     await client.ok("SAVE");
     await first.stop("SIGKILL");
-    const found = await (await KINDS[reader](flags, first.dir)).connect();
+    const readerClient = await (await KINDS[reader](flags, first.dir)).connect();
     for (const key of ["text", "list"]) {
-      const age = Number(await found.ask("OBJECT", isLfu ? "FREQ" : "IDLETIME", key));
+      const age = Number(await readerClient.ask("OBJECT", isLfu ? "FREQ" : "IDLETIME", key));
       expect(age).toBeGreaterThanOrEqual(isLfu ? 200 : 5000);
       expect(age).toBeLessThan(isLfu ? 201 : 5060);
     }

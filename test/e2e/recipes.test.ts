@@ -29,27 +29,27 @@ function runRecipes(
   return run(command, { cwd }, RUN_MS);
 }
 
-const ofReadme = recipesOf("README.md", "bun:test");
-const ofGuide = recipesOf("docs/testing.md", "bun:test");
+const readmeRecipes = recipesOf("README.md", "bun:test");
+const guideRecipes = recipesOf("docs/testing.md", "bun:test");
 const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
 
 test("the README's first example is under ten lines, and passes", async () => {
-  expect(ofReadme[0]!.trimEnd().split("\n").length).toBeLessThan(10);
-  const { code, output } = await runRecipes(BUN_TEST, ofReadme, "ts");
+  expect(readmeRecipes[0]!.trimEnd().split("\n").length).toBeLessThan(10);
+  const { code, output } = await runRecipes(BUN_TEST, readmeRecipes, "ts");
   expect(code, output).toBe(0);
 });
 
 test("the recipes for bun test set a timeout, and pass", async () => {
-  for (const recipe of ofGuide) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
-  const { code, output } = await runRecipes(BUN_TEST, ofGuide, "ts");
+  for (const recipe of guideRecipes) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
+  const { code, output } = await runRecipes(BUN_TEST, guideRecipes, "ts");
   expect(code, output).toBe(0);
-  expect(output).toContain(`across ${ofGuide.length} files`);
+  expect(output).toContain(`across ${guideRecipes.length} files`);
 });
 
 test("the recipes for bun test fail cleanly", async () => {
-  const { code, output } = await runRecipes(BUN_TEST, ofGuide.map(withFailure), "ts");
+  const { code, output } = await runRecipes(BUN_TEST, guideRecipes.map(withFailure), "ts");
   expect(code, output).toBe(1);
-  expect(output).toContain(` ${ofGuide.length} fail\n`);
+  expect(output).toContain(` ${guideRecipes.length} fail\n`);
   expect(output).not.toMatch(/timed out|Unhandled error between tests/);
 });
 

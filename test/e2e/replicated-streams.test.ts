@@ -31,7 +31,7 @@ const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   sortedSetStep,
   streamStep,
   bitmapStep,
-  hyperLogLogWithin,
+  hyperLogLogStepWithoutConfig,
   geoStepWithoutStoreDist,
 ];
 /** Encoding limits, low enough that values change their encoding. */
@@ -46,26 +46,35 @@ const LIMITS = [
 const DATABASES = [0, 1, 2, 15];
 const scope = fileScope();
 const STANDALONE = { "cluster-enabled": "no" };
-const AT_ONCE = { "repl-diskless-sync-delay": 0 };
+const NO_SYNC_DELAY = { "repl-diskless-sync-delay": 0 };
 
 for (const clients of [1, 16]) {
   test(`redis-server replicates a slotmesh master with ${clients} concurrent writers`, async () => {
-    const [ours, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope, AT_ONCE)]);
+    const [ours, redis] = await Promise.all([
+      startSlotmesh(scope, STANDALONE),
+      startRedis(scope, NO_SYNC_DELAY),
+    ]);
     await seeded((random) => checkReplication(ours, redis, random, clients));
   }, 120_000);
 
   test(`slotmesh replicates a redis-server master with ${clients} concurrent writers`, async () => {
-    const [ours, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope, AT_ONCE)]);
+    const [ours, redis] = await Promise.all([
+      startSlotmesh(scope, STANDALONE),
+      startRedis(scope, NO_SYNC_DELAY),
+    ]);
     await seeded((random) => checkReplication(redis, ours, random, clients));
   }, 120_000);
 }
 
 test("a slotmesh replica applies its master's writes even if strings exceed its own proto-max-bulk-len", async () => {
-  const [ours, redis] = await Promise.all([startSlotmesh(scope, STANDALONE), startRedis(scope, AT_ONCE)]);
+  const [ours, redis] = await Promise.all([
+    startSlotmesh(scope, STANDALONE),
+    startRedis(scope, NO_SYNC_DELAY),
+  ]);
   const [master, replica] = [await redis.connect(), await ours.connect()];
   await replica.ok("CONFIG", "SET", "proto-max-bulk-len", "1mb");
   await replica.ok("REPLICAOF", "127.0.0.1", redis.port);
-  await replicaIsUp(replica);
+  await untilLinkUp(replica);
   await master.ask("SETRANGE", "ranges", 2_000_000, "x");
   await master.ask("APPEND", "ranges", "y");
   await master.ask("SETBIT", "bits", 16_000_000, 1);
@@ -96,7 +105,7 @@ async function checkReplication(
   await writeAll();
   await replica.ok("REPLICAOF", "127.0.0.1", masterServer.port);
   await writeAll();
-  await replicaIsUp(replica);
+  await untilLinkUp(replica);
   await writeAll();
   await untilSameOffset(master, replica);
   for (const database of DATABASES) {
@@ -109,7 +118,7 @@ async function checkReplication(
   }
 }
 
-function replicaIsUp(replica: Client): Promise<unknown> {
+function untilLinkUp(replica: Client): Promise<unknown> {
   const isUp = async (): Promise<boolean> =>
     (await replica.text("INFO", "replication")).includes("master_link_status:up");
   return eventually(isUp, 20_000, "the link to the master is up");
@@ -124,26 +133,26 @@ function untilSameOffset(master: Client, replica: Client): Promise<unknown> {
  * Like `hyperLogLogStep`, but never changes `hll-sparse-max-bytes`. CONFIG SET is not replicated, so master
  * and replica would encode the value differently.
  */
-function hyperLogLogWithin(random: Random, mode: Mode): Step {
+function hyperLogLogStepWithoutConfig(random: Random, mode: Mode): Step {
   const step = hyperLogLogStep(random, mode);
-  return !isProbe(step) && step.args[0] === "CONFIG" ? hyperLogLogWithin(random, mode) : step;
+  return !isProbe(step) && step.args[0] === "CONFIG" ? hyperLogLogStepWithoutConfig(random, mode) : step;
 }
 
 async function write(master: Client, random: Random, steps: number): Promise<void> {
-  let inside = false;
+  let isInTransaction = false;
   for (let i = 0; i < steps; i++) {
-    if (random.chance(0.1)) inside = await toggleTransaction(master, inside);
+    if (random.chance(0.1)) isInTransaction = await toggleTransaction(master, isInTransaction);
     const step = random.pick(STREAMS)(random, "alone");
     if (!isProbe(step)) await master.reply(...step.args);
-    else if (!inside) await step.find(master);
+    else if (!isInTransaction) await step.find(master);
   }
-  if (inside) await toggleTransaction(master, inside);
+  if (isInTransaction) await toggleTransaction(master, isInTransaction);
 }
 
 /** Sends EXEC inside a transaction, and MULTI otherwise. Returns true if a transaction is now open. */
-async function toggleTransaction(master: Client, inside: boolean): Promise<boolean> {
-  await master.reply(inside ? "EXEC" : "MULTI");
-  return !inside;
+async function toggleTransaction(master: Client, isInTransaction: boolean): Promise<boolean> {
+  await master.reply(isInTransaction ? "EXEC" : "MULTI");
+  return !isInTransaction;
 }
 
 async function offsetOf(client: Client): Promise<string | undefined> {
@@ -168,7 +177,7 @@ async function contents(client: Client): Promise<string[]> {
   const lines = keys.map((key, i) => {
     const [digest, expiry, scores] = replies.slice(i * 3, i * 3 + 3);
     const content = scores?.value.kind === "error" ? digest?.raw.toString("latin1") : scoresOf(scores);
-    return `${key.toString("latin1")} ${content} ${momentOf(expiry)}`;
+    return `${key.toString("latin1")} ${content} ${expiryTimeOf(expiry)}`;
   });
   return lines.toSorted();
 }
@@ -185,7 +194,7 @@ function scoresOf(reply: Reply | undefined): string | undefined {
  * Returns the expiry time as text. slotmesh stores times as doubles, so all times above 2^53 ms (the year
  * 287396) are treated as equal.
  */
-function momentOf(reply: Reply | undefined): string {
+function expiryTimeOf(reply: Reply | undefined): string {
   const text = reply?.value.kind === "integer" ? reply.value.text : "?";
   return Number(text) > Number.MAX_SAFE_INTEGER ? "beyond 2^53" : text;
 }

@@ -151,8 +151,9 @@ test("a chain of slotmesh and redis-server replicas forwards the stream exactly,
   const ids = await fieldOfAll("master_replid");
   expect(new Set(ids).size).toBe(1);
   // Poll, because a replication PING may be in flight.
-  const isEven = async (): Promise<boolean> => new Set(await fieldOfAll("master_repl_offset")).size === 1;
-  await eventually(isEven, 10_000, "all nodes have the same replication offset");
+  const haveSameOffset = async (): Promise<boolean> =>
+    new Set(await fieldOfAll("master_repl_offset")).size === 1;
+  await eventually(haveSameOffset, 10_000, "all nodes have the same replication offset");
 
   const promoted = clients[1] as Client;
   await promoted.ok("REPLICAOF", "NO", "ONE");
@@ -207,18 +208,18 @@ test("min-replicas-to-write and WAIT count the connected replicas", async () => 
   expect(await master.ask("WAIT", 2, 50)).toBe(1);
   // WAIT without a timeout returns once enough replicas exist, or fails if the master becomes a replica.
   const other = await start("ours");
-  const patient = master.ask("WAIT", 2, 0);
+  const waitForTwo = master.ask("WAIT", 2, 0);
   const second = await attachReplica(other, masterServer);
-  expect(await patient).toBe(2);
-  const outsider = await masterServer.connect();
-  const impatient = outsider.ask("WAIT", 3, 0);
+  expect(await waitForTwo).toBe(2);
+  const waiter = await masterServer.connect();
+  const waitForThree = waiter.ask("WAIT", 3, 0);
   const isBlocked = async (): Promise<boolean> =>
     (await master.text("INFO", "clients")).includes("blocked_clients:1\r");
   await eventually(isBlocked, 5000, "WAIT is blocked");
   await second.ok("REPLICAOF", "NO", "ONE");
   await replica.ok("REPLICAOF", "NO", "ONE");
   await master.ok("REPLICAOF", "127.0.0.1", other.port);
-  expect(String(await impatient)).toStartWith(
+  expect(String(await waitForThree)).toStartWith(
     "-UNBLOCKED force unblock from blocking operation, instance state changed",
   );
   await master.ok("REPLICAOF", "NO", "ONE");

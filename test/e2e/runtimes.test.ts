@@ -94,12 +94,12 @@ test("under the oldest supported Deno, file locks are exclusive per path until r
 }, 60_000);
 
 /** A sample of the conformance tests. The long suite (test/long) runs all of them. */
-const PICK = ["connection", "malformed", "transactions"];
+const CONFORMANCE_FILES = ["connection", "malformed", "transactions"];
 
 test.each(["deno", "node"] as const)(
   "under %s, a server replies as redis-server does",
   async (runtime) => {
-    const files = PICK.map((name) => `./test/conformance/${name}.test.ts`);
+    const files = CONFORMANCE_FILES.map((name) => `./test/conformance/${name}.test.ts`);
     const ended = await run(
       [process.execPath, "test", "--timeout", "30000", ...files],
       { cwd: ROOT, env: { SLOTMESH_TEST_RUNTIME: runtime, SLOTMESH_STEPS: "1000" } },

@@ -88,11 +88,11 @@ test("ioredis and node-redis keep writing through a failover and read their writ
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   const writers = [ioredis(sentinels), await nodeRedis(sentinels)];
   const load = writers.map((writer) => new Load(writer));
-  const all = (condition: (each: Load) => boolean, what: string): Promise<unknown> =>
+  const untilAll = (condition: (each: Load) => boolean, what: string): Promise<unknown> =>
     eventually(() => load.every(condition), 20_000, what);
-  await all(({ written }) => written > 200, "both clients are writing");
+  await untilAll(({ written }) => written > 200, "both clients are writing");
   const port = await replaceMaster(sentinels, servers[0]!);
-  await all(({ written, lastFailed }) => written > lastFailed + 200, "both clients are writing again");
+  await untilAll(({ written, lastFailed }) => written > lastFailed + 200, "both clients are writing again");
   for (const each of load) await each.end();
   const promoted = await servers.find((server) => server.port === port)!.connect();
   expect(await promoted.ask("DBSIZE")).toBe(KEYS * writers.length);

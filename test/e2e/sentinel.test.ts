@@ -28,7 +28,7 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 
 /** Shortens the sentinels' timer periods. This speeds up the test without changing their decisions. */
-async function hurry(sentinels: readonly Server[]): Promise<void> {
+async function shortenPeriods(sentinels: readonly Server[]): Promise<void> {
   for (const sentinel of sentinels) {
     const client = await sentinel.connect();
     await client.ok("SENTINEL", "DEBUG", "publish-period", 300, "info-period", 500, "ask-period", 300);
@@ -48,7 +48,7 @@ function restart(server: Server, implementation: Implementation): Promise<Server
  * Polls `check` until it returns true. Each attempt opens a new connection, because a sentinel disconnects a
  * server's clients whenever it reconfigures the server.
  */
-async function untilSo(server: Server, check: (client: Client) => Promise<boolean>): Promise<void> {
+async function untilTrue(server: Server, check: (client: Client) => Promise<boolean>): Promise<void> {
   await eventually(
     async () => {
       const client = await Client.open(server.port);
@@ -71,28 +71,28 @@ const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers:
   [["redis", "redis", "redis"], ["slotmesh", "slotmesh"]],
 ]; // prettier-ignore
 
-describe.each(GROUPS)("sentinels %p monitoring servers %p", (watchers, serverKinds) => {
+describe.each(GROUPS)("sentinels %p monitoring servers %p", (sentinelKinds, serverKinds) => {
   test.concurrent(
     "fail over a master after kill -9, and the master rejoins as a replica",
     async () => {
       const servers = await startReplicated(scope, serverKinds);
-      const sentinels = await watch(scope, servers, watchers);
-      await hurry(sentinels);
+      const sentinels = await watch(scope, servers, sentinelKinds);
+      await shortenPeriods(sentinels);
       const [old] = servers;
       const writer = await old!.connect();
       await writer.ok("SET", "key", "value");
       await writer.ask("WAIT", serverKinds.length - 1, 5000);
       const port = await replaceMaster(sentinels, old!);
       const promoted = servers.find((server) => server.port === port)!;
-      await untilSo(promoted, async (client) => (await client.ask("GET", "key")) === "value");
-      await untilSo(promoted, async (client) => (await client.ask("SET", "key", "newer")) === "OK");
-      const back = await restart(old!, serverKinds[0]!);
-      await untilSo(
-        back,
+      await untilTrue(promoted, async (client) => (await client.ask("GET", "key")) === "value");
+      await untilTrue(promoted, async (client) => (await client.ask("SET", "key", "newer")) === "OK");
+      const restarted = await restart(old!, serverKinds[0]!);
+      await untilTrue(
+        restarted,
         async (client) => (await replicationInfo(client)).get("master_port") === String(port),
       );
-      await untilSo(back, async (client) => (await client.ask("GET", "key")) === "newer");
-      for (const server of [...servers.slice(1), back, ...sentinels]) await server.stop();
+      await untilTrue(restarted, async (client) => (await client.ask("GET", "key")) === "newer");
+      for (const server of [...servers.slice(1), restarted, ...sentinels]) await server.stop();
     },
     210_000,
   );
@@ -101,7 +101,7 @@ describe.each(GROUPS)("sentinels %p monitoring servers %p", (watchers, serverKin
 test("SENTINEL FAILOVER switches the master, and a later failover completes although its leader crashes", async () => {
   const servers = await startReplicated(scope, ["slotmesh", "slotmesh", "slotmesh"]);
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
-  await hurry(sentinels);
+  await shortenPeriods(sentinels);
   const [first, second] = sentinels;
   const operator = await first!.connect();
   const subscriber = await second!.connect();
@@ -149,9 +149,9 @@ test("a sentinel restarts after kill -9 with the same ID and learns of the failo
   await victim!.stop("SIGKILL");
   const port = await replaceMaster(others, servers[0]!);
   const file = readFileSync(join(victim!.dir, "server.conf"), "utf8").split("\n");
-  const back = await startSentinel(scope, "slotmesh", file, { port: victim!.port, dir: victim!.dir });
-  expect(await (await back.connect()).text("SENTINEL", "MYID")).toBe(id);
-  expect(await untilSwitched([back], servers[0]!.port)).toBe(port);
+  const restarted = await startSentinel(scope, "slotmesh", file, { port: victim!.port, dir: victim!.dir });
+  expect(await (await restarted.connect()).text("SENTINEL", "MYID")).toBe(id);
+  expect(await untilSwitched([restarted], servers[0]!.port)).toBe(port);
   const fields = await fieldsOf(await others[0]!.connect(), "master", MASTER);
   expect(fields.get("num-other-sentinels")).toBe("2");
 }, 210_000);

@@ -91,7 +91,7 @@ async function untilReplicasMatch(): Promise<void> {
 }
 
 /** Writes 18 MB to slot 0, which is more than the socket buffers can take. */
-async function writeMuch(client: Client): Promise<void> {
+async function writeLargeValues(client: Client): Promise<void> {
   const value = (): Uint8Array => crypto.getRandomValues(new Uint8Array(50_000));
   const replies = await client.pipeline(
     Array.from({ length: 360 }, (_, i) => ["SET", `{${TAG}}:much:${i}`, value()]),
@@ -100,10 +100,13 @@ async function writeMuch(client: Client): Promise<void> {
 }
 
 /** Starts migrating slot 0, pauses the target during the snapshot, runs `work`, and resumes the target. */
-async function halfWay({ source, target, atSource }: Endpoints, work: () => Promise<void>): Promise<void> {
-  await writeMuch(atSource);
+async function duringSnapshot(
+  { source, target, atSource }: Endpoints,
+  work: () => Promise<void>,
+): Promise<void> {
+  await writeLargeValues(atSource);
   const { child } = servers.get(target.port)!;
-  const isInMiddle = async (): Promise<boolean> => {
+  const isSnapshotting = async (): Promise<boolean> => {
     await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
     child.kill("SIGSTOP");
     if ((await slotMigrations(atSource))[0]!["state"] === "snapshotting") return true;
@@ -114,7 +117,7 @@ async function halfWay({ source, target, atSource }: Endpoints, work: () => Prom
     return false;
   };
   try {
-    await eventually(isInMiddle, LIMIT_MS, "the target is paused during the snapshot");
+    await eventually(isSnapshotting, LIMIT_MS, "the target is paused during the snapshot");
     await work();
   } finally {
     child.kill("SIGCONT");
@@ -145,16 +148,16 @@ test("clients under load see at most one MOVED per migrated slot, and no errors,
   });
   scope.defer(() => load.close());
   await load.start();
-  const untilWorked = async (): Promise<void> => {
+  const untilLoadProgresses = async (): Promise<void> => {
     const before = load.report.requests;
     await eventually(() => load.report.requests > before + requests, LIMIT_MS, "the load makes progress");
   };
-  await untilWorked();
+  await untilLoadProgresses();
   load.resetCounters();
   for (let i = 0; i < moves; i++) {
     const { source, target } = await endpoints();
     await migrateSlots(source, FIRST_SLOTS, target.id);
-    await untilWorked();
+    await untilLoadProgresses();
   }
   const report = await load.stop();
   const clean = { errors: 0, errorTexts: {}, lost: 0, stale: 0, wrong: 0, findings: [] };
@@ -199,7 +202,7 @@ test("the source serves clients during the migration, then redirects blocked cli
   await atSource.ok("SET", key("old"), 1);
   let popped: Promise<unknown> = Promise.resolve();
   let waited: Promise<unknown> = Promise.resolve();
-  await halfWay(both, async () => {
+  await duringSnapshot(both, async () => {
     popped = popper.ask("BLPOP", key("jobs"), 0);
     waited = waiter.ask("BLPOP", key("never"), 0);
     await atSource.pipeline([["MULTI"], ["SET", key("new"), 2], ["INCR", key("old")], ["EXEC"]]);
@@ -278,9 +281,9 @@ test("the source is idle while it waits for the target, and keeps all keys if th
   const both = await endpoints();
   const { atSource, atTarget } = both;
   const sizes = async (): Promise<unknown> => [await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")];
-  await writeMuch(atSource);
+  await writeLargeValues(atSource);
   const before = await sizes();
-  await halfWay(both, async () => {
+  await duringSnapshot(both, async () => {
     await untilIdle(both.source);
     await atSource.ok("CLUSTER", "CANCELSLOTMIGRATIONS");
   });
@@ -310,7 +313,7 @@ test("FLUSHALL on the source fails the migration, and no key reappears", async (
   const both = await endpoints();
   const { atSource, atTarget } = both;
   const before = await atTarget.ask("DBSIZE");
-  await halfWay(both, () => atSource.ok("FLUSHALL"));
+  await duringSnapshot(both, () => atSource.ok("FLUSHALL"));
   expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "failed" });
   expect(await untilMigrationEnds(atTarget)).toMatchObject({ state: "failed" });
   expect([await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")]).toEqual([0, before]);
@@ -321,7 +324,7 @@ test("FLUSHALL on the target fails the migration, and FLUSHALL on the source the
   const both = await endpoints();
   const { atSource, atTarget } = both;
   let flushed: Promise<void> | undefined;
-  await halfWay(both, async () => {
+  await duringSnapshot(both, async () => {
     flushed = atTarget.ok("FLUSHALL"); // runs when the target resumes
   });
   await flushed;

@@ -41,14 +41,14 @@ async function startupError(dir: string, ...args: readonly string[]): Promise<st
  * Returns the output of `redis-cli --rdb -`: the RDB data, followed by the EOF marker if the transfer was
  * diskless.
  */
-async function piped(server: Server): Promise<Buffer> {
+async function backupThroughPipe(server: Server): Promise<Buffer> {
   const path = join(tempDir(scope), "backup.rdb");
   const command = `redis-cli -p ${server.port} --rdb - > "${path}"`;
   expect((await run(["sh", "-c", command], {})).code).toBe(0);
   return readFileSync(path);
 }
 
-async function serves(dir: string, isOurs: boolean): Promise<unknown> {
+async function loadedValue(dir: string, isOurs: boolean): Promise<unknown> {
   const flags = { save: "", "cluster-enabled": "no" };
   const server = isOurs
     ? await startSlotmesh(scope, flags, { dir })
@@ -70,13 +70,13 @@ describe("a backup taken through a pipe", () => {
       const server = source === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
       const client = await server.connect();
       await client.ok("SET", "key", "value");
-      const backup = await piped(server);
+      const backup = await backupThroughPipe(server);
       if (source === "redis-server" && diskless === "yes")
         expect(backup.subarray(-40).toString()).toMatch(/^[0-9a-f]{40}$/);
       for (const isOurs of [true, false]) {
         const dir = tempDir(scope);
         writeFileSync(join(dir, "dump.rdb"), backup);
-        expect(await serves(dir, isOurs)).toBe("value");
+        expect(await loadedValue(dir, isOurs)).toBe("value");
       }
       // A backup that is truncated before the end of its checksum does not load.
       const dir = tempDir(scope);

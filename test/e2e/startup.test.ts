@@ -23,12 +23,12 @@ beforeEach(() => {
 afterEach(() => scope.close());
 
 /** Runs a server that is expected to fail, and returns its exit code and output. */
-function attempt(...args: readonly (string | number)[]): Promise<ExitResult> {
+function runServer(...args: readonly (string | number)[]): Promise<ExitResult> {
   return run([process.execPath, MAIN, "server", ...args.map(String)], { cwd: tempDir(scope) });
 }
 
 /** Returns the non-empty lines of the output. A stack trace would add many. */
-function complaints(ended: ExitResult): string[] {
+function nonEmptyLines(ended: ExitResult): string[] {
   return ended.output.split("\n").filter((line) => line.trim() !== "");
 }
 
@@ -114,7 +114,7 @@ describe("a configuration file", () => {
 
   test("with a mistyped directive fails with the file, the line and the closest valid name", async () => {
     const file = configure("port 0\n\ncluster-enable yes\n");
-    const ended = await attempt(file);
+    const ended = await runServer(file);
     expect(ended.code).toBe(1);
     expect(ended.output).toContain(file);
     expect(ended.output).toMatch(/line 3\b/);
@@ -130,21 +130,21 @@ describe("a configuration file", () => {
     ['dir "unbalanced', /line 1\b/],
     ["port", /line 1\b/],
   ])("with an invalid value prevents startup: %s", async (line, pattern) => {
-    const ended = await attempt(configure(`${line}\n`));
+    const ended = await runServer(configure(`${line}\n`));
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(pattern);
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   });
 
   test("that does not exist prevents startup", async () => {
-    const ended = await attempt("/nonexistent/redis.conf");
+    const ended = await runServer("/nonexistent/redis.conf");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/nonexistent/redis.conf");
-    expect(complaints(ended).length).toBeLessThanOrEqual(3);
+    expect(nonEmptyLines(ended).length).toBeLessThanOrEqual(3);
   });
 
   test("a mistyped flag fails with the closest valid name", async () => {
-    const ended = await attempt("--prot", await freePort());
+    const ended = await runServer("--prot", await freePort());
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/prot\b[^]*port/);
   });
@@ -153,7 +153,7 @@ describe("a configuration file", () => {
 describe("a startup failure prints one clear line and exits with 1", () => {
   test("the port is in use", async () => {
     const other = await startSlotmesh(scope);
-    const ended = await attempt("--port", other.port);
+    const ended = await runServer("--port", other.port);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/in use/);
     expect(ended.output).toContain(String(other.port));
@@ -162,31 +162,31 @@ describe("a startup failure prints one clear line and exits with 1", () => {
 
   test("the bus port is in use", async () => {
     const port = await freePort();
-    const squatter = createServer();
-    await new Promise<void>((resolve) => squatter.listen(port + 10_000, "127.0.0.1", resolve));
-    scope.defer(() => void squatter.close());
-    const ended = await attempt("--port", port);
+    const listener = createServer();
+    await new Promise<void>((resolve) => listener.listen(port + 10_000, "127.0.0.1", resolve));
+    scope.defer(() => void listener.close());
+    const ended = await runServer("--port", port);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/in use/);
     expect(ended.output).toContain(String(port + 10_000));
   });
 
   test("the port is 0 in cluster mode", async () => {
-    const ended = await attempt("--port", 0);
+    const ended = await runServer("--port", 0);
     expect(ended.code).toBe(1);
-    expect(complaints(ended).at(-1)).toBe("port 0: cluster mode requires a TCP port and a bind address");
+    expect(nonEmptyLines(ended).at(-1)).toBe("port 0: cluster mode requires a TCP port and a bind address");
   });
 
   test("the log file cannot be opened", async () => {
-    const ended = await attempt("--port", await freePort(), "--logfile", "/nonexistent/node.log");
+    const ended = await runServer("--port", await freePort(), "--logfile", "/nonexistent/node.log");
     expect(ended.code).toBe(1);
-    expect(complaints(ended)).toEqual([
+    expect(nonEmptyLines(ended)).toEqual([
       "slotmesh: cannot open the log file /nonexistent/node.log: No such file or directory",
     ]);
   });
 
   test("dir does not exist", async () => {
-    const ended = await attempt("--port", await freePort(), "--dir", "/nonexistent/place");
+    const ended = await runServer("--port", await freePort(), "--dir", "/nonexistent/place");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/nonexistent/place");
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
@@ -202,7 +202,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
 
   test("dir is not writable", async () => {
     // Use /proc, because ordinary file permissions do not stop root.
-    const ended = await attempt("--port", await freePort(), "--dir", "/proc/self");
+    const ended = await runServer("--port", await freePort(), "--dir", "/proc/self");
     expect(ended.code).toBe(1);
     expect(ended.output).toContain("/proc/self");
     expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
@@ -210,7 +210,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
 
   test("nodes.conf is locked by another process", async () => {
     const other = await startSlotmesh(scope);
-    const ended = await attempt("--port", await freePort(), "--dir", other.dir);
+    const ended = await runServer("--port", await freePort(), "--dir", other.dir);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/nodes\.conf/);
     expect(ended.output).toMatch(/already used by a different node/);
@@ -221,7 +221,7 @@ describe("a startup failure prints one clear line and exits with 1", () => {
     const dir = tempDir(scope);
     mkdirSync(dir, { recursive: true });
     writeFileSync(join(dir, "nodes.conf"), "this is no nodes.conf\n");
-    const ended = await attempt("--port", await freePort(), "--dir", dir);
+    const ended = await runServer("--port", await freePort(), "--dir", dir);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/nodes\.conf/);
   });

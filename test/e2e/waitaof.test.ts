@@ -6,12 +6,12 @@ import { attachReplica } from "../support/replication.ts";
 import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-const WITH_FILE = { "cluster-enabled": "no", appendonly: "yes", save: "" };
+const WITH_AOF = { "cluster-enabled": "no", appendonly: "yes", save: "" };
 
 test("WAITAOF confirms that a write is on disk on the master and on its replica", async () => {
   const [master, replica] = await Promise.all([
-    startSlotmesh(scope, { ...WITH_FILE, appendfsync: "always" }),
-    startSlotmesh(scope, { ...WITH_FILE, appendfsync: "always" }),
+    startSlotmesh(scope, { ...WITH_AOF, appendfsync: "always" }),
+    startSlotmesh(scope, { ...WITH_AOF, appendfsync: "always" }),
   ]);
   await attachReplica(replica, master);
   const client = await master.connect();
@@ -28,7 +28,7 @@ test("WAITAOF confirms that a write is on disk on the master and on its replica"
 test("redis-server 7.0 accepts slotmesh's acknowledgements as a master, and does not count for WAITAOF as a replica", async () => {
   const [theirs, ours] = await Promise.all([
     startRedis(scope, { save: "", "repl-diskless-sync-delay": "0" }),
-    startSlotmesh(scope, WITH_FILE),
+    startSlotmesh(scope, WITH_AOF),
   ]);
   await attachReplica(ours, theirs);
   const master = await theirs.connect();

@@ -69,7 +69,7 @@ function connect(ports: readonly number[]): Cluster {
  * Runs an operation that may fail during a failover. On failure, waits briefly and returns undefined so that
  * the caller retries.
  */
-async function patiently<T>(run: () => Promise<T>): Promise<T | undefined> {
+async function attempt<T>(run: () => Promise<T>): Promise<T | undefined> {
   try {
     return await run();
   } catch {
@@ -82,9 +82,9 @@ async function patiently<T>(run: () => Promise<T>): Promise<T | undefined> {
 async function work(ports: readonly number[], isOver: () => boolean): Promise<void> {
   const cluster = connect(ports);
   while (!isOver()) {
-    const job = await patiently(() => cluster.blmove(WAITING, ACTIVE, "RIGHT", "LEFT", 0.5));
+    const job = await attempt(() => cluster.blmove(WAITING, ACTIVE, "RIGHT", "LEFT", 0.5));
     if (job === undefined || job === null) continue;
-    await patiently(() => cluster.multi().lrem(ACTIVE, 1, job).zadd(DONE, Date.now(), job).exec());
+    await attempt(() => cluster.multi().lrem(ACTIVE, 1, job).zadd(DONE, Date.now(), job).exec());
   }
   cluster.disconnect();
 }
@@ -93,16 +93,16 @@ async function work(ports: readonly number[], isOver: () => boolean): Promise<vo
 async function promote(ports: readonly number[], isOver: () => boolean): Promise<void> {
   const cluster = connect(ports);
   while (!isOver()) {
-    const next = await patiently(() => cluster.bzpopmin(DELAYED, 0.5));
+    const next = await attempt(() => cluster.bzpopmin(DELAYED, 0.5));
     if (next === undefined || next === null) continue;
-    while ((await patiently(() => cluster.lpush(WAITING, next[1]))) === undefined && !isOver());
+    while ((await attempt(() => cluster.lpush(WAITING, next[1]))) === undefined && !isOver());
   }
   cluster.disconnect();
 }
 
 /** Moves a job that a worker took but has not completed back to the waiting list. */
 async function requeue(cluster: Cluster): Promise<void> {
-  await patiently(() => cluster.lmove(ACTIVE, WAITING, "RIGHT", "LEFT"));
+  await attempt(() => cluster.lmove(ACTIVE, WAITING, "RIGHT", "LEFT"));
 }
 
 /**

@@ -244,7 +244,7 @@ describe("with an attached replica", () => {
     ["briefly", false],
     ["for longer than cluster-node-timeout", true],
   ])("a long script gets no reply if the replica has been disconnected %s", async (_, isLong) => {
-    const [runs, observer, witness] = [
+    const [scriptClient, observer, witness] = [
       await master.connect(),
       await master.connect(),
       await master.connect(),
@@ -257,7 +257,9 @@ describe("with an attached replica", () => {
       while isThere('name=witness') or isThere('flags=S') do ${SPIN} end
       local untilSec = redis.call('time')[1] + ARGV[1]
       repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
-    const answer = runs.ask("EVAL", script, 1, "y", isLong ? 3 : 0).catch((error: unknown) => String(error));
+    const answer = scriptClient
+      .ask("EVAL", script, 1, "y", isLong ? 3 : 0)
+      .catch((error: unknown) => String(error));
     await eventually(
       async () => String(await observer.ask("PING")).startsWith("-BUSY"),
       LIMIT_MS,
@@ -269,9 +271,9 @@ describe("with an attached replica", () => {
   });
 
   test("a long script gets no reply if its master is failed over", async () => {
-    const [runs, observer] = [await master.connect(), await master.connect()];
+    const [scriptClient, observer] = [await master.connect(), await master.connect()];
     const script = `redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do ${SPIN} end`;
-    const answer = runs.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
+    const answer = scriptClient.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
     await eventually(
       async () => String(await observer.ask("PING")).startsWith("-BUSY"),
       LIMIT_MS,
@@ -376,10 +378,10 @@ describe("a master that restarts before its failure is detected is replaced by i
   }, 60_000);
 });
 
-const alone = fileScope();
+const singleNodeScope = fileScope();
 
 test("CONFIG SET cluster-write-acks 0 allows writes on a master that never had a replica", async () => {
-  const server = await startSlotmesh(alone, { "cluster-write-acks": 1 });
+  const server = await startSlotmesh(singleNodeScope, { "cluster-write-acks": 1 });
   const client = await server.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
   await untilOk([server.port]);
@@ -389,7 +391,7 @@ test("CONFIG SET cluster-write-acks 0 allows writes on a master that never had a
 });
 
 test("cluster-write-acks is rejected without cluster mode", async () => {
-  const server = await startSlotmesh(alone, { "cluster-enabled": "no" });
+  const server = await startSlotmesh(singleNodeScope, { "cluster-enabled": "no" });
   const client = await server.connect();
   expect(await client.ask("CONFIG", "SET", "cluster-write-acks", 1)).toContain(
     "requires cluster-enabled yes",

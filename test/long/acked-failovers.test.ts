@@ -17,12 +17,12 @@ const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
  * Runs ROUNDS failovers and logs the losses.
  * @param check makes assertions about what the clients observed
  */
-function failOver(requiredAcks: number, blow: Fault, check?: (report: Report) => void): Promise<void> {
+function failOver(requiredAcks: number, fault: Fault, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
-    const report = await failMasters(random, { requiredAcks, replicas: 2 }, blow, ROUNDS);
+    const report = await failMasters(random, { requiredAcks, replicas: 2 }, fault, ROUNDS);
     const { lost, stale, wrong, findings } = report;
     console.log(
-      `cluster-write-acks ${requiredAcks}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
+      `cluster-write-acks ${requiredAcks}, ${ROUNDS} masters ${fault}: acknowledged writes missing ${lost + stale} times, ` +
         `wrong ${wrong} times${findings.length === 0 ? "" : `, such as ${findings[0]}`}`,
     );
     check?.(report);

@@ -17,15 +17,15 @@ describe.each(VICTIMS)("the %s is", (victim) => {
    */
   let sound: MigrationFaults | undefined;
 
-  for (const blow of FAULTS)
-    test.skipIf(!canBreakNetwork && blow.startsWith("cut off"))(
-      `${blow}, and the migration ends without intervention`,
+  for (const fault of FAULTS)
+    test.skipIf(!canBreakNetwork && fault.startsWith("cut off"))(
+      `${fault}, and the migration ends without intervention`,
       () =>
         seeded(async (random) => {
           const moves = sound ?? (await MigrationFaults.begin(scope, random));
           sound = undefined;
           const struck: FaultResult[] = [];
-          while (struck.length < KILLS) struck.push(await moves.injectFault(victim, blow, random));
+          while (struck.length < KILLS) struck.push(await moves.injectFault(victim, fault, random));
           await moves.expectNoStagedKeys();
           sound = moves;
           const ends = struck.map(({ phase, hasMoved }) => `${phase}: ${hasMoved ? "moved" : "stayed"}`);
@@ -33,7 +33,7 @@ describe.each(VICTIMS)("the %s is", (victim) => {
           const forgone = struck.reduce((sum, each) => sum + each.unreplicated, 0);
           const longestMs = Math.round(Math.max(...struck.map(({ endedAfterMs }) => endedAfterMs)));
           console.log(
-            `the ${victim} was ${blow} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; ended after ${longestMs} ms ` +
+            `the ${victim} was ${fault} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; ended after ${longestMs} ms ` +
               `at most, ${forgone} acknowledged writes that no surviving node had`,
           );
           expect(struck.length).toBe(KILLS);

@@ -81,8 +81,8 @@ export function conformance(name: string, generate: Generator, options: Conforma
             const failure = await run(saved === undefined ? steps : keptSteps(saved, steps));
             if (failure === undefined) return;
             if (saved !== undefined) throw new Error(failure);
-            const again = await shrinkAndSave(pair.servers, title, seed, steps, run);
-            throw new Error(`${failure}\nreproduce with SLOTMESH_SEED=${seed}${again}`);
+            const replayHint = await shrinkAndSave(pair.servers, title, seed, steps, run);
+            throw new Error(`${failure}\nreproduce with SLOTMESH_SEED=${seed}${replayHint}`);
           },
           TIMEOUT_MS + count * STEP_MS,
         );

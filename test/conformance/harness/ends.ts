@@ -158,8 +158,9 @@ export class MigrationCluster {
         return Number(new RegExp(`^${field}:(\\d+)`, "m").exec(text)?.[1]);
       };
       const wanted = await offset(master, "master_repl_offset");
-      const isThere = async (): Promise<boolean> => (await offset(replica, "slave_repl_offset")) >= wanted;
-      await eventually(isThere, AGREE_MS, `${replica} reaches offset ${wanted}`);
+      const hasCaughtUp = async (): Promise<boolean> =>
+        (await offset(replica, "slave_repl_offset")) >= wanted;
+      await eventually(hasCaughtUp, AGREE_MS, `${replica} reaches offset ${wanted}`);
     }
   }
 

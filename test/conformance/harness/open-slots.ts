@@ -48,14 +48,14 @@ export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {
   const runScenario = async (
     which: "theirs" | "ours",
     protocol: 2 | 3,
-    scene: Scenario,
+    scenario: Scenario,
   ): Promise<readonly string[]> => {
     const cluster = clusters![which];
     await cluster.reset(options.slots);
     const runner = new ScriptRunner(cluster, protocol);
     try {
-      if (typeof scene === "string") await runner.play(scene);
-      else await scene(runner, cluster);
+      if (typeof scenario === "string") await runner.play(scenario);
+      else await scenario(runner, cluster);
     } catch (error) {
       throw new Error(
         `${which}: ${String(error)}\nlast transcript lines:\n${runner.transcript.slice(-20).join("\n")}`,
@@ -67,7 +67,7 @@ export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {
     return runner.end();
   };
 
-  return (name: string, scene: Scenario, intended: readonly IgnoredDifference[] = []): void => {
+  return (name: string, scenario: Scenario, intended: readonly IgnoredDifference[] = []): void => {
     const comparable = (transcript: readonly string[]): readonly string[] =>
       transcript
         .map((line) => intended.reduce((text, { ignored }) => text.replaceAll(ignored, ""), line))
@@ -76,8 +76,8 @@ export function useMigrationScenarios(scope: Scope, options: OpenSlotOptions = {
       test(
         `${name}, RESP${protocol}`,
         async () => {
-          const theirs = await runScenario("theirs", protocol, scene);
-          const ours = await runScenario("ours", protocol, scene);
+          const theirs = await runScenario("theirs", protocol, scenario);
+          const ours = await runScenario("ours", protocol, scenario);
           expect(comparable(ours)).toEqual([...comparable(theirs)]);
         },
         SCENARIO_TIMEOUT_MS,

@@ -50,8 +50,8 @@ export class ClientGroup {
     const words = this.#withClientIds([...requests, ["PING", end]]);
     const before = client.received.length;
     client.write(Buffer.concat(words.map((request) => encodeRequest(request))));
-    const isOver = (): boolean => client.isClosed || client.received.includes(end, before);
-    await eventually(isOver, 5000, "the last reply");
+    const isDone = (): boolean => client.isClosed || client.received.includes(end, before);
+    await eventually(isDone, 5000, "the last reply");
   }
 
   /**
@@ -66,10 +66,10 @@ export class ClientGroup {
 
   /** Sends requests, the first of which blocks, and returns once the server reports the client as blocked. */
   async block(name: string, ...requests: readonly Words[]): Promise<void> {
-    const witness = await this.server.connect();
-    const listed = (): Promise<string> => witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!);
+    const observer = await this.server.connect();
+    const listed = (): Promise<string> => observer.text("CLIENT", "LIST", "ID", this.#ids.get(name)!);
     await sendBlocking(this.#client(name), this.#withClientIds(requests), listed);
-    witness.close();
+    observer.close();
   }
 
   /**
@@ -85,11 +85,11 @@ export class ClientGroup {
     const bytes = encodeRequest(request);
     const client = this.#client(name);
     client.write(bytes.subarray(0, length));
-    const witness = await this.server.connect();
+    const observer = await this.server.connect();
     const hasArrived = async (): Promise<boolean> =>
-      !/ qbuf=0 .* argv-mem=0 /.test(await witness.text("CLIENT", "LIST", "ID", this.#ids.get(name)!));
+      !/ qbuf=0 .* argv-mem=0 /.test(await observer.text("CLIENT", "LIST", "ID", this.#ids.get(name)!));
     await eventually(hasArrived, 5000, `the server has read the first part of the request from ${name}`);
-    witness.close();
+    observer.close();
     await meanwhile();
     client.write(bytes.subarray(length));
   }
@@ -123,11 +123,11 @@ export class ClientGroup {
 
   /** Adds the INFO lines that start with `prefix` to the transcript, without the text that `mask` matches. */
   async recordInfo(prefix: string, mask?: RegExp): Promise<void> {
-    const witness = await this.server.connect();
-    const lines = (await witness.text("INFO", "everything")).split("\r\n");
+    const observer = await this.server.connect();
+    const lines = (await observer.text("INFO", "everything")).split("\r\n");
     const text = lines.filter((line) => line.startsWith(prefix)).join(" ");
     this.#recorded.push(mask === undefined ? text : text.replace(mask, ""));
-    witness.close();
+    observer.close();
   }
 
   /**
@@ -135,29 +135,29 @@ export class ClientGroup {
    * transcript.
    */
   async recordMatch(request: Words, pattern: RegExp): Promise<void> {
-    const witness = await this.server.connect();
-    const text = await witness.text(...this.#withClientIds([request])[0]!);
+    const observer = await this.server.connect();
+    const text = await observer.text(...this.#withClientIds([request])[0]!);
     this.#recorded.push(pattern.exec(text)?.slice(1).join(" ") ?? "nothing");
-    witness.close();
+    observer.close();
   }
 
   /** Waits until a TTL of `lifeMs` has elapsed on the server's clock, without accessing any key. */
   async untilElapsed(lifeMs: number): Promise<void> {
-    const witness = await this.server.connect();
+    const observer = await this.server.connect();
     const nowMs = async (): Promise<number> => {
-      const [seconds, us] = (await witness.ask("TIME")) as readonly string[];
+      const [seconds, us] = (await observer.ask("TIME")) as readonly string[];
       return Number(seconds) * 1000 + Number(us) / 1000;
     };
     const endMs = (await nowMs()) + lifeMs + 2;
     await eventually(async () => (await nowMs()) > endMs, 5000, `${lifeMs} ms pass`);
-    witness.close();
+    observer.close();
   }
 
   /** Waits until DBSIZE returns `count`. */
   async untilKeyCount(count: number): Promise<void> {
-    const witness = await this.server.connect();
-    await eventually(async () => (await witness.ask("DBSIZE")) === count, 5000, `${count} keys are left`);
-    witness.close();
+    const observer = await this.server.connect();
+    await eventually(async () => (await observer.ask("DBSIZE")) === count, 5000, `${count} keys are left`);
+    observer.close();
   }
 
   /**
@@ -170,10 +170,10 @@ export class ClientGroup {
   async disconnect(name: string): Promise<void> {
     const id = this.#ids.get(name)!;
     this.#client(name).close();
-    const witness = await this.server.connect();
-    const isGone = async (): Promise<boolean> => (await witness.text("CLIENT", "LIST", "ID", id)) === "";
+    const observer = await this.server.connect();
+    const isGone = async (): Promise<boolean> => (await observer.text("CLIENT", "LIST", "ID", id)) === "";
     await eventually(isGone, 5000, `${name} is disconnected`);
-    witness.close();
+    observer.close();
   }
 
   close(): void {
@@ -208,11 +208,11 @@ export class ClientGroup {
 
   /** Waits until INFO contains `line`. */
   async #untilInfoLine(line: string): Promise<void> {
-    const witness = await this.server.connect();
+    const observer = await this.server.connect();
     const hasLine = async (): Promise<boolean> =>
-      (await witness.text("INFO", "everything")).includes(`\n${line}\r`);
+      (await observer.text("INFO", "everything")).includes(`\n${line}\r`);
     await eventually(hasLine, 5000, line);
-    witness.close();
+    observer.close();
   }
 
   /** Returns the requests with each `$name` replaced by that connection's client ID. */

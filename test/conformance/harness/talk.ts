@@ -79,23 +79,23 @@ export class ScriptRunner {
   }
 
   async #line(line: string): Promise<void> {
-    const [, name, , how, rest] = LINE.exec(line) ?? [];
+    const [, name, , operator, rest] = LINE.exec(line) ?? [];
     if (name === undefined || rest === undefined) throw new Error(`invalid script line: '${line}'`);
-    const speaker = await this.#connection(name);
-    if (how === "?") {
+    const connection = await this.#connection(name);
+    if (operator === "?") {
       for (let left = Number(rest || 1); left > 0; left--)
-        this.#recordReply(name, await speaker.client.read());
+        this.#recordReply(name, await connection.client.read());
       return;
     }
-    const requests = rest.split(" | ").map((request) => this.#words(request, speaker));
-    this.transcript.push(`${name}${how} ${rest}`);
-    if (how === "!") return this.#wait(speaker, requests);
-    if (how === "+") speaker.client.write(Buffer.concat(requests.map(encodeRequest)));
+    const requests = rest.split(" | ").map((request) => this.#words(request, connection));
+    this.transcript.push(`${name}${operator} ${rest}`);
+    if (operator === "!") return this.#wait(connection, requests);
+    if (operator === "+") connection.client.write(Buffer.concat(requests.map(encodeRequest)));
     for (const request of requests) {
-      if (how !== "+") speaker.client.write(encodeRequest(request));
-      const isRecorded = how !== "-";
+      if (operator !== "+") connection.client.write(encodeRequest(request));
+      const isRecorded = operator !== "-";
       for (;;) {
-        const reply = await this.#read(speaker.client);
+        const reply = await this.#read(connection.client);
         if (reply === undefined) return void this.transcript.push(`${name} is closed`);
         if (isRecorded) this.#recordReply(name, reply, isListing(request));
         if (reply.value.kind !== "push" || isConfirmation(reply)) break;
@@ -139,9 +139,9 @@ export class ScriptRunner {
     const node = name.replace(/\d+$/, "") as NodeName;
     const client = await this.cluster.server(node).connect({ protocol: this.protocol });
     const id = String(await client.ask("CLIENT", "ID"));
-    const speaker = { node, client, id };
-    this.#connections.set(name, speaker);
-    return speaker;
+    const connection = { node, client, id };
+    this.#connections.set(name, connection);
+    return connection;
   }
 
   #words(request: string, { id }: ScriptConnection): Argument[] {

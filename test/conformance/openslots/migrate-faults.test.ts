@@ -203,20 +203,20 @@ async function retryIfStalled<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-for (const [name, scene] of Object.entries(SCENARIOS)) {
+for (const [name, scenario] of Object.entries(SCENARIOS)) {
   test(name, async () => {
     const [theirs, ours] = await retryIfStalled(() =>
-      Promise.all(sources.map((source) => play(source, scene))),
+      Promise.all(sources.map((source) => play(source, scenario))),
     );
     const comparable = (lines: readonly string[]): readonly string[] =>
-      scene.tries === "vary" ? lines.filter((line) => !/^(requests|connections): /.test(line)) : lines;
+      scenario.tries === "vary" ? lines.filter((line) => !/^(requests|connections): /.test(line)) : lines;
     expect(comparable(ours!)).toEqual([...comparable(theirs!)]);
   });
 }
 
-async function play(source: Client, scene: Scenario): Promise<readonly string[]> {
-  const { responder, requests, between, keyCount = 5 } = scene;
-  const target = await FakeTarget.start(scope, responder, scene.onConnect);
+async function play(source: Client, scenario: Scenario): Promise<readonly string[]> {
+  const { responder, requests, between, keyCount = 5 } = scenario;
+  const target = await FakeTarget.start(scope, responder, scenario.onConnect);
   const keys = Array.from({ length: keyCount }, (_, i) => `${i + 1}`);
   const transcript: string[] = [];
   await source.ok("FLUSHALL");

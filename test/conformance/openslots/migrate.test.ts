@@ -136,14 +136,14 @@ const SCENARIOS: Readonly<Record<string, string | ((runner: ScriptRunner) => Pro
 async function runScenario(
   cluster: MigrationCluster,
   protocol: 2 | 3,
-  scene: string | ((runner: ScriptRunner) => Promise<void>),
+  scenario: string | ((runner: ScriptRunner) => Promise<void>),
 ) {
   await cluster.flushAll();
   await cluster.link("a").ok("CONFIG", "RESETSTAT");
   const runner = new ScriptRunner(cluster, protocol);
   try {
-    if (typeof scene === "string") await runner.play(scene);
-    else await scene(runner);
+    if (typeof scenario === "string") await runner.play(scenario);
+    else await scenario(runner);
     runner.record(await counters(cluster));
   } catch (error) {
     throw new Error(`${String(error)}\ntranscript so far:\n${runner.transcript.slice(-30).join("\n")}`, {
@@ -168,20 +168,20 @@ async function counters(cluster: MigrationCluster): Promise<string> {
 
 for (const [pair, starts] of Object.entries(PAIRS)) {
   describe(pair, () => {
-    let judge: MigrationCluster | undefined;
+    let reference: MigrationCluster | undefined;
     let subject: MigrationCluster | undefined;
     beforeAll(async () => {
-      [judge, subject] = await Promise.all([
+      [reference, subject] = await Promise.all([
         MigrationCluster.alone(scope, [startRedis, startRedis]),
         MigrationCluster.alone(scope, starts),
       ]);
     }, 60_000);
 
-    for (const [name, scene] of Object.entries(SCENARIOS)) {
+    for (const [name, scenario] of Object.entries(SCENARIOS)) {
       for (const protocol of [2, 3] as const) {
         test(`${name}, RESP${protocol}`, async () => {
-          const theirs = await runScenario(judge!, protocol, scene);
-          const ours = await runScenario(subject!, protocol, scene);
+          const theirs = await runScenario(reference!, protocol, scenario);
+          const ours = await runScenario(subject!, protocol, scenario);
           expect(ours).toEqual([...theirs]);
         });
       }

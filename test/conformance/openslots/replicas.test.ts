@@ -4,9 +4,9 @@
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
-const scene = useMigrationScenarios(fileScope(), { replicas: true });
+const scenario = useMigrationScenarios(fileScope(), { replicas: true });
 
-scene(
+scenario(
   "replicas serve or redirect READONLY clients during and after the migration",
   async (runner, cluster) => {
     await runner.play(`a: mset {b}1 x {b}2 y
@@ -27,7 +27,7 @@ scene(
   },
 );
 
-scene("scripts of READONLY clients are routed by their declared flags", async (runner, cluster) => {
+scenario("scripts of READONLY clients are routed by their declared flags", async (runner, cluster) => {
   runner.set("plain", "return redis.call('get', KEYS[1])");
   runner.set("writer", "#!lua\nreturn redis.call('get', KEYS[1])");
   runner.set("reader", "#!lua flags=no-writes\nreturn redis.call('get', KEYS[1])");
@@ -46,7 +46,7 @@ redis.register_function{function_name='reader', callback=function(KEYS) return r
   a: function flush`);
 });
 
-scene(
+scenario(
   "READONLY clients blocked on a stream are redirected only if their own slot is migrated",
   async (runner, cluster) => {
     await runner.play(`
@@ -63,7 +63,7 @@ scene(
   },
 );
 
-scene(
+scenario(
   "MONITOR shows the migration on the source, the target and their replicas",
   async (runner, cluster) => {
     await runner.play(`a: mset {b}1 x {b}2 y
@@ -79,7 +79,7 @@ scene(
   [{ reason: "the test's own INFO polling", ignored: /^\w+< .*"INFO".*$/g }],
 );
 
-scene("the source forgets the target while the slot is open", async (runner, cluster) => {
+scenario("the source forgets the target while the slot is open", async (runner, cluster) => {
   await runner.play(`a: set {b}1 x
   ${OPEN}
   a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
@@ -92,7 +92,7 @@ scene("the source forgets the target while the slot is open", async (runner, clu
   await cluster.untilAgreed();
 });
 
-scene(
+scenario(
   "requests for an open slot are rejected while the cluster is down",
   `
   a: set {b}1 x

@@ -4,9 +4,9 @@
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, OPEN } from "../harness/open-slots.ts";
 
-const scene = useMigrationScenarios(fileScope());
+const scenario = useMigrationScenarios(fileScope());
 
-scene(
+scenario(
   "requests are routed by whether all, some or none of their keys exist",
   `
   a: set {b}1 x | set {b}2 y | rpush {b}l 1 2 | hset {b}h f v
@@ -37,7 +37,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "ASKING applies to one request only",
   `
   ${OPEN}
@@ -59,7 +59,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "transactions are routed by the keys of all their commands",
   `
   a: set {b}1 x | set {b}2 y
@@ -76,7 +76,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "EXEC checks the routing again if the slot was opened or closed after MULTI",
   `
   a: set {b}1 x | multi | get {b}1 | get {b}2
@@ -104,7 +104,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "requests are routed when only one node has opened the slot",
   `
   a: set {b}1 x
@@ -122,7 +122,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "unusual hash tags, the empty key and requests without keys are routed as in Redis",
   `
   a: cluster keyslot {} | cluster keyslot '' | cluster keyslot {}b | cluster keyslot {b} | cluster keyslot a{b}c | cluster keyslot {b
@@ -138,7 +138,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "MIGRATE is never redirected while the slot is open",
   `
   a: mset {b}1 x {b}2 y | set {c}1 z

@@ -4,7 +4,7 @@
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
-const scene = useMigrationScenarios(fileScope());
+const scenario = useMigrationScenarios(fileScope());
 
 const READ = "redis.pcall('mget', unpack(KEYS))";
 const USE = "redis.pcall(unpack(ARGV))";
@@ -20,7 +20,7 @@ redis.register_function{function_name='use', callback=function(KEYS, ARGV) retur
 };
 
 const play = (name: string, script: string): void =>
-  scene(name, async (runner) => {
+  scenario(name, async (runner) => {
     for (const [word, value] of Object.entries(VALUES)) runner.set(word, value);
     await runner.play(script);
   });

@@ -4,12 +4,12 @@
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios } from "../harness/open-slots.ts";
 
-const scene = useMigrationScenarios(fileScope(), { replicas: true, slots: [3300, 3301, 3302] });
+const scenario = useMigrationScenarios(fileScope(), { replicas: true, slots: [3300, 3301, 3302] });
 
 const UNKNOWN_NODE_ID = "0123456789abcdef0123456789abcdef01234567";
 const SHOW = "cluster nodes | cluster slots | cluster shards | cluster info";
 
-scene(
+scenario(
   "SETSLOT validates its arguments in the same order as Redis",
   ["a", "b", "ra", "rb"]
     .map(
@@ -30,7 +30,7 @@ scene(
     .join("\n"),
 );
 
-scene(
+scenario(
   "CLUSTER NODES, SLOTS, SHARDS and INFO reflect each step of a migration",
   `
   a: set {b}1 x
@@ -51,7 +51,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "SETSLOT NODE works without MIGRATING or IMPORTING",
   `
   a: set {b}1 x | cluster setslot 3300 node $B | cluster setslot 3300 node $A
@@ -61,7 +61,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "the source gives up the slot when it receives SETSLOT NODE before the target",
   async (runner, cluster) => {
     await cluster.open();
@@ -89,7 +89,7 @@ const KEYS_KEPT = {
   ignored: / \[3300-<-\$B\]/g,
 };
 
-scene(
+scenario(
   "the source learns the new slot owner from the cluster bus",
   async (runner, cluster) => {
     await cluster.open();
@@ -102,7 +102,7 @@ scene(
   [MIGRATING_CLEARED],
 );
 
-scene(
+scenario(
   "the source learns the new slot owner from the cluster bus while it still has keys",
   async (runner, cluster) => {
     await runner.play(`a: set {b}1 x | set {b}2 y`);
@@ -117,7 +117,7 @@ scene(
   [MIGRATING_CLEARED, KEYS_KEPT],
 );
 
-scene(
+scenario(
   "slot commands work inside a transaction, as redis-cli --cluster fix sends them",
   `
   a: multi | cluster delslots 3300 | cluster addslots 3300 | cluster setslot 3300 stable | cluster bumpepoch | exec | cluster nodes
@@ -130,7 +130,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "DELSLOTS, ADDSLOTS and FLUSHSLOTS handle open slots",
   `
   a: set {b}1 x
@@ -146,7 +146,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "COUNTKEYSINSLOT and GETKEYSINSLOT validate their arguments and report the keys of an open slot",
   `
   a: mset {b}1 1 {b}2 2 {b}3 3 {b}4 4 {b}5 5
@@ -164,7 +164,7 @@ scene(
 `,
 );
 
-scene("GETKEYSINSLOT returns the requested number of keys in a stable order", async (runner, cluster) => {
+scenario("GETKEYSINSLOT returns the requested number of keys in a stable order", async (runner, cluster) => {
   await runner.play(`a- mset ${Array.from({ length: 100 }, (_, i) => `{b}${i} x`).join(" ")}`);
   const link = cluster.link("a");
   const name = async (count: number): Promise<string[]> =>
@@ -178,7 +178,7 @@ scene("GETKEYSINSLOT returns the requested number of keys in a stable order", as
   }
 });
 
-scene(
+scenario(
   "BUMPEPOCH replies as in Redis",
   `
   a: cluster bumpepoch | cluster bumpepoch

@@ -3,9 +3,9 @@
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios } from "../harness/open-slots.ts";
 
-const scene = useMigrationScenarios(fileScope());
+const scenario = useMigrationScenarios(fileScope());
 
-scene(
+scenario(
   "SSUBSCRIBE and SPUBLISH are routed while the slot is open",
   `
   a1: ssubscribe {b}ch {b}ch2
@@ -30,7 +30,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "subscribers on the source are unsubscribed when the slot changes owner",
   `
   a1: ssubscribe {b}ch
@@ -51,7 +51,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "subscribers are unsubscribed when DELSLOTS removes the slot",
   `
   a1: ssubscribe {b}ch
@@ -70,7 +70,7 @@ const UNSUBSCRIBED_ON_ABORT = {
   ignored: /^b1< .*sunsubscribe.*$|^b1< .*the end of b1.*$|^b< \*.*$/g,
 };
 
-scene(
+scenario(
   "the target aborts the import while it has a subscriber",
   `
   b- cluster setslot 3300 importing $A

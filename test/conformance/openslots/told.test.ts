@@ -9,7 +9,7 @@ import type { ScriptRunner } from "../harness/talk.ts";
 
 const scope = fileScope();
 const flags = { "repl-ping-replica-period": 3600 };
-const scene = useMigrationScenarios(scope, { flags });
+const scenario = useMigrationScenarios(scope, { flags });
 
 /** A fixed expiry time far in the future, so that both clusters propagate the same timestamp. */
 const EXPIRE_AT_MS = 4_000_000_000_000;
@@ -26,7 +26,7 @@ async function dump(
   runner.set(name, value.bytes);
 }
 
-scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (runner, cluster) => {
+scenario("RESTORE-ASKING and DEL abort transactions that watch the key", async (runner, cluster) => {
   await runner.play(`a: set {b}1 x`);
   await dump(runner, cluster, "p", "{b}1");
   await runner.play(`
@@ -47,7 +47,7 @@ scene("RESTORE-ASKING and DEL abort transactions that watch the key", async (run
   b4: multi | ping | exec`);
 });
 
-scene("MIGRATE aborts transactions that watch the key", async (runner) => {
+scenario("MIGRATE aborts transactions that watch the key", async (runner) => {
   await runner.play(`
   a: set {b}1 x | set {b}2 y
   a2: watch {b}1
@@ -66,7 +66,7 @@ scene("MIGRATE aborts transactions that watch the key", async (runner) => {
   a5: multi | ping | exec`);
 });
 
-scene("the source and the target send invalidations to tracking clients", async (runner, cluster) => {
+scenario("the source and the target send invalidations to tracking clients", async (runner, cluster) => {
   await runner.play(`
   a- hello 3
   b- hello 3
@@ -96,7 +96,7 @@ scene("the source and the target send invalidations to tracking clients", async 
   b2? 1`);
 });
 
-scene("the source and the target publish keyspace notifications", async (runner, cluster) => {
+scenario("the source and the target publish keyspace notifications", async (runner, cluster) => {
   await runner.play(`
   a: config set notify-keyspace-events KEA
   b: config set notify-keyspace-events KEA
@@ -139,7 +139,7 @@ async function noteStreams(
   }
 }
 
-scene("the source and the target propagate the migration to their replicas", async (runner, cluster) => {
+scenario("the source and the target propagate the migration to their replicas", async (runner, cluster) => {
   await runner.play(
     `a: mset {b}1 x {b}2 y {b}3 z {b}4 w | pexpireat {b}3 ${EXPIRE_AT_MS} | rpush {b}l a b c | mset {b}6 u {b}7 v`,
   );
@@ -170,7 +170,7 @@ scene("the source and the target propagate the migration to their replicas", asy
   await recordStreams();
 });
 
-scene("keys expire while the slot is open", async (runner, cluster) => {
+scenario("keys expire while the slot is open", async (runner, cluster) => {
   await runner.play(`
   a: debug set-active-expire 0 | mset {b}1 x {b}2 y {b}3 z
   b: debug set-active-expire 0

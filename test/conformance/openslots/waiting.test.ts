@@ -4,7 +4,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { ScriptRunner } from "../harness/talk.ts";
 
-const scene = useMigrationScenarios(fileScope());
+const scenario = useMigrationScenarios(fileScope());
 
 const BLOCK_CLIENTS = `
   a1! blpop {b}l 0
@@ -16,7 +16,7 @@ const BLOCK_CLIENTS = `
 
 const READ_ERRORS = ["a1", "a2", "a3", "a4", "a5", "a6"].map((name) => `${name}? 1`).join("\n");
 
-scene(
+scenario(
   "clients blocked on the source are redirected when the slot changes owner",
   `
   ${BLOCK_CLIENTS}
@@ -28,7 +28,7 @@ scene(
 `,
 );
 
-scene(
+scenario(
   "pushes to missing keys of an open slot do not serve clients blocked on the source",
   async (runner: ScriptRunner) => {
     await runner.play(`${BLOCK_CLIENTS} ${OPEN}
@@ -41,7 +41,7 @@ scene(
   },
 );
 
-scene(
+scenario(
   "the source rejects blocking commands on missing keys of an open slot",
   async (runner: ScriptRunner) => {
     await runner.play(`
@@ -53,7 +53,7 @@ scene(
   },
 );
 
-scene(
+scenario(
   "a client blocked on the target after ASKING is served when its key is restored",
   async (runner: ScriptRunner, cluster) => {
     await runner.play(`a: rpush {b}l moved`);
@@ -79,7 +79,7 @@ scene(
   },
 );
 
-scene(
+scenario(
   "a client blocked on the target is redirected when the import is aborted",
   async (runner: ScriptRunner) => {
     await runner.play(`${OPEN}
@@ -91,7 +91,7 @@ scene(
   },
 );
 
-scene("a blocked client gets an error when DELSLOTS removes its slot", async (runner: ScriptRunner) => {
+scenario("a blocked client gets an error when DELSLOTS removes its slot", async (runner: ScriptRunner) => {
   await runner.play(`
   a1! blpop {b}l 0
   a2! blpop {c}l {c}m 0
@@ -101,7 +101,7 @@ scene("a blocked client gets an error when DELSLOTS removes its slot", async (ru
   await runner.untilBlockedCount("a", 0).catch(() => runner.record("a client is still blocked"));
 });
 
-scene("a client blocked on the source times out while the slot is open", async (runner: ScriptRunner) => {
+scenario("a client blocked on the source times out while the slot is open", async (runner: ScriptRunner) => {
   await runner.play(`
   a1! blpop {b}l 1
   ${OPEN}
@@ -109,7 +109,7 @@ scene("a client blocked on the source times out while the slot is open", async (
   a1: blpop {b}l 0.01`);
 });
 
-scene("CLIENT UNBLOCK unblocks a client of an open slot", async (runner: ScriptRunner, cluster) => {
+scenario("CLIENT UNBLOCK unblocks a client of an open slot", async (runner: ScriptRunner, cluster) => {
   const client = await runner.client("a1");
   runner.set("waiting", String(await client.ask("CLIENT", "ID")));
   await runner.play(`
@@ -121,11 +121,14 @@ scene("CLIENT UNBLOCK unblocks a client of an open slot", async (runner: ScriptR
   await cluster.untilAgreed();
 });
 
-scene("blocking commands inside a transaction do not block on an open slot", async (runner: ScriptRunner) => {
-  await runner.play(`
+scenario(
+  "blocking commands inside a transaction do not block on an open slot",
+  async (runner: ScriptRunner) => {
+    await runner.play(`
   a: rpush {b}full x
   ${OPEN}
   a: multi | blpop {b}full 0 | exec | multi | blpop {b}full 0 | exec
   b: asking | multi | blpop {b}l 0 | exec | asking | blpop {b}l 0.01
   b: asking | multi | rpush {b}l 1 | blpop {b}l 0 | blpop {b}l 0 | exec`);
-});
+  },
+);

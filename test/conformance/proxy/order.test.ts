@@ -55,21 +55,22 @@ test("a queued BLPOP does not pop an element after its client has disconnected",
   expect(await other.ask("GET", keys[0]!)).toBe("1"); // the stalled shard has replied by now
   await direct.ask("RPUSH", `{${keys[1]}}list`, "precious");
   expect(await direct.ask("LLEN", `{${keys[1]}}list`)).toBe(1);
-  const isAlone = async (): Promise<boolean> => !(await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
-  await eventually(isAlone, 5000, "no connection is blocked in BLPOP");
+  const hasNoBlockedClient = async (): Promise<boolean> =>
+    !(await direct.text("CLIENT", "LIST")).includes("cmd=blpop");
+  await eventually(hasNoBlockedClient, 5000, "no connection is blocked in BLPOP");
 });
 
 test("a Pub/Sub message does not overtake earlier replies or the SUBSCRIBE confirmation", async () => {
   const channel = keys[1]!;
-  const [early, late, speaker] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
+  const [early, late, publisher] = await Promise.all([proxy.connect(), proxy.connect(), proxy.connect()]);
   await early.reply("SUBSCRIBE", channel);
   const before = late.received.length;
   await whileFirstShardStopped(
     () => late.write(`GET ${keys[0]}\r\nSUBSCRIBE ${channel}\r\n`),
-    () => speaker.reply("PUBLISH", channel, "hello"),
+    () => publisher.reply("PUBLISH", channel, "hello"),
   );
   const received = (): string => printable(late.received.subarray(before));
-  while (!received().includes("hello")) await speaker.reply("PUBLISH", channel, "hello");
+  while (!received().includes("hello")) await publisher.reply("PUBLISH", channel, "hello");
   expect(received()).toMatch(/^\$1\\r\\n1\\r\\n\*3\\r\\n\$9\\r\\nsubscribe/);
 });
 
@@ -123,7 +124,7 @@ test("the proxy detects the disconnect of a blocked client that has megabytes of
 });
 
 test("a subscriber receives each message once after the proxy reconnects to its shard", async () => {
-  const [listener, other, speaker, direct] = await Promise.all([
+  const [listener, other, publisher, direct] = await Promise.all([
     proxy.connect(),
     proxy.connect(),
     proxy.connect(),
@@ -133,10 +134,10 @@ test("a subscriber receives each message once after the proxy reconnects to its 
   await listener.reply("SUBSCRIBE", channel);
   await direct.ask("CLIENT", "KILL", "TYPE", "pubsub");
   await other.reply("SUBSCRIBE", channel);
-  const isSubscribed = async (): Promise<boolean> => (await speaker.ask("PUBLISH", channel, "test")) === 1;
+  const isSubscribed = async (): Promise<boolean> => (await publisher.ask("PUBLISH", channel, "test")) === 1;
   await eventually(isSubscribed, 5000, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear
-  expect(await speaker.ask("PUBLISH", channel, "last")).toBe(1);
+  expect(await publisher.ask("PUBLISH", channel, "last")).toBe(1);
 });
 
 test("a half-closed client receives its replies, and requests after QUIT are ignored", async () => {

@@ -9,12 +9,12 @@ import { printable } from "../../support/resp.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
-let judge: Server;
+let reference: Server;
 let proxy: RunningProxy;
 
 beforeAll(async () => {
   const [first, ...shards] = await Promise.all([0, 1, 2, 3].map(() => startRedis(scope, { databases: 4 })));
-  judge = first!;
+  reference = first!;
   proxy = await startProxy(scope, { fan_out: true, servers: serverLines(shards) });
 });
 
@@ -145,14 +145,16 @@ test.each(Object.keys(SCENARIOS))("the proxy replies like redis-server: %s", asy
   const lines = SCENARIOS[name]!.trim().split("\n");
   for (const protocol of [2, 3] as const) {
     const [theirs, ours] = await Promise.all(
-      [judge.port, proxy.port].map((port) => play(port, protocol, lines)),
+      [reference.port, proxy.port].map((port) => play(port, protocol, lines)),
     );
     expect(ours!).toEqual(theirs!);
   }
 });
 
 test("the proxy requires authentication like redis-server", async () => {
-  const [alone, shard] = await Promise.all([0, 1].map(() => startRedis(scope, {}, { password: "secret" })));
+  const [reference, shard] = await Promise.all(
+    [0, 1].map(() => startRedis(scope, {}, { password: "secret" })),
+  );
   const guarded = await startProxy(scope, { redis_auth: "secret", servers: serverLines([shard!]) });
   const lines = `
     a: PING
@@ -180,19 +182,21 @@ test("the proxy requires authentication like redis-server", async () => {
     b: QUIT`
     .trim()
     .split("\n");
-  const [theirs, ours] = await Promise.all([alone!.port, guarded.port].map((port) => play(port, 2, lines)));
+  const [theirs, ours] = await Promise.all(
+    [reference!.port, guarded.port].map((port) => play(port, 2, lines)),
+  );
   expect(ours!).toEqual(theirs!);
 });
 
 test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RESP%d", async (protocol) => {
   const [theirs, ours] = await Promise.all(
-    [judge.port, proxy.port].map(async (port) => {
-      const [listener, speaker] = await Promise.all([Client.open(port, { protocol }), Client.open(port)]);
-      scope.defer(() => void [listener, speaker].map((client) => client.close()));
+    [reference.port, proxy.port].map(async (port) => {
+      const [listener, publisher] = await Promise.all([Client.open(port, { protocol }), Client.open(port)]);
+      scope.defer(() => void [listener, publisher].map((client) => client.close()));
       const before = listener.received.length;
       const received = (): string => printable(listener.received.subarray(before), 10_000);
       const publish = async (channel: string): Promise<void> => {
-        await speaker.reply("PUBLISH", channel, `to ${channel}`);
+        await publisher.reply("PUBLISH", channel, `to ${channel}`);
         await eventually(() => received().includes(`to ${channel}`), 5000, "the message arrives");
       };
       const sendAndWaitFor = async (words: string, end: string): Promise<void> => {
@@ -218,7 +222,7 @@ test.each([2, 3] as const)("Pub/Sub replies and messages match redis-server, RES
 });
 
 test("CLIENT LIST filters clients, and CLIENT KILL disconnects them", async () => {
-  for (const port of [judge.port, proxy.port]) {
+  for (const port of [reference.port, proxy.port]) {
     const [me, other, listener] = await Promise.all([0, 1, 2].map(() => Client.open(port)));
     scope.defer(() => void [me, other, listener].map((client) => client?.close()));
     const id = async (client: Client, name: string): Promise<number> => {

@@ -77,10 +77,10 @@ test.each(["ketama", "modula"])(
       servers: ports.map((port, i) => `127.0.0.1:${port}:${i + 1} shard-${i}`),
     };
     const proxies = await startBothProxies(settings);
-    const { port: patient } = await startProxy(scope, { ...settings, server_retry_timeout: 3_600_000 });
+    const { port: longRetryPort } = await startProxy(scope, { ...settings, server_retry_timeout: 3_600_000 });
     const keys = KEYS.map((key) => Buffer.from(key));
     const shardsPerProxy = (): Promise<number[][]> =>
-      Promise.all([patient, ...proxies].map((port) => shardsOf(port, keys)));
+      Promise.all([longRetryPort, ...proxies].map((port) => shardsOf(port, keys)));
     const [before = [], ...others] = await shardsPerProxy();
     expect(new Set(before)).toEqual(new Set([0, 1, 2]));
     for (const other of others) expect(other).toEqual(before);
@@ -98,7 +98,7 @@ test.each(["ketama", "modula"])(
     const areBack = async (): Promise<boolean> =>
       (await shardsPerProxy()).slice(1).every((other) => Bun.deepEquals(other, before));
     await eventually(areBack, 10_000, "the keys are routed to the restarted shard again");
-    expect(await shardsOf(patient, keys)).toEqual(without);
+    expect(await shardsOf(longRetryPort, keys)).toEqual(without);
   },
 );
 
@@ -109,11 +109,11 @@ test("channels of an ejected shard move to another shard", async () => {
     hash: "md5",
     servers: serverLines(shards),
   });
-  const [listener, speaker] = await Promise.all([proxy.connect(), proxy.connect()]);
+  const [listener, publisher] = await Promise.all([proxy.connect(), proxy.connect()]);
   const channels = KEYS.slice(0, 10);
   for (const channel of channels) await listener.reply("SUBSCRIBE", channel);
   const reached = (): Promise<unknown[]> =>
-    Promise.all(channels.map((channel) => speaker.ask("PUBLISH", channel, "message")));
+    Promise.all(channels.map((channel) => publisher.ask("PUBLISH", channel, "message")));
   expect(new Set(await reached())).toEqual(new Set([1]));
   await shards[0]!.stop("SIGKILL");
   await eventually(
@@ -178,7 +178,7 @@ test.each(SOCKET_RUNTIMES)(
 
 test("redis_auth is required from clients as in redis-server, and is sent to shards that need it", async () => {
   const requirepass = "pass word";
-  const [judge, ...shards] = await Promise.all([
+  const [reference, ...shards] = await Promise.all([
     startRedis(scope, { requirepass }, { password: requirepass }),
     startRedis(scope, { requirepass }, { password: requirepass }),
     startRedis(scope),
@@ -205,7 +205,7 @@ test("redis_auth is required from clients as in redis-server, and is sent to sha
     ["GET", "key"],
   ];
   const [actual = [], expected = []] = await Promise.all(
-    [ours, judge!.port].map(async (port) => {
+    [ours, reference!.port].map(async (port) => {
       const client = await Client.open(port);
       scope.defer(() => client.close());
       const replies: string[] = [];
@@ -225,14 +225,14 @@ test("redis_auth is required from clients as in redis-server, and is sent to sha
     // One shard requires the password, and the other has none.
     for (const key of KEYS) await client.ok("SET", key, 1);
   }
-  const [listener, speaker] = await Promise.all(
+  const [listener, publisher] = await Promise.all(
     [0, 1].map(() => Client.open(ours, { password: requirepass })),
   );
-  scope.defer(() => void [listener, speaker].map((client) => client!.close()));
+  scope.defer(() => void [listener, publisher].map((client) => client!.close()));
   for (const key of KEYS.slice(0, 10)) {
     expect(printable((await listener!.reply("SUBSCRIBE", key)).raw)).toStartWith("*3");
     await eventually(
-      async () => (await speaker!.ask("PUBLISH", key, "")) === 1,
+      async () => (await publisher!.ask("PUBLISH", key, "")) === 1,
       5000,
       "the message reaches the subscriber",
     );

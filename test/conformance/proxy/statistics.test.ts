@@ -94,14 +94,16 @@ test.skipIf(!hasNutcracker)(
     }
     await untilSameChanges("pool.client_err 1");
     process.kill(shards[0]!.child.pid, "SIGSTOP");
-    const patient = await Promise.all(proxies.map(({ port }) => Client.open(port)));
-    const owed = patient.map((client) => [..."abcdefgh"].map((key) => client.reply("GET", key)));
+    const waitingClients = await Promise.all(proxies.map(({ port }) => Client.open(port)));
+    const pendingReplies = waitingClients.map((client) =>
+      [..."abcdefgh"].map((key) => client.reply("GET", key)),
+    );
     await untilSameChanges("pool.shard-0.out_queue_bytes");
     process.kill(shards[0]!.child.pid, "SIGCONT");
-    await Promise.all(owed.flat());
+    await Promise.all(pendingReplies.flat());
     for (const shard of shards) await (await shard.connect()).ask("CLIENT", "KILL", "TYPE", "normal");
     await untilSameChanges("pool.shard-0.server_eof 1");
-    for (const client of patient) client.close();
+    for (const client of waitingClients) client.close();
   },
   30_000,
 );

@@ -10,12 +10,12 @@ import { printable, printRequest } from "../../support/resp.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
-let judge: Server;
+let reference: Server;
 const proxies: Record<string, RunningProxy> = {};
 
 beforeAll(async () => {
   const [first, ...shards] = await Promise.all([0, 1, 2, 3].map(() => startRedis(scope)));
-  judge = first!;
+  reference = first!;
   const { servers } = await startCluster(scope, { redis: 3 }, 0);
   const addresses = servers.slice(0, 1).map(({ port }) => `127.0.0.1:${port}`);
   const common = { hash_tag: "{}", fan_out: true };
@@ -106,7 +106,7 @@ test.each([
   async (backend, protocol) => {
     await seeded(async (random) => {
       const clients: Client[] = [
-        await judge.connect({ protocol }),
+        await reference.connect({ protocol }),
         await proxies[backend]!.connect({ protocol }),
       ];
       for (const client of clients) await client.ok("FLUSHALL");

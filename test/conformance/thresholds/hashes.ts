@@ -61,11 +61,11 @@ const known = (random: Random, { parts }: Fixture): string =>
     ? random.pick(["new", "f0", textOf(random, lengthOf(random, 300))])
     : random.pick(parts);
 
-const several = (random: Random, scene: Fixture): string[] =>
-  Array.from({ length: random.pick([1, 1, 2, 3]) }, () => known(random, scene));
+const several = (random: Random, fixture: Fixture): string[] =>
+  Array.from({ length: random.pick([1, 1, 2, 3]) }, () => known(random, fixture));
 
-const some = (random: Random, scene: Fixture): string[] =>
-  several(random, scene).flatMap((name) => [name, content(random)]);
+const some = (random: Random, fixture: Fixture): string[] =>
+  several(random, fixture).flatMap((name) => [name, content(random)]);
 
 export const hashes: ScriptGenerator = {
   name: "a hash",
@@ -75,21 +75,21 @@ export const hashes: ScriptGenerator = {
     "hash-max-listpack-entries": random.pick(ENTRIES),
     "hash-max-listpack-value": random.pick(VALUES),
   }),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const pairs = pairsOf(random, size);
     return { key, other, size, parts: pairs.map(([name]) => name), build: buildRequests(random, key, pairs) };
   },
   commands: {
-    hset: (random, scene) => ["HSET", scene.key, ...some(random, scene)],
-    hmset: (random, scene) => ["HMSET", scene.key, ...some(random, scene)],
-    hsetnx: (random, scene) => ["HSETNX", scene.key, known(random, scene), content(random)],
-    hdel: (random, scene) => ["HDEL", scene.key, ...(random.chance(0.1) ? scene.parts : several(random, scene)), "none"],
-    hincrby: (random, scene) => ["HINCRBY", scene.key, known(random, scene), integer(random)],
-    hincrbyfloat: (random, scene) => ["HINCRBYFLOAT", scene.key, known(random, scene), numeric(random)],
+    hset: (random, fixture) => ["HSET", fixture.key, ...some(random, fixture)],
+    hmset: (random, fixture) => ["HMSET", fixture.key, ...some(random, fixture)],
+    hsetnx: (random, fixture) => ["HSETNX", fixture.key, known(random, fixture), content(random)],
+    hdel: (random, fixture) => ["HDEL", fixture.key, ...(random.chance(0.1) ? fixture.parts : several(random, fixture)), "none"],
+    hincrby: (random, fixture) => ["HINCRBY", fixture.key, known(random, fixture), integer(random)],
+    hincrbyfloat: (random, fixture) => ["HINCRBYFLOAT", fixture.key, known(random, fixture), numeric(random)],
   },
-  reads: (random, scene) => [
-    ["HLEN", scene.key],
-    ["HGET", scene.key, known(random, scene)],
-    ["HSTRLEN", scene.key, known(random, scene)],
+  reads: (random, fixture) => [
+    ["HLEN", fixture.key],
+    ["HGET", fixture.key, known(random, fixture)],
+    ["HSTRLEN", fixture.key, known(random, fixture)],
   ],
 }; // prettier-ignore

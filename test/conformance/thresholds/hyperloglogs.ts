@@ -14,19 +14,19 @@ export const hyperLogLogs: ScriptGenerator = {
   sizes: [0, 1, 2, 5, 10, 14, 15, 16, 17, 18, 20, 40, 60, 65, 70, 75],
   rareSizes: [500, 1000, 1100, 1200],
   settings: (random) => ({ "hll-sparse-max-bytes": random.pick(["0", "64", "64", "220", "3000"]) }),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const parts = elements(random, size);
     const second = random.chance(0.6) ? [["PFADD", other, ...elements(random, random.pick([0, 3, 16, 70]))]] : [];
     return { key, other, size, parts, build: [["PFADD", key, ...parts], ...second] };
   },
   commands: {
-    pfadd: (random, scene) => ["PFADD", scene.key, ...elements(random, random.pick([0, 1, 1, 2, 5, 20]))],
-    pfmerge: (random, scene) => ["PFMERGE", ...two(random, scene)],
-    pfdebug: (random, scene) => ["PFDEBUG", random.pick(["TODENSE", "GETREG"]), scene.key],
+    pfadd: (random, fixture) => ["PFADD", fixture.key, ...elements(random, random.pick([0, 1, 1, 2, 5, 20]))],
+    pfmerge: (random, fixture) => ["PFMERGE", ...two(random, fixture)],
+    pfdebug: (random, fixture) => ["PFDEBUG", random.pick(["TODENSE", "GETREG"]), fixture.key],
   },
-  reads: (random, scene) => [
-    ...(random.chance(0.5) ? [["PFCOUNT", scene.key]] : []),
-    ["PFDEBUG", "ENCODING", scene.key],
-    ["PFCOUNT", scene.key, scene.other],
+  reads: (random, fixture) => [
+    ...(random.chance(0.5) ? [["PFCOUNT", fixture.key]] : []),
+    ["PFDEBUG", "ENCODING", fixture.key],
+    ["PFCOUNT", fixture.key, fixture.other],
   ],
 }; // prettier-ignore

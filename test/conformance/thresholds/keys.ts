@@ -18,9 +18,9 @@ const two = (random: Random, { key, other }: Fixture): string[] =>
  * Returns a generator of expiry commands. The times are far apart, so that the delay between two requests
  * cannot change the outcome of GT or LT.
  */
-const expire = (name: string, far: number) => (random: Random, scene: Fixture): Args => [name, scene.key, random.chance(0.1) ? -1 : Math.floor(far * (1 + random.unit())), ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"]])]; // prettier-ignore
+const expire = (name: string, far: number) => (random: Random, fixture: Fixture): Args => [name, fixture.key, random.chance(0.1) ? -1 : Math.floor(far * (1 + random.unit())), ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"]])]; // prettier-ignore
 
-const restore = (name: string) => (random: Random, scene: Fixture): Args => [name, random.pick([scene.key, scene.other]), random.pick([0, 100_000_000]), random.pick(DUMPS), ...random.pick([[], ["REPLACE"]])]; // prettier-ignore
+const restore = (name: string) => (random: Random, fixture: Fixture): Args => [name, random.pick([fixture.key, fixture.other]), random.pick([0, 100_000_000]), random.pick(DUMPS), ...random.pick([[], ["REPLACE"]])]; // prettier-ignore
 
 /** RESTORE payloads: a one-letter string, a set of three integers, and an invalid payload. */
 const DUMPS = [
@@ -34,29 +34,29 @@ export const keys: ScriptGenerator = {
   sizes: [1, 2, ...around(16, 44, 62, 64, 128, 255, 1024)],
   rareSizes: [...around(512, 8192, 65536), 2000],
   settings: (random) => Object.assign({}, ...TYPES.map((type) => type.settings(random))) as Record<string, string>,
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const type = random.pick(TYPES);
-    const scene = type.scene(random, type === lists || type === strings ? size : Math.min(size, 513), key, other);
-    return random.chance(0.5) ? scene : { ...scene, build: [...scene.build, ...random.pick(TYPES).scene(random, 8, other, "copy").build] };
+    const fixture = type.fixture(random, type === lists || type === strings ? size : Math.min(size, 513), key, other);
+    return random.chance(0.5) ? fixture : { ...fixture, build: [...fixture.build, ...random.pick(TYPES).fixture(random, 8, other, "copy").build] };
   },
   commands: {
-    copy: (random, scene) => ["COPY", ...two(random, scene), ...random.pick([[], ["REPLACE"]])],
-    rename: (random, scene) => ["RENAME", ...two(random, scene)],
-    renamenx: (random, scene) => ["RENAMENX", ...two(random, scene)],
-    move: (random, scene) => ["MOVE", scene.key, random.pick([1, 0])],
-    del: (random, scene) => ["DEL", ...two(random, scene)],
-    unlink: (random, scene) => ["UNLINK", ...two(random, scene)],
+    copy: (random, fixture) => ["COPY", ...two(random, fixture), ...random.pick([[], ["REPLACE"]])],
+    rename: (random, fixture) => ["RENAME", ...two(random, fixture)],
+    renamenx: (random, fixture) => ["RENAMENX", ...two(random, fixture)],
+    move: (random, fixture) => ["MOVE", fixture.key, random.pick([1, 0])],
+    del: (random, fixture) => ["DEL", ...two(random, fixture)],
+    unlink: (random, fixture) => ["UNLINK", ...two(random, fixture)],
     expire: expire("EXPIRE", 1_000_000),
     pexpire: expire("PEXPIRE", 1_000_000_000),
     expireat: expire("EXPIREAT", 4_000_000_000),
     pexpireat: expire("PEXPIREAT", 4_000_000_000_000),
-    persist: (_, scene) => ["PERSIST", scene.key],
+    persist: (_, fixture) => ["PERSIST", fixture.key],
     restore: restore("RESTORE"),
     "restore-asking": restore("RESTORE-ASKING"),
     swapdb: () => ["SWAPDB", 0, 1],
     flushdb: () => ["FLUSHDB"],
     flushall: (random) => ["FLUSHALL", random.pick(["SYNC", "ASYNC"])],
-    sort: (random, scene) => ["SORT", scene.key, "ALPHA", ...random.pick<Args>([[], ["DESC"], ["LIMIT", 0, 60]]), "STORE", random.pick([scene.key, scene.other])],
+    sort: (random, fixture) => ["SORT", fixture.key, "ALPHA", ...random.pick<Args>([[], ["DESC"], ["LIMIT", 0, 60]]), "STORE", random.pick([fixture.key, fixture.other])],
   },
-  reads: (_, scene) => [["TYPE", scene.key], ["EXISTS", scene.key, scene.other], ["EXPIRETIME", "none"]],
+  reads: (_, fixture) => [["TYPE", fixture.key], ["EXISTS", fixture.key, fixture.other], ["EXPIRETIME", "none"]],
 }; // prettier-ignore

@@ -79,8 +79,8 @@ const known = (random: Random, { parts }: Fixture): string =>
 const randomIndex = (random: Random, { parts }: Fixture): number =>
   random.pick([0, -1, parts.length >> 1, parts.length - 1, parts.length, random.between(-5, 5)]);
 
-const operands = (random: Random, scene: Fixture): string[] =>
-  Array.from({ length: random.pick([1, 1, 1, 2, 3, 12]) }, () => operand(random, scene));
+const operands = (random: Random, fixture: Fixture): string[] =>
+  Array.from({ length: random.pick([1, 1, 1, 2, 3, 12]) }, () => operand(random, fixture));
 
 const count = (random: Random, { parts }: Fixture): number =>
   random.pick([1, 2, 3, Math.max(1, parts.length - 1), Math.max(1, parts.length), parts.length + 1]);
@@ -90,8 +90,8 @@ const side = (random: Random): string => random.pick(["LEFT", "RIGHT"]);
 const two = (random: Random, { key, other }: Fixture): string[] =>
   random.pick([[key, other], [other, key], [key, key], [key, other]]); // prettier-ignore
 
-const push = (name: string) => (random: Random, scene: Fixture): Args => [name, scene.key, ...operands(random, scene)]; // prettier-ignore
-const pop = (name: string) => (random: Random, scene: Fixture): Args => [name, scene.key, ...(random.chance(0.5) ? [] : [count(random, scene)])]; // prettier-ignore
+const push = (name: string) => (random: Random, fixture: Fixture): Args => [name, fixture.key, ...operands(random, fixture)]; // prettier-ignore
+const pop = (name: string) => (random: Random, fixture: Fixture): Args => [name, fixture.key, ...(random.chance(0.5) ? [] : [count(random, fixture)])]; // prettier-ignore
 
 export const lists: ScriptGenerator = {
   name: "a list",
@@ -101,7 +101,7 @@ export const lists: ScriptGenerator = {
     "list-max-listpack-size": random.pick(["-2", "-2", "-2", "-1", "-3", "-5", "1", "2", "3", "8", "44", "45", "46", "128"]),
     "list-compress-depth": random.pick(["0", "0", "0", "1", "2"]),
   }),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const parts = elementsOf(random, size);
     const second = random.chance(0.6) ? elementsOf(random, random.chance(0.5) ? random.between(1000, 1030) : random.between(9, 400)) : [];
     return { key, other, size, parts, build: [...buildRequests(random, key, parts), ...buildRequests(random, other, second)] };
@@ -113,22 +113,22 @@ export const lists: ScriptGenerator = {
     lpushx: push("LPUSHX"),
     lpop: pop("LPOP"),
     rpop: pop("RPOP"),
-    lset: (random, scene) => ["LSET", scene.key, randomIndex(random, scene), operand(random, scene)],
-    linsert: (random, scene) => ["LINSERT", scene.key, random.pick(["BEFORE", "AFTER"]), known(random, scene), operand(random, scene)],
-    lrem: (random, scene) => ["LREM", scene.key, random.pick([0, 1, -1, 2, -2, 30]), known(random, scene)],
-    ltrim: (random, scene) => ["LTRIM", scene.key, random.pick([0, 0, 1, 2, scene.parts.length >> 1]), random.pick([-1, -1, -2, -3, scene.parts.length >> 1])],
-    lmove: (random, scene) => ["LMOVE", ...two(random, scene), side(random), side(random)],
-    rpoplpush: (random, scene) => ["RPOPLPUSH", ...two(random, scene)],
-    lmpop: (random, scene) => ["LMPOP", 2, ...two(random, scene), side(random), "COUNT", count(random, scene)],
-    blmove: (random, scene) => ["BLMOVE", scene.key, random.pick([scene.key, scene.other]), side(random), side(random), 1],
-    brpoplpush: (random, scene) => ["BRPOPLPUSH", scene.key, random.pick([scene.key, scene.other]), 1],
-    blmpop: (random, scene) => ["BLMPOP", 1, 2, ...two(random, scene), side(random), "COUNT", count(random, scene)],
-    blpop: (random, scene) => ["BLPOP", ...two(random, scene), 1],
-    brpop: (random, scene) => ["BRPOP", ...two(random, scene), 1],
+    lset: (random, fixture) => ["LSET", fixture.key, randomIndex(random, fixture), operand(random, fixture)],
+    linsert: (random, fixture) => ["LINSERT", fixture.key, random.pick(["BEFORE", "AFTER"]), known(random, fixture), operand(random, fixture)],
+    lrem: (random, fixture) => ["LREM", fixture.key, random.pick([0, 1, -1, 2, -2, 30]), known(random, fixture)],
+    ltrim: (random, fixture) => ["LTRIM", fixture.key, random.pick([0, 0, 1, 2, fixture.parts.length >> 1]), random.pick([-1, -1, -2, -3, fixture.parts.length >> 1])],
+    lmove: (random, fixture) => ["LMOVE", ...two(random, fixture), side(random), side(random)],
+    rpoplpush: (random, fixture) => ["RPOPLPUSH", ...two(random, fixture)],
+    lmpop: (random, fixture) => ["LMPOP", 2, ...two(random, fixture), side(random), "COUNT", count(random, fixture)],
+    blmove: (random, fixture) => ["BLMOVE", fixture.key, random.pick([fixture.key, fixture.other]), side(random), side(random), 1],
+    brpoplpush: (random, fixture) => ["BRPOPLPUSH", fixture.key, random.pick([fixture.key, fixture.other]), 1],
+    blmpop: (random, fixture) => ["BLMPOP", 1, 2, ...two(random, fixture), side(random), "COUNT", count(random, fixture)],
+    blpop: (random, fixture) => ["BLPOP", ...two(random, fixture), 1],
+    brpop: (random, fixture) => ["BRPOP", ...two(random, fixture), 1],
   },
-  reads: (random, scene) => [
-    ["LLEN", scene.key],
-    ["LINDEX", scene.key, random.between(-3, 3)],
-    ...(random.chance(0.2) ? [["LPOS", scene.key, known(random, scene), "RANK", random.pick([1, -1])]] : []),
+  reads: (random, fixture) => [
+    ["LLEN", fixture.key],
+    ["LINDEX", fixture.key, random.between(-3, 3)],
+    ...(random.chance(0.2) ? [["LPOS", fixture.key, known(random, fixture), "RANK", random.pick([1, -1])]] : []),
   ],
 }; // prettier-ignore

@@ -33,7 +33,7 @@ export interface NondeterministicCommand {
   readonly reads: readonly Args[];
 }
 
-export type CommandGenerator = (random: Random, scene: Fixture) => Args | NondeterministicCommand;
+export type CommandGenerator = (random: Random, fixture: Fixture) => Args | NondeterministicCommand;
 
 export interface ScriptGenerator {
   readonly name: string;
@@ -42,11 +42,11 @@ export interface ScriptGenerator {
   /** Sizes that are slow to build and are therefore used only occasionally. */
   readonly rareSizes: readonly number[];
   readonly settings: (random: Random) => Settings;
-  readonly scene: (random: Random, size: number, key: string, other: string) => Fixture;
+  readonly fixture: (random: Random, size: number, key: string, other: string) => Fixture;
   /** Request generators by lower-case command name. */
   readonly commands: Readonly<Record<string, CommandGenerator>>;
   /** Returns requests that read the value. Their replies must have a defined order. */
-  readonly reads: (random: Random, scene: Fixture) => readonly Args[];
+  readonly reads: (random: Random, fixture: Fixture) => readonly Args[];
 }
 
 export interface Script {
@@ -85,7 +85,7 @@ export function generateScript(
   size: number,
 ): Script {
   const settings = { ...DEFAULTS, ...generator.settings(random) };
-  const scene = generator.scene(random, size, keyName(random, "k"), keyName(random, "o"));
+  const fixture = generator.fixture(random, size, keyName(random, "k"), keyName(random, "o"));
   const requests: Request[] = [];
   const push = (...args: readonly Args[]): void => void requests.push(...args.map((one) => ({ args: one })));
   /**
@@ -93,17 +93,17 @@ export function generateScript(
    * now differ.
    */
   const run = (name: string): boolean => {
-    const generated = generator.commands[name]!(random, scene);
+    const generated = generator.commands[name]!(random, fixture);
     if ("args" in generated) {
       requests.push(generated);
       push(...generated.reads);
       return false;
     }
-    push(generated, ...readsOf(random, generator, scene));
+    push(generated, ...readsOf(random, generator, fixture));
     return true;
   };
-  push(...neighbours(random, scene), ...scene.build);
-  if (random.chance(0.2)) push(["PEXPIRE", scene.key, 100_000_000]);
+  push(...neighbours(random, fixture), ...fixture.build);
+  if (random.chance(0.2)) push(["PEXPIRE", fixture.key, 100_000_000]);
   const change = (): void => {
     // Keep the stream node size constant while a stream exists. See `resized` in streams.stream.ts for the
     // reason.
@@ -111,7 +111,7 @@ export function generateScript(
     if (Object.keys(changed).length > 0 && random.chance(CONFIG_CHANGE_PROBABILITY)) push(configSet(changed));
   };
   change();
-  push(...readsOf(random, generator, scene));
+  push(...readsOf(random, generator, fixture));
   let isDeterministic = run(command);
   const others = Object.keys(generator.commands).filter((name) => !isBlocking(name));
   for (let more = random.pick([0, 0, 1, 2, 3]); more > 0; more--) {
@@ -120,18 +120,18 @@ export function generateScript(
     isDeterministic = run(random.pick(others));
   }
   if (isDeterministic && random.chance(0.2))
-    push(["COPY", scene.key, "copy"], ["DEBUG", "DIGEST-VALUE", "copy"]);
-  const dumped = isDeterministic && random.chance(DUMP_PROBABILITY) ? scene.key : undefined;
-  if (!isDeterministic) push(["DEL", scene.key, scene.other, "copy"]);
+    push(["COPY", fixture.key, "copy"], ["DEBUG", "DIGEST-VALUE", "copy"]);
+  const dumped = isDeterministic && random.chance(DUMP_PROBABILITY) ? fixture.key : undefined;
+  if (!isDeterministic) push(["DEL", fixture.key, fixture.other, "copy"]);
   push(["DEBUG", "DIGEST"]);
   return { name: `${generator.name} of ${size}: ${command}`, settings, requests, dumped };
 }
 
-function readsOf(random: Random, generator: ScriptGenerator, scene: Fixture): readonly Args[] {
+function readsOf(random: Random, generator: ScriptGenerator, fixture: Fixture): readonly Args[] {
   return [
-    ["OBJECT", "ENCODING", scene.key],
-    ["DEBUG", "DIGEST-VALUE", scene.key],
-    ...generator.reads(random, scene),
+    ["OBJECT", "ENCODING", fixture.key],
+    ["DEBUG", "DIGEST-VALUE", fixture.key],
+    ...generator.reads(random, fixture),
   ];
 }
 

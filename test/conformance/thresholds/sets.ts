@@ -55,14 +55,14 @@ function buildRequests(random: Random, key: string, members: readonly string[]):
 const known = (random: Random, { parts }: Fixture): string =>
   parts.length === 0 || random.chance(0.4) ? member(random) : random.pick(parts);
 
-const several = (random: Random, scene: Fixture): string[] =>
-  Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, scene));
+const several = (random: Random, fixture: Fixture): string[] =>
+  Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, fixture));
 
 /** Returns one to three source keys, which may repeat or be missing. */
 const inputs = (random: Random, { key, other }: Fixture): string[] =>
   random.pick([[key, other], [other, key], [key], [key, key], [key, "none"], ["none", key], [other, "none", key]]); // prettier-ignore
 
-const store = (name: string) => (random: Random, scene: Fixture): Args => [name, random.pick([scene.key, scene.other]), ...inputs(random, scene)]; // prettier-ignore
+const store = (name: string) => (random: Random, fixture: Fixture): Args => [name, random.pick([fixture.key, fixture.other]), ...inputs(random, fixture)]; // prettier-ignore
 
 /** Returns an SPOP. The remaining members are random, and so is the resulting encoding. */
 function pop(random: Random, { key, size }: Fixture): NondeterministicCommand {
@@ -75,23 +75,23 @@ export const sets: ScriptGenerator = {
   sizes: [1, 1, 1, ...around(2, 3, 8, 16, 32, 64, 108, 128)],
   rareSizes: [...around(256, 512), 2000],
   settings: (random) => ({ "set-max-intset-entries": random.pick(ENTRIES) }),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const parts = membersOf(random, size);
     const second = random.chance(0.7) ? [...membersOf(random, random.pick([1, 2, 8, 64])), ...(random.chance(0.5) ? [random.pick(parts)] : [])] : [];
     return { key, other, size, parts: [...parts, ...second], build: [...buildRequests(random, key, parts), ...buildRequests(random, other, second)] };
   },
   commands: {
-    sadd: (random, scene) => ["SADD", scene.key, ...several(random, scene)],
-    srem: (random, scene) => ["SREM", scene.key, ...(random.chance(0.1) ? scene.parts : several(random, scene))],
-    smove: (random, scene) => ["SMOVE", ...random.pick([[scene.key, scene.other], [scene.other, scene.key], [scene.key, scene.key]]), known(random, scene)],
+    sadd: (random, fixture) => ["SADD", fixture.key, ...several(random, fixture)],
+    srem: (random, fixture) => ["SREM", fixture.key, ...(random.chance(0.1) ? fixture.parts : several(random, fixture))],
+    smove: (random, fixture) => ["SMOVE", ...random.pick([[fixture.key, fixture.other], [fixture.other, fixture.key], [fixture.key, fixture.key]]), known(random, fixture)],
     spop: pop,
     sinterstore: store("SINTERSTORE"),
     sunionstore: store("SUNIONSTORE"),
     sdiffstore: store("SDIFFSTORE"),
   },
-  reads: (random, scene) => [
-    ["SCARD", scene.key],
-    ["SISMEMBER", scene.key, known(random, scene)],
-    ["SMISMEMBER", scene.key, ...several(random, scene)],
+  reads: (random, fixture) => [
+    ["SCARD", fixture.key],
+    ["SISMEMBER", fixture.key, known(random, fixture)],
+    ["SMISMEMBER", fixture.key, ...several(random, fixture)],
   ],
 }; // prettier-ignore

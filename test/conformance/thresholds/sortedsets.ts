@@ -16,7 +16,7 @@ const SCORES = ["0", "-0", "1.5", "0.1", "inf", "-inf", "1e17", "1e16", "-1e17",
  */
 const lexical = new WeakSet<Fixture>();
 
-const scoreIn = (random: Random, scene: Fixture): string => (lexical.has(scene) ? "0" : score(random));
+const scoreIn = (random: Random, fixture: Fixture): string => (lexical.has(fixture) ? "0" : score(random));
 
 const score = (random: Random): string =>
   random.weighted([
@@ -66,8 +66,8 @@ function buildRequests(random: Random, key: string, pairs: readonly (readonly [s
 const known = (random: Random, { parts }: Fixture): string =>
   parts.length === 0 || random.chance(0.4) ? member(random) : random.pick(parts);
 
-const several = (random: Random, scene: Fixture): string[] =>
-  Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, scene));
+const several = (random: Random, fixture: Fixture): string[] =>
+  Array.from({ length: random.pick([1, 1, 2, 3, 8]) }, () => known(random, fixture));
 
 const rank = (random: Random, { size }: Fixture): number =>
   random.pick([0, 1, 2, -1, -2, size >> 1, size - 1, size, -size, 61, 62, 63]);
@@ -75,10 +75,10 @@ const rank = (random: Random, { size }: Fixture): number =>
 const bound = (random: Random): string =>
   `${random.pick(["", "", "("])}${random.chance(0.3) ? random.pick(["-inf", "+inf"]) : random.between(-25, 200)}`;
 
-const lexBound = (random: Random, scene: Fixture): string =>
-  random.chance(0.4) || !lexical.has(scene)
+const lexBound = (random: Random, fixture: Fixture): string =>
+  random.chance(0.4) || !lexical.has(fixture)
     ? random.pick(["-", "+"])
-    : random.pick(["[", "("]) + known(random, scene);
+    : random.pick(["[", "("]) + known(random, fixture);
 
 const inputs = (random: Random, { key, other }: Fixture): (string | number)[] =>
   random.pick([[2, key, other], [2, other, key], [1, key], [2, key, key], [2, key, "none"], [3, "none", key, other]]); // prettier-ignore
@@ -86,8 +86,8 @@ const inputs = (random: Random, { key, other }: Fixture): (string | number)[] =>
 const popCount = (random: Random, { size }: Fixture): number =>
   random.pick([1, 2, Math.max(1, size - 1), size, size + 1, 61, 62, 63]);
 
-const target = (random: Random, scene: Fixture): string =>
-  lexical.has(scene) || random.chance(0.6) ? scene.other : scene.key;
+const target = (random: Random, fixture: Fixture): string =>
+  lexical.has(fixture) || random.chance(0.6) ? fixture.other : fixture.key;
 
 /**
  * Returns a search radius in km. Read as geohashes, small scores are positions near longitude -180, latitude
@@ -95,14 +95,14 @@ const target = (random: Random, scene: Fixture): string =>
  */
 const radius = (random: Random): number => random.pick([0, 1, 1000, 50_000]);
 
-const combined = (name: string) => (random: Random, scene: Fixture): Args => {
-  const sources = inputs(random, scene);
+const combined = (name: string) => (random: Random, fixture: Fixture): Args => {
+  const sources = inputs(random, fixture);
   const weights = name === "ZDIFFSTORE" || random.chance(0.6) ? [] : ["WEIGHTS", ...sources.slice(1).map(() => random.pick(["1", "0", "-1", "2.5", "1e300"]))]; // prettier-ignore
   const aggregate = name === "ZDIFFSTORE" || random.chance(0.6) ? [] : ["AGGREGATE", random.pick(["SUM", "MIN", "MAX"])];
-  return [name, target(random, scene), ...sources, ...weights, ...aggregate];
+  return [name, target(random, fixture), ...sources, ...weights, ...aggregate];
 }; // prettier-ignore
 
-const pop = (name: string) => (random: Random, scene: Fixture): Args => [name, scene.key, ...(random.chance(0.4) ? [] : [popCount(random, scene)])]; // prettier-ignore
+const pop = (name: string) => (random: Random, fixture: Fixture): Args => [name, fixture.key, ...(random.chance(0.4) ? [] : [popCount(random, fixture)])]; // prettier-ignore
 
 export const sortedSets: ScriptGenerator = {
   name: "a sorted set",
@@ -112,49 +112,49 @@ export const sortedSets: ScriptGenerator = {
     "zset-max-listpack-entries": random.pick(ENTRIES),
     "zset-max-listpack-value": random.pick(VALUES),
   }),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const style = random.below(STYLES);
     const pairs = pairsOf(random, size, style);
     const second = random.chance(0.7) ? pairsOf(random, random.pick([1, 2, 8, 62, 64, 128, 129]), random.below(STYLES)) : [];
-    const scene = { key, other, size, parts: pairs.map(([, name]) => name), build: [...buildRequests(random, key, pairs), ...buildRequests(random, other, second)] };
-    if (style === ONE_SCORE) lexical.add(scene);
-    return scene;
+    const fixture = { key, other, size, parts: pairs.map(([, name]) => name), build: [...buildRequests(random, key, pairs), ...buildRequests(random, other, second)] };
+    if (style === ONE_SCORE) lexical.add(fixture);
+    return fixture;
   },
   commands: {
-    zadd: (random, scene) => ["ZADD", scene.key, ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"], ["CH"]]), ...several(random, scene).flatMap((name) => [scoreIn(random, scene), name])],
-    zincrby: (random, scene) => ["ZINCRBY", scene.key, scoreIn(random, scene), known(random, scene)],
-    zrem: (random, scene) => ["ZREM", scene.key, ...(random.chance(0.1) ? scene.parts : several(random, scene))],
+    zadd: (random, fixture) => ["ZADD", fixture.key, ...random.pick([[], [], ["NX"], ["XX"], ["GT"], ["LT"], ["CH"]]), ...several(random, fixture).flatMap((name) => [scoreIn(random, fixture), name])],
+    zincrby: (random, fixture) => ["ZINCRBY", fixture.key, scoreIn(random, fixture), known(random, fixture)],
+    zrem: (random, fixture) => ["ZREM", fixture.key, ...(random.chance(0.1) ? fixture.parts : several(random, fixture))],
     zpopmin: pop("ZPOPMIN"),
     zpopmax: pop("ZPOPMAX"),
-    zmpop: (random, scene) => ["ZMPOP", 2, "none", scene.key, random.pick(["MIN", "MAX"]), "COUNT", popCount(random, scene)],
-    bzpopmin: (_, scene) => ["BZPOPMIN", "none", scene.key, 1],
-    bzpopmax: (_, scene) => ["BZPOPMAX", scene.key, 1],
-    bzmpop: (random, scene) => ["BZMPOP", 1, 2, "none", scene.key, random.pick(["MIN", "MAX"]), "COUNT", popCount(random, scene)],
-    zremrangebyrank: (random, scene) => ["ZREMRANGEBYRANK", scene.key, rank(random, scene), rank(random, scene)],
-    zremrangebyscore: (random, scene) => ["ZREMRANGEBYSCORE", scene.key, bound(random), bound(random)],
-    zremrangebylex: (random, scene) => ["ZREMRANGEBYLEX", scene.key, lexBound(random, scene), lexBound(random, scene)],
-    zrangestore: (random, scene) => ["ZRANGESTORE", target(random, scene), scene.key, ...random.weighted<Args>([
-      [2, () => [rank(random, scene), rank(random, scene), ...random.pick([[], ["REV"]])]],
+    zmpop: (random, fixture) => ["ZMPOP", 2, "none", fixture.key, random.pick(["MIN", "MAX"]), "COUNT", popCount(random, fixture)],
+    bzpopmin: (_, fixture) => ["BZPOPMIN", "none", fixture.key, 1],
+    bzpopmax: (_, fixture) => ["BZPOPMAX", fixture.key, 1],
+    bzmpop: (random, fixture) => ["BZMPOP", 1, 2, "none", fixture.key, random.pick(["MIN", "MAX"]), "COUNT", popCount(random, fixture)],
+    zremrangebyrank: (random, fixture) => ["ZREMRANGEBYRANK", fixture.key, rank(random, fixture), rank(random, fixture)],
+    zremrangebyscore: (random, fixture) => ["ZREMRANGEBYSCORE", fixture.key, bound(random), bound(random)],
+    zremrangebylex: (random, fixture) => ["ZREMRANGEBYLEX", fixture.key, lexBound(random, fixture), lexBound(random, fixture)],
+    zrangestore: (random, fixture) => ["ZRANGESTORE", target(random, fixture), fixture.key, ...random.weighted<Args>([
+      [2, () => [rank(random, fixture), rank(random, fixture), ...random.pick([[], ["REV"]])]],
       [1, () => [bound(random), bound(random), "BYSCORE", ...random.pick([[], ["LIMIT", 1, 62]])]],
-      [1, () => [lexBound(random, scene), lexBound(random, scene), "BYLEX"]],
+      [1, () => [lexBound(random, fixture), lexBound(random, fixture), "BYLEX"]],
     ])],
     zunionstore: combined("ZUNIONSTORE"),
     zinterstore: combined("ZINTERSTORE"),
     zdiffstore: combined("ZDIFFSTORE"),
-    geoadd: (random, scene) => ["GEOADD", target(random, scene), ...random.pick([[], ["NX"], ["XX"], ["CH"]]), ...several(random, scene).flatMap((name) => [random.between(-180, 180), random.between(-85, 85), name])],
-    georadius: (random, scene) => ["GEORADIUS", scene.key, -180, -85, radius(random), "KM", "STORE", target(random, scene)],
-    georadiusbymember: (random, scene) => ["GEORADIUSBYMEMBER", scene.key, known(random, scene), radius(random), "KM", "STORE", target(random, scene)],
-    geosearchstore: (random, scene) => ["GEOSEARCHSTORE", target(random, scene), scene.key, "FROMLONLAT", -180, -85, "BYRADIUS", radius(random), "KM"],
+    geoadd: (random, fixture) => ["GEOADD", target(random, fixture), ...random.pick([[], ["NX"], ["XX"], ["CH"]]), ...several(random, fixture).flatMap((name) => [random.between(-180, 180), random.between(-85, 85), name])],
+    georadius: (random, fixture) => ["GEORADIUS", fixture.key, -180, -85, radius(random), "KM", "STORE", target(random, fixture)],
+    georadiusbymember: (random, fixture) => ["GEORADIUSBYMEMBER", fixture.key, known(random, fixture), radius(random), "KM", "STORE", target(random, fixture)],
+    geosearchstore: (random, fixture) => ["GEOSEARCHSTORE", target(random, fixture), fixture.key, "FROMLONLAT", -180, -85, "BYRADIUS", radius(random), "KM"],
   },
-  reads: (random, scene) => [
-    ["ZCARD", scene.key],
-    ["ZRANK", scene.key, known(random, scene)],
-    ["ZSCORE", scene.key, known(random, scene)],
-    ["ZRANGE", scene.key, ...random.pick([[0, 2], [-3, -1], [60, 64], [0, -1]]), "WITHSCORES"],
-    ["ZCOUNT", scene.key, bound(random), bound(random)],
-    ["ZLEXCOUNT", scene.key, lexBound(random, scene), lexBound(random, scene)],
+  reads: (random, fixture) => [
+    ["ZCARD", fixture.key],
+    ["ZRANK", fixture.key, known(random, fixture)],
+    ["ZSCORE", fixture.key, known(random, fixture)],
+    ["ZRANGE", fixture.key, ...random.pick([[0, 2], [-3, -1], [60, 64], [0, -1]]), "WITHSCORES"],
+    ["ZCOUNT", fixture.key, bound(random), bound(random)],
+    ["ZLEXCOUNT", fixture.key, lexBound(random, fixture), lexBound(random, fixture)],
     random.chance(0.5)
-      ? ["ZRANGEBYLEX", scene.key, lexBound(random, scene), lexBound(random, scene), "LIMIT", 0, 5]
-      : ["ZREVRANGEBYLEX", scene.key, lexBound(random, scene), lexBound(random, scene), "LIMIT", 0, 5],
+      ? ["ZRANGEBYLEX", fixture.key, lexBound(random, fixture), lexBound(random, fixture), "LIMIT", 0, 5]
+      : ["ZREVRANGEBYLEX", fixture.key, lexBound(random, fixture), lexBound(random, fixture), "LIMIT", 0, 5],
   ],
 }; // prettier-ignore

@@ -8,14 +8,14 @@ import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 const id = (random: Random, { size }: Fixture): string =>
   `${random.pick([1, size >> 1, Math.max(1, size - 1), size, size + 1, random.between(1, size + 1)])}-0`;
 
-const ids = (random: Random, scene: Fixture): string[] =>
-  Array.from({ length: random.pick([1, 1, 2, 10]) }, () => id(random, scene));
+const ids = (random: Random, fixture: Fixture): string[] =>
+  Array.from({ length: random.pick([1, 1, 2, 10]) }, () => id(random, fixture));
 
 /** Returns an XADD ID above all initial entries. */
 const next = ({ size }: Fixture): string => `${size + 1000}-*`;
 
-const trimThreshold = (random: Random, scene: Fixture): Args => [
-  ...random.pick([["MAXLEN", random.pick([0, 1, scene.size >> 1, scene.size - 1])], ["MINID", id(random, scene)]]),
+const trimThreshold = (random: Random, fixture: Fixture): Args => [
+  ...random.pick([["MAXLEN", random.pick([0, 1, fixture.size >> 1, fixture.size - 1])], ["MINID", id(random, fixture)]]),
 ]; // prettier-ignore
 
 export const streams: ScriptGenerator = {
@@ -26,7 +26,7 @@ export const streams: ScriptGenerator = {
     "stream-node-max-entries": random.pick(["1", "5", "10", "100", "0"]),
     "stream-node-max-bytes": random.pick(["60", "300", "4096", "4096", "0"]),
   }),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const parts = Array.from({ length: size }, () => textOf(random, random.pick([1, 1, 3, 20, 63, 64, 65])));
     const fields = random.pick([["a"], ["a", "b"]]);
     const build = parts.map((value, i) => ["XADD", key, `${i + 1}-0`, ...fields.flatMap((field) => [field, value])]);
@@ -34,18 +34,18 @@ export const streams: ScriptGenerator = {
     return { key, other, size, parts, build: [...build, ...group] };
   },
   commands: {
-    xadd: (random, scene) => ["XADD", scene.key, ...random.pick([[], ["MAXLEN", "~", scene.size >> 1], ["MAXLEN", scene.size]]), next(scene), "a", random.pick(scene.parts)],
-    xdel: (random, scene) => ["XDEL", scene.key, ...ids(random, scene)],
-    xtrim: (random, scene) => ["XTRIM", scene.key, ...trimThreshold(random, scene)],
-    xsetid: (random, scene) => ["XSETID", scene.key, `${scene.size + random.pick([2000, 3000])}-0`],
-    xreadgroup: (random, scene) => ["XREADGROUP", "GROUP", "g", random.pick(["ann", "bob"]), "COUNT", random.pick([1, 5, 1000]), "STREAMS", scene.key, random.pick([">", ">", "0"])],
-    xack: (random, scene) => ["XACK", scene.key, "g", ...ids(random, scene)],
-    xclaim: (random, scene) => ["XCLAIM", scene.key, "g", "bob", 0, ...ids(random, scene), ...random.pick([[], ["FORCE"], ["JUSTID"]])],
-    xautoclaim: (random, scene) => ["XAUTOCLAIM", scene.key, "g", "bob", 0, id(random, scene), "COUNT", random.pick([1, 10, 1000])],
+    xadd: (random, fixture) => ["XADD", fixture.key, ...random.pick([[], ["MAXLEN", "~", fixture.size >> 1], ["MAXLEN", fixture.size]]), next(fixture), "a", random.pick(fixture.parts)],
+    xdel: (random, fixture) => ["XDEL", fixture.key, ...ids(random, fixture)],
+    xtrim: (random, fixture) => ["XTRIM", fixture.key, ...trimThreshold(random, fixture)],
+    xsetid: (random, fixture) => ["XSETID", fixture.key, `${fixture.size + random.pick([2000, 3000])}-0`],
+    xreadgroup: (random, fixture) => ["XREADGROUP", "GROUP", "g", random.pick(["ann", "bob"]), "COUNT", random.pick([1, 5, 1000]), "STREAMS", fixture.key, random.pick([">", ">", "0"])],
+    xack: (random, fixture) => ["XACK", fixture.key, "g", ...ids(random, fixture)],
+    xclaim: (random, fixture) => ["XCLAIM", fixture.key, "g", "bob", 0, ...ids(random, fixture), ...random.pick([[], ["FORCE"], ["JUSTID"]])],
+    xautoclaim: (random, fixture) => ["XAUTOCLAIM", fixture.key, "g", "bob", 0, id(random, fixture), "COUNT", random.pick([1, 10, 1000])],
   },
-  reads: (random, scene) => [
-    ["XLEN", scene.key],
-    ["XPENDING", scene.key, "g"],
-    [random.pick(["XRANGE", "XREVRANGE"]), scene.key, ...random.pick([["-", "+"], [id(random, scene), id(random, scene)]]), "COUNT", 5],
+  reads: (random, fixture) => [
+    ["XLEN", fixture.key],
+    ["XPENDING", fixture.key, "g"],
+    [random.pick(["XRANGE", "XREVRANGE"]), fixture.key, ...random.pick([["-", "+"], [id(random, fixture), id(random, fixture)]]), "COUNT", 5],
   ],
 }; // prettier-ignore

@@ -50,43 +50,43 @@ const offset = (random: Random, { size }: Fixture): number =>
 
 const expiry = (random: Random): Args => random.pick<Args>([["EX", 1_000_000], ["PX", 1_000_000_000], ["EXAT", 4_000_000_000]]); // prettier-ignore
 
-const pairs = (random: Random, scene: Fixture): Args =>
-  [scene.key, near(random, scene), scene.other, near(random, scene), scene.key, near(random, scene)].slice(0, random.pick([2, 4, 6])); // prettier-ignore
+const pairs = (random: Random, fixture: Fixture): Args =>
+  [fixture.key, near(random, fixture), fixture.other, near(random, fixture), fixture.key, near(random, fixture)].slice(0, random.pick([2, 4, 6])); // prettier-ignore
 
 export const strings: ScriptGenerator = {
   name: "a string",
   sizes: [...Array.from({ length: 72 }, (_, i) => i), ...around(128, 160, 192, 240, 247, 256, 384, 512, 768, 1000, 1016, 1024, 2048, 4096, 8192)],
   rareSizes: [...around(16384, 32752, 32768), 65500, 65516, ...around(65524, 65535, 65536), MEGABYTE - 1, MEGABYTE + 1],
   settings: () => ({}),
-  scene: (random, size, key, other) => {
+  fixture: (random, size, key, other) => {
     const value = content(random, size);
     const second = random.chance(0.3) ? [["SET", other, near(random, { key, other, size: Math.min(size, 5000), build: [], parts: [] })]] : [];
     return { key, other, size, parts: [value], build: [...buildRequests(random, key, value), ...second] };
   },
   commands: {
-    set: (random, scene) => ["SET", scene.key, near(random, scene), ...random.pick<Args>([[], [], ["XX"], ["KEEPTTL"], ["GET"], expiry(random)])],
-    setnx: (random, scene) => ["SETNX", random.pick([scene.key, scene.other]), near(random, scene)],
-    setex: (random, scene) => ["SETEX", scene.key, 1_000_000, near(random, scene)],
-    psetex: (random, scene) => ["PSETEX", scene.key, 1_000_000_000, near(random, scene)],
-    getset: (random, scene) => ["GETSET", scene.key, near(random, scene)],
-    getdel: (_, scene) => ["GETDEL", scene.key],
-    getex: (random, scene) => ["GETEX", scene.key, ...random.pick<Args>([[], ["PERSIST"], expiry(random)])],
-    mset: (random, scene) => ["MSET", ...pairs(random, scene)],
-    msetnx: (random, scene) => ["MSETNX", ...pairs(random, scene).slice(-2), "copy", near(random, scene)],
-    append: (random, scene) => ["APPEND", scene.key, added(random, scene)],
-    setrange: (random, scene) => ["SETRANGE", scene.key, offset(random, scene), added(random, scene)],
-    setbit: (random, scene) => ["SETBIT", scene.key, offset(random, scene) * 8 + random.below(8), random.below(2)],
-    bitfield: (random, scene) => ["BITFIELD", scene.key, random.pick(["SET", "INCRBY"]), random.pick(["u8", "i64", "u3"]), offset(random, scene) * 8 + random.below(8), random.below(8)],
-    bitop: (random, scene) => ["BITOP", random.pick(["AND", "OR", "XOR"]), random.pick([scene.key, scene.other]), scene.key, scene.other],
-    incr: (_, scene) => ["INCR", scene.key],
-    decr: (_, scene) => ["DECR", scene.key],
-    incrby: (random, scene) => ["INCRBY", scene.key, integer(random)],
-    decrby: (random, scene) => ["DECRBY", scene.key, integer(random)],
-    incrbyfloat: (random, scene) => ["INCRBYFLOAT", scene.key, random.chance(0.5) ? integer(random) : random.pick(["0.5", "1e17", "-1.25", "1e-10"])],
+    set: (random, fixture) => ["SET", fixture.key, near(random, fixture), ...random.pick<Args>([[], [], ["XX"], ["KEEPTTL"], ["GET"], expiry(random)])],
+    setnx: (random, fixture) => ["SETNX", random.pick([fixture.key, fixture.other]), near(random, fixture)],
+    setex: (random, fixture) => ["SETEX", fixture.key, 1_000_000, near(random, fixture)],
+    psetex: (random, fixture) => ["PSETEX", fixture.key, 1_000_000_000, near(random, fixture)],
+    getset: (random, fixture) => ["GETSET", fixture.key, near(random, fixture)],
+    getdel: (_, fixture) => ["GETDEL", fixture.key],
+    getex: (random, fixture) => ["GETEX", fixture.key, ...random.pick<Args>([[], ["PERSIST"], expiry(random)])],
+    mset: (random, fixture) => ["MSET", ...pairs(random, fixture)],
+    msetnx: (random, fixture) => ["MSETNX", ...pairs(random, fixture).slice(-2), "copy", near(random, fixture)],
+    append: (random, fixture) => ["APPEND", fixture.key, added(random, fixture)],
+    setrange: (random, fixture) => ["SETRANGE", fixture.key, offset(random, fixture), added(random, fixture)],
+    setbit: (random, fixture) => ["SETBIT", fixture.key, offset(random, fixture) * 8 + random.below(8), random.below(2)],
+    bitfield: (random, fixture) => ["BITFIELD", fixture.key, random.pick(["SET", "INCRBY"]), random.pick(["u8", "i64", "u3"]), offset(random, fixture) * 8 + random.below(8), random.below(8)],
+    bitop: (random, fixture) => ["BITOP", random.pick(["AND", "OR", "XOR"]), random.pick([fixture.key, fixture.other]), fixture.key, fixture.other],
+    incr: (_, fixture) => ["INCR", fixture.key],
+    decr: (_, fixture) => ["DECR", fixture.key],
+    incrby: (random, fixture) => ["INCRBY", fixture.key, integer(random)],
+    decrby: (random, fixture) => ["DECRBY", fixture.key, integer(random)],
+    incrbyfloat: (random, fixture) => ["INCRBYFLOAT", fixture.key, random.chance(0.5) ? integer(random) : random.pick(["0.5", "1e17", "-1.25", "1e-10"])],
   },
-  reads: (random, scene) => [
-    ["STRLEN", scene.key],
-    ["GETRANGE", scene.key, random.pick([0, -3, scene.size >> 1]), random.pick([-1, 3, scene.size])],
-    ...(scene.size < 5000 ? [["GET", scene.key]] : []),
+  reads: (random, fixture) => [
+    ["STRLEN", fixture.key],
+    ["GETRANGE", fixture.key, random.pick([0, -3, fixture.size >> 1]), random.pick([-1, 3, fixture.size])],
+    ...(fixture.size < 5000 ? [["GET", fixture.key]] : []),
   ],
 }; // prettier-ignore

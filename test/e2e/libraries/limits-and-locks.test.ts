@@ -54,11 +54,11 @@ describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
 
   test("a redlock lock is exclusive, can be extended, and can be released only by its owner", async () => {
     const redlock = new Redlock([client], { retryCount: 0 });
-    const patient = new Redlock([client], { retryCount: -1, retryDelay: 10 });
+    const retryingRedlock = new Redlock([client], { retryCount: -1, retryDelay: 10 });
     const lock = await redlock.lock("{order}:17", 60_000);
     // redlock does not return native promises, so they are wrapped for `rejects`.
     await expect(Promise.resolve(redlock.lock("{order}:17", 60_000))).rejects.toThrow(/Exceeded 0 attempts/);
-    const next = patient.lock("{order}:17", 60_000);
+    const next = retryingRedlock.lock("{order}:17", 60_000);
     const longer = await lock.extend(600_000);
     expect(await client.pttl("{order}:17")).toBeWithin(500_000, 600_001);
     await longer.unlock();

@@ -50,7 +50,7 @@ describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
     client = withAddUpTo(ioredis(scope, deployment));
   });
 
-  const everywhere = async (...command: string[]): Promise<void> => {
+  const runOnAllNodes = async (...command: string[]): Promise<void> => {
     for (const port of deployment.ports) {
       const node = await Client.open(port);
       const reply = await node.ask(...command);
@@ -63,7 +63,7 @@ describe.each(DEPLOYMENTS)("on %s", (_name, start) => {
   test("ioredis defineCommand works before and after SCRIPT FLUSH", async () => {
     expect(await client.addUpTo("seats", 3, 5)).toBe(3);
     expect(await client.addUpTo("seats", 1, 5)).toBe(4);
-    await everywhere("SCRIPT", "FLUSH");
+    await runOnAllNodes("SCRIPT", "FLUSH");
     expect(await client.addUpTo("seats", 3, 5)).toBe(5);
     const keys = Array.from({ length: 50 }, (_, n) => `seats:${n}`);
     expect(await Promise.all(keys.map((key, n) => client.addUpTo(key, n, 40)))).toEqual(
@@ -86,11 +86,11 @@ redis.register_function('add_up_to', function(KEYS, ARGV) ${ADD_UP_TO} end)`;
     await redis.connect();
     scope.defer(() => redis.destroy());
     expect(await redis.addUpTo("places", 3, 5)).toBe(3);
-    await everywhere("SCRIPT", "FLUSH");
+    await runOnAllNodes("SCRIPT", "FLUSH");
     expect(await redis.addUpTo("places", 3, 5)).toBe(5);
-    await everywhere("FUNCTION", "LOAD", "REPLACE", code);
+    await runOnAllNodes("FUNCTION", "LOAD", "REPLACE", code);
     expect(await redis.limits.add_up_to("places", 3, 9)).toBe(8);
-    await everywhere("SCRIPT", "FLUSH");
+    await runOnAllNodes("SCRIPT", "FLUSH");
     expect(await redis.limits.add_up_to("places", 3, 9)).toBe(9);
   });
 });

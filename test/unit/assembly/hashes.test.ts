@@ -7,7 +7,7 @@ import { seeded, type Random } from "../../support/random.ts";
 import { plain, ReplyReader } from "../../support/resp.ts";
 
 /** A memory limit, in bytes, that is too small for the hashes of a test. */
-const FULL = 6 * 2 ** 20;
+const TIGHT_LIMIT_BYTES = 6 * 2 ** 20;
 
 type Model = Map<string, Map<string, string>>;
 
@@ -96,8 +96,8 @@ function check(space: Keyspace, model: Model): void {
 test.each([
   ["in both encodings", [8, 64], undefined],
   ["as listpacks", [1000, 100_000], undefined],
-  ["in both encodings, under a memory limit", [8, 64], FULL],
-  ["as listpacks, under a memory limit", [1000, 100_000], FULL],
+  ["in both encodings, under a memory limit", [8, 64], TIGHT_LIMIT_BYTES],
+  ["as listpacks, under a memory limit", [1000, 100_000], TIGHT_LIMIT_BYTES],
 ] as const)("hashes match a Map model %s", async (_, limits, bytes) => {
   await seeded((random) => {
     const space = hashspace(random.seed, limits, bytes);

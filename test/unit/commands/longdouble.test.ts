@@ -34,7 +34,7 @@ async function redisSums(pairs: readonly (readonly [string, string])[]): Promise
   return replies.filter((_, i) => i % 2 === 1).map((reply) => String(plain(reply.value)));
 }
 
-async function judge(pairs: readonly (readonly [string, string])[]): Promise<void> {
+async function compareWithRedis(pairs: readonly (readonly [string, string])[]): Promise<void> {
   const theirs = await redisSums(pairs);
   const wrong = pairs
     .map(([a, b], i) => ({ a, b, theirs: theirs[i], ours: sum(a, b) }))
@@ -55,7 +55,7 @@ const EDGES = [
 ]; // prettier-ignore
 
 test("sums of all pairs of edge cases match redis-server", async () => {
-  await judge(EDGES.flatMap((a) => EDGES.map((b) => [a, b] as const)));
+  await compareWithRedis(EDGES.flatMap((a) => EDGES.map((b) => [a, b] as const)));
 }, 60_000);
 
 function digits(random: Random, count: number): string {
@@ -82,7 +82,7 @@ function number(random: Random): string {
 test("sums of random numbers match redis-server", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < 20; round++) {
-      await judge(Array.from({ length: 1000 }, () => [number(random), number(random)] as const));
+      await compareWithRedis(Array.from({ length: 1000 }, () => [number(random), number(random)] as const));
     }
   });
 }, 60_000);

@@ -145,7 +145,7 @@ for (const name of ["restore", "RESTORE-ASKING"])
     for (const options of ["", "REPLACE", "absttl", "replace ABSTTL", "ABSTTL REPLACE", "IDLETIME 7 REPLACE"])
       RESTORES.push([name, "r", ttl, PAYLOAD, ...options.split(" ").filter((word) => word !== "")]);
 
-async function judge(requests: readonly (readonly string[])[]): Promise<void> {
+async function compareWithRedis(requests: readonly (readonly string[])[]): Promise<void> {
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   await redis.ok("FLUSHALL");
   await redis.pipeline([...requests, END]);
@@ -164,21 +164,21 @@ async function judge(requests: readonly (readonly string[])[]): Promise<void> {
 test("string and key commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
     for (let round = 0; round < 40; round++)
-      await judge([...random.shuffle(REQUESTS), ...random.shuffle(REQUESTS)]);
+      await compareWithRedis([...random.shuffle(REQUESTS), ...random.shuffle(REQUESTS)]);
   });
 });
 
 test("list commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
     for (let round = 0; round < 20; round++)
-      await judge([...random.shuffle(LIST_REQUESTS), ...random.shuffle(LIST_REQUESTS)]);
+      await compareWithRedis([...random.shuffle(LIST_REQUESTS), ...random.shuffle(LIST_REQUESTS)]);
   });
 });
 
 test("RESTORE commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
     for (let round = 0; round < 20; round++)
-      await judge([...random.shuffle(RESTORES), ...random.shuffle(RESTORES)]);
+      await compareWithRedis([...random.shuffle(RESTORES), ...random.shuffle(RESTORES)]);
   });
 });
 

@@ -28,10 +28,10 @@ test("a source that is killed with frozen slots does not serve them after a rest
   expect(node.take("persist").at(-1)).toEqual({ type: "persist", sync: true, brief: true });
   const text = formatNodesConf(node.state as never);
   expect(text).toEndWith(`vars currentEpoch 4 lastVoteEpoch 0 leaving ${B}=0-1,5\n`);
-  const back = start(text);
-  expect(frozenSlots(back)).toEqual(SLOTS.map((slot) => [slot, B]));
-  expect(SLOTS.map((slot) => back.machine.serveHere[slot])).toEqual([0, 0, 0]);
-  expect(transferStatusOf(back.state, SLOTS, B)).toBe("open");
+  const restarted = start(text);
+  expect(frozenSlots(restarted)).toEqual(SLOTS.map((slot) => [slot, B]));
+  expect(SLOTS.map((slot) => restarted.machine.serveHere[slot])).toEqual([0, 0, 0]);
+  expect(transferStatusOf(restarted.state, SLOTS, B)).toBe("open");
 });
 
 test("frozen slots are released or given away even if nodes.conf cannot be saved", () => {
@@ -128,10 +128,10 @@ test("keys of transferred slots that are loaded from an old file are deleted, un
   node.cluster("setslot 5 stable");
   const text = formatNodesConf(node.state as never);
   expect(text).toContain(" given 0-1\n");
-  const back = new ScriptedNode(text);
-  for (const slot of SLOTS) back.keys.set(slot, 1);
-  back.feed({ type: "loaded" });
-  expect(back.take("deleteSlotKeys")).toEqual([]);
-  expect(back.receive(B, pong([]))).toContainEqual({ type: "deleteSlotKeys", slots: [0, 1] });
-  expect([...back.state.slots.importing]).toEqual([[5, B]]);
+  const restarted = new ScriptedNode(text);
+  for (const slot of SLOTS) restarted.keys.set(slot, 1);
+  restarted.feed({ type: "loaded" });
+  expect(restarted.take("deleteSlotKeys")).toEqual([]);
+  expect(restarted.receive(B, pong([]))).toContainEqual({ type: "deleteSlotKeys", slots: [0, 1] });
+  expect([...restarted.state.slots.importing]).toEqual([[5, B]]);
 });

@@ -78,12 +78,12 @@ interface Stage {
 }
 
 /** Runs `CLUSTER <line>` and returns the immediate reply as raw RESP. Returns "" if the reply is deferred. */
-function ask(line: string, stage: Stage = {}): string {
-  const { node = new OneNode(THREE_MASTERS), migrations = new MockMigrations(), cannotBlock = false } = stage;
+function ask(line: string, setup: Stage = {}): string {
+  const { node = new OneNode(THREE_MASTERS), migrations = new MockMigrations(), cannotBlock = false } = setup;
   const args = new TextArgs(["CLUSTER", ...line.split(" ")]);
   const arena = new TextArena();
   const reply = new Reply(arena);
-  reply.protocol = stage.protocol ?? 2;
+  reply.protocol = setup.protocol ?? 2;
   const server = { cluster: { state: node.state }, slotMigrations: migrations };
   const row = commandTable.named(`cluster|${args.text(1).toLowerCase()}`)!;
   try {

@@ -69,7 +69,7 @@ test("recovery restores every synced byte, at any crash point", () =>
     const directory = tempDir(scope);
     const file = new AppendFile(join(directory, "file"), true, true);
     let restored = 0;
-    const judge = (left: string): void => {
+    const checkRecovery = (left: string): void => {
       const path = join(left, "file");
       const before = readFileSync(path).length;
       recoverFromJournal(path);
@@ -100,7 +100,7 @@ test("recovery restores every synced byte, at any crash point", () =>
       }
       file.close();
     };
-    await withCrashes(scope, directory, (crash) => judge(crash.directory), run);
+    await withCrashes(scope, directory, (crash) => checkRecovery(crash.directory), run);
     expect(restored).toBeGreaterThan(10);
   }));
 

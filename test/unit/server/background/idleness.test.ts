@@ -35,7 +35,7 @@ class Ticked {
   }
 }
 
-function idle(): Ticked {
+function idleNode(): Ticked {
   const ticked = new Ticked();
   expect(ticked.rate).toBe(1);
   return ticked;
@@ -58,7 +58,7 @@ describe("the cron returns to the full rate", () => {
     ["full sync data sent to a replica", ({ node }) => (node.stats.totals.replicationOutputBytes += 1000)],
     ["a background task is scheduled", ({ node }) => node.cron.wake()],
   ])("after %s", (_, work) => {
-    const ticked = idle();
+    const ticked = idleNode();
     work(ticked);
     expect(ticked.pass(2000)).toBe(20);
   });
@@ -72,7 +72,7 @@ describe("the cron returns to the full rate", () => {
   });
 
   test("but not after keepalive traffic", () => {
-    const ticked = idle();
+    const ticked = idleNode();
     ticked.peer.chunk("PING\r\nREPLCONF ACK 0\r\n");
     expect(ticked.pass(2000)).toBe(2);
   });
@@ -88,7 +88,7 @@ describe("a node is never idle", () => {
   });
 
   test("while any database has a key with a TTL", () => {
-    const ticked = idle();
+    const ticked = idleNode();
     ticked.peer.ask("SELECT", "15");
     ticked.peer.ask("SET", "k", "v", "EX", "1000");
     expect(ticked.rate).toBe(10);
@@ -97,7 +97,7 @@ describe("a node is never idle", () => {
   });
 
   test("while it has free pages to return to the operating system", () => {
-    const ticked = idle();
+    const ticked = idleNode();
     ticked.peer.ask("SETRANGE", "k", String(200 * 2 ** 20), "x");
     ticked.peer.ask("DEL", "k");
     expect(ticked.rate).toBe(10);
@@ -111,7 +111,7 @@ describe("a node is never idle", () => {
 });
 
 test("instantaneous rates are still sampled every 100 ms on an idle node", () => {
-  const ticked = idle();
+  const ticked = idleNode();
   ticked.peer.chunk("GET k\r\n".repeat(1600));
   ticked.pass(100);
   expect(ticked.node.stats.rate("commands")).toBe(1000);

@@ -127,7 +127,7 @@ test("a MONITOR client receives the reply to its request before the monitor line
 
 test("a pipeline of blocking commands does not dispatch all remaining input again after each unblock", async () => {
   const node = bareNode(scope);
-  const [giver, taker] = [new Peer(node), new Peer(node)];
+  const [giver, consumer] = [new Peer(node), new Peer(node)];
   let handed = 0;
   const { dispatcher } = node;
   const receive = dispatcher.receive.bind(dispatcher);
@@ -136,12 +136,12 @@ test("a pipeline of blocking commands does not dispatch all remaining input agai
     receive(client, chunk);
   };
   const count = 200;
-  for (let i = 0; i < count; i++) taker.chunk(`BLPOP k 0\r\nECHO ${i}\r\n`);
+  for (let i = 0; i < count; i++) consumer.chunk(`BLPOP k 0\r\nECHO ${i}\r\n`);
   let received = "";
   for (let i = 0; i < count; i++) {
     giver.ask("RPUSH", "k", i);
     await released();
-    received += taker.takeOutput();
+    received += consumer.takeOutput();
   }
   const expected = Array.from({ length: count }, (_, i) => {
     const bulk = `$${String(i).length}\r\n${i}\r\n`;

@@ -8,7 +8,7 @@ const LONG_MS = 60_000;
 
 test("a client that reads its reply slowly or receives a push message is not closed as idle", () => {
   const node = bareNode(scope, { timeout: "10" });
-  const [speaker, slow, tracking, stuck, silent] = Array.from({ length: 5 }, () => new Peer(node)) as [
+  const [active, slow, tracking, stuck, silent] = Array.from({ length: 5 }, () => new Peer(node)) as [
     Peer, Peer, Peer, Peer, Peer,
   ]; // prettier-ignore
   tracking.chunk("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n");
@@ -19,9 +19,9 @@ test("a client that reads its reply slowly or receives a push message is not clo
   node.cron.run(); // Records the current amount of unsent output.
   for (const client of node.clients.all()) client.lastActiveAtMs -= LONG_MS;
   slow.queuedBytes -= 100;
-  speaker.ask("SET", "k", "v");
+  active.ask("SET", "k", "v");
   expect(tracking.takeOutput()).toContain("invalidate");
   node.cron.run();
-  expect([speaker, slow, tracking].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
+  expect([active, slow, tracking].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
   expect([stuck, silent].map(({ isClosed }) => isClosed)).toEqual([true, true]);
 });

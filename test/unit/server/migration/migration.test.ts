@@ -24,7 +24,7 @@ interface Stage {
   readonly other: Peer;
 }
 
-async function stage(): Promise<Stage> {
+async function createFixture(): Promise<Stage> {
   const node = bareNode(scope);
   return { node, target: await FakeTarget.start(scope), mover: new Peer(node), other: new Peer(node) };
 }
@@ -34,7 +34,7 @@ async function stage(): Promise<Stage> {
  * replied.
  */
 async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Stage> {
-  const fixture = await stage();
+  const fixture = await createFixture();
   const { target, mover, other } = fixture;
   for (const key of keys) other.ask("SET", key, `old ${key}`);
   expect(mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, timeoutMs, "KEYS", ...keys)).toBe("");
@@ -133,7 +133,7 @@ test("EXEC that writes other keys does not wait", async () => {
 });
 
 test("BLMOVE to a key in flight stays blocked until the source has an element and the migration ends", async () => {
-  const { target, node, mover, other } = await stage();
+  const { target, node, mover, other } = await createFixture();
   other.ask("RPUSH", "k", "old");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
   await target.untilReceived(2);
@@ -147,7 +147,7 @@ test("BLMOVE to a key in flight stays blocked until the source has an element an
 });
 
 test("a BLMOVE that blocked before the MIGRATE is served once neither of its keys is in flight", async () => {
-  const { target, node, mover, other } = await stage();
+  const { target, node, mover, other } = await createFixture();
   const [feeder, popper, second] = [new Peer(node), new Peer(node), new Peer(node)];
   other.ask("RPUSH", "k", "old");
   expect(feeder.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
@@ -231,7 +231,7 @@ test("a connection is not reused if the target sends more replies than expected"
 });
 
 test("MIGRATE replies IOERR and keeps the key if it cannot connect", async () => {
-  const { target, mover, other } = await stage();
+  const { target, mover, other } = await createFixture();
   const { port } = target;
   other.ask("SET", "k", "old");
   for (const [badPort, what] of [
@@ -248,7 +248,7 @@ test("MIGRATE replies IOERR and keeps the key if it cannot connect", async () =>
 });
 
 test("a connection is not reused if the target replies before it has received the whole request", async () => {
-  const { node, mover, other } = await stage();
+  const { node, mover, other } = await createFixture();
   const target = await FakeTarget.start(scope, (_, connection) => {
     if (connection === 0) target.sockets[0]!.pause(); // Data beyond the socket buffers stays unsent.
     return undefined;
@@ -339,7 +339,7 @@ describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_ab
 });
 
 test("a timeout above the runtime's maximum timer delay does not overflow", async () => {
-  const { target, mover, other } = await stage();
+  const { target, mover, other } = await createFixture();
   other.ask("SET", "k", "v");
   const warnings: Error[] = [];
   const note = (warning: Error): void => void warnings.push(warning);
@@ -384,7 +384,7 @@ test("a postponed write gets READONLY if the node has become a replica", async (
 });
 
 test("MIGRATE is rejected inside a transaction, which cannot block", async () => {
-  const { target, other } = await stage();
+  const { target, other } = await createFixture();
   for (const request of [["SET", "k", "old"], ["MULTI"]]) other.ask(...request);
   other.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
   expect(other.ask("EXEC")).toMatch(/^\*1\r\n-ERR MIGRATE waits for another server/);
@@ -423,7 +423,7 @@ function filled(peer: Peer, name: string, element: (n: number) => string[]): voi
 
 for (const [what, fill, write, left] of big) {
   test(`a large ${what} is sent as its DUMP payload, and only writes to that key wait meanwhile`, async () => {
-    const { target, mover, other } = await stage();
+    const { target, mover, other } = await createFixture();
     fill(other);
     const payload = dumped(other, "k");
     mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS, "REPLACE");
@@ -438,7 +438,7 @@ for (const [what, fill, write, left] of big) {
 }
 
 test("a large value that expires while it is being encoded is not sent", async () => {
-  const { target, mover, other } = await stage();
+  const { target, mover, other } = await createFixture();
   filled(other, "ZADD", (n) => [`${n}`, `m ${n}`]);
   other.ask("PEXPIRE", "k", 1);
   other.ask("SET", "j", 1);
@@ -452,7 +452,7 @@ test("a large value that expires while it is being encoded is not sent", async (
 
 for (const replace of [[], ["REPLACE"]]) {
   test(`RESTORE carries the remaining TTL of both large and small values${replace.map((word) => `: ${word}`)}`, async () => {
-    const { target, mover, other } = await stage();
+    const { target, mover, other } = await createFixture();
     filled(other, "RPUSH", (n) => [`element ${n}`]);
     other.ask("SET", "j", 1);
     const payloads = ["k", "j"].map((key) => dumped(other, key));
@@ -478,7 +478,7 @@ const LENGTHS = [0, 1, 44, 45, 200, 3000, 16_300, 16_384, 16_400, 40_000, 140_00
 for (const count of COUNTS) {
   test(`${count} keys of various lengths are each sent once and in order, and only rejected keys remain`, async () => {
     const random = new Random(count);
-    const { target, mover, other } = await stage();
+    const { target, mover, other } = await createFixture();
     const keys = Array.from({ length: count }, (_, i) => `${"k".repeat(random.below(9))}${i}`);
     const sent: string[][] = [["SELECT", "0"]];
     for (const key of keys) {

@@ -44,7 +44,7 @@ interface Stage {
 }
 
 /** Starts a transfer of `blocks` over an established connection. */
-function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
+function startTransfer(blocks: Uint8Array[], socket = new Socket()): Stage {
   const link: TargetLink = {
     target: "host:1",
     connection: socket as unknown as Connection,
@@ -78,7 +78,7 @@ const block = (length: number, seed: number): Buffer => Buffer.alloc(length, Str
 test("a socket without backpressure gets a limited number of bytes per event-loop iteration", async () => {
   const blocks = Array.from({ length: 97 }, (_, i) => block(100_000 + i, i));
   const whole = Buffer.concat(blocks);
-  const { socket, sent, outcomes } = stage([...blocks]);
+  const { socket, sent, outcomes } = startTransfer([...blocks]);
   const bytesPerIteration = await sent(whole.length);
   expect(Math.max(...bytesPerIteration)).toBeLessThanOrEqual(BYTES_PER_ITERATION + PIECE_BYTES);
   expect(bytesPerIteration.length).toBeGreaterThan(whole.length / (BYTES_PER_ITERATION + PIECE_BYTES));
@@ -89,7 +89,7 @@ test("a socket without backpressure gets a limited number of bytes per event-loo
 
 test("a large block is written one piece at a time under backpressure", async () => {
   const whole = block(5_000_000, 7);
-  const { socket, sent } = stage([whole], Object.assign(new Socket(), { takes: false }));
+  const { socket, sent } = startTransfer([whole], Object.assign(new Socket(), { takes: false }));
   expect(socket.sentBytes).toBe(PIECE_BYTES);
   socket.drain();
   expect(socket.sentBytes).toBe(2 * PIECE_BYTES);
@@ -100,7 +100,7 @@ test("a large block is written one piece at a time under backpressure", async ()
 });
 
 test("a transfer sends nothing more after an error reply arrives between iterations", async () => {
-  const { socket, sent, outcomes } = stage([block(3_000_000, 1), block(3_000_000, 2)]);
+  const { socket, sent, outcomes } = startTransfer([block(3_000_000, 1), block(3_000_000, 2)]);
   socket.handler?.received(Buffer.from("-ERR no\r\n"));
   expect(outcomes.length).toBe(1);
   const before = socket.sentBytes;

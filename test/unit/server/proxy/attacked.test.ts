@@ -98,12 +98,12 @@ test("the proxy survives random input from clients and shards", async () => {
     const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));
     scope.defer(() => proxy.stop());
     await proxy.apply(readSettings(text, "proxy.yml"));
-    const witness = await Client.open(port);
-    scope.defer(() => witness.close());
+    const healthyClient = await Client.open(port);
+    scope.defer(() => healthyClient.close());
     for (let sent = 0; sent < STREAMS; sent += 50) {
       const clients = await Promise.all(Array.from({ length: 50 }, () => Client.open(port)));
       for (const client of clients) client.write(stream(random));
-      expect(await witness.ask("PING")).toBe("PONG");
+      expect(await healthyClient.ask("PING")).toBe("PONG");
       for (const client of clients) {
         if (random.chance(0.5)) client.finish();
         else client.close();

@@ -91,7 +91,7 @@ async function quiet(node: Node, peers: readonly Peer[]): Promise<number> {
 }
 
 /** Advances the system clock and runs the master's replication tick. */
-function later(node: Node, ms: number): void {
+function advanceClock(node: Node, ms: number): void {
   setSystemTime(Date.now() + ms);
   node.replication.master.tick(true);
 }
@@ -127,8 +127,8 @@ test("twenty replicas that do not read cost one buffer window, and output per it
   // The master has serialised one window, once: about a quarter of the values.
   expect(piecesOf(node)).toBeLessThan(300);
   // A replica that makes no progress for a minute is disconnected.
-  later(node, 1);
-  later(node, 62_000);
+  advanceClock(node, 1);
+  advanceClock(node, 62_000);
   expect(peers.every(({ isClosed }) => isClosed)).toBe(true);
   expect(node.replication.master.fullSyncBytes).toBe(0);
   expect(node.snapshots.source.databases()).toEqual([0]);
@@ -139,8 +139,8 @@ test("stalled replicas do not hold up the other replicas, which all receive the 
   const stuck = Array.from({ length: 5 }, () => replica(node, { reads: false }));
   const readers = Array.from({ length: 3 }, () => replica(node));
   await quiet(node, [...stuck, ...readers]);
-  later(node, 0); // This tick notices the stalled replicas.
-  later(node, 2000);
+  advanceClock(node, 0); // This tick notices the stalled replicas.
+  advanceClock(node, 2000);
   const maxBytes = await quiet(node, readers);
   expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   expect(piecesOf(node)).toBe(240);
@@ -156,11 +156,11 @@ test("a replica that lags beyond its output buffer limit is disconnected, and it
   const stuck = replica(node, { reads: false });
   const reader = replica(node);
   await quiet(node, [stuck, reader]);
-  later(node, 0);
-  later(node, 2000);
+  advanceClock(node, 0);
+  advanceClock(node, 2000);
   await quiet(node, [stuck, reader]);
   expect(read(node, reader.takeOutput()).keys).toBe(240);
-  later(node, 100);
+  advanceClock(node, 100);
   expect([stuck.isClosed, reader.isClosed]).toEqual([true, false]);
   expect(node.replication.master.fullSyncBytes).toBe(0);
 }, 60_000);
@@ -189,7 +189,7 @@ test("a waiting replica gets a parallel full sync, so that a slow but steady rep
   const late = replica(node); // The buffer window is full.
   for (let i = 0; i < 70; i++) {
     for (let n = 0; n < 4; n++) steady.drain();
-    later(node, 100);
+    advanceClock(node, 100);
     await nextIteration();
   }
   await quiet(node, [late]);
@@ -292,12 +292,12 @@ test("a full sync waits for repl-diskless-sync-delay, or until repl-diskless-syn
   const node = filled(1, { "repl-diskless-sync-delay": "5", "repl-diskless-sync-max-replicas": "3" });
   const [first, second] = [replica(node), replica(node)];
   await nextIteration();
-  later(node, 3000);
+  advanceClock(node, 3000);
   await nextIteration();
   // Only keepalive newlines so far.
   expect([first.takeOutput(), second.takeOutput()]).toEqual(["\n", "\n"]);
   expect(new Peer(node).ask("INFO", "replication")).toContain("state=wait_bgsave");
-  later(node, 2500);
+  advanceClock(node, 2500);
   await quiet(node, [first, second]);
   for (const peer of [first, second]) expect(read(node, peer.takeOutput()).line).toStartWith("+FULLRESYNC");
   expect(piecesOf(node)).toBe(10);

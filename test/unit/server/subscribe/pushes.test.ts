@@ -33,7 +33,7 @@ class Recipient {
   }
 }
 
-function scene(): { pushes: Pushes; replies: ReplyArena; reply: (text: string) => void } {
+function createFixture(): { pushes: Pushes; replies: ReplyArena; reply: (text: string) => void } {
   const replies = new ReplyArena(new Memory({ seed: [1, 2, 3, 4] }));
   const reply = (text: string): void => {
     replies.reserve(text.length);
@@ -45,7 +45,7 @@ function scene(): { pushes: Pushes; replies: ReplyArena; reply: (text: string) =
 
 describe("the client whose request is running", () => {
   test("receives push messages before or after its reply, in order, and never inside it", () => {
-    const { pushes, replies, reply } = scene();
+    const { pushes, replies, reply } = createFixture();
     const client = new Recipient();
     client.isRunning = true;
     reply("1");
@@ -64,7 +64,7 @@ describe("the client whose request is running", () => {
   });
 
   test("receives push messages even if its reply is suppressed", () => {
-    const { pushes, replies, reply } = scene();
+    const { pushes, replies, reply } = createFixture();
     const client = new Recipient();
     client.isRunning = true;
     reply("1");
@@ -78,7 +78,7 @@ describe("the client whose request is running", () => {
 });
 
 test("push messages outside a request are sent immediately", () => {
-  const { pushes } = scene();
+  const { pushes } = createFixture();
   const client = new Recipient();
   for (const text of ["a", "b"]) pushes.send(client.connection, bytes(text));
   expect(client.writes).toEqual(["a", "b"]);
@@ -86,7 +86,7 @@ test("push messages outside a request are sent immediately", () => {
 
 test("every client receives its messages in order, in one write per batch unless the batch is very large", () =>
   seeded((random) => {
-    const { pushes, replies } = scene();
+    const { pushes, replies } = createFixture();
     const runner = new Recipient();
     const others = Array.from({ length: 5 }, () => new Recipient());
     const wanted = others.map(() => "");

@@ -115,11 +115,11 @@ class Story {
       promised: this.#promised,
     });
     this.node.stop();
-    for (const crash of this.crashes) judge(crash);
+    for (const crash of this.crashes) checkRecovery(crash);
   }
 }
 
-function judge({ cause, after, directory, promised }: Crash & { readonly promised: number }): void {
+function checkRecovery({ cause, after, directory, promised }: Crash & { readonly promised: number }): void {
   const what = `${cause} after ${after}: ${directory}`;
   const node = bareNode(scope, { ...ON, dir: directory });
   try {
