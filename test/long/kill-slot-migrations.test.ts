@@ -15,28 +15,28 @@ describe.each(VICTIMS)("the %s is", (victim) => {
    * The cluster left by the previous test. Undefined if that test failed, so that a broken cluster is not
    * reused.
    */
-  let sound: MigrationFaults | undefined;
+  let reusable: MigrationFaults | undefined;
 
   for (const fault of FAULTS)
     test.skipIf(!canBreakNetwork && fault.startsWith("cut off"))(
       `${fault}, and the migration ends without intervention`,
       () =>
         seeded(async (random) => {
-          const moves = sound ?? (await MigrationFaults.begin(scope, random));
-          sound = undefined;
-          const struck: FaultResult[] = [];
-          while (struck.length < KILLS) struck.push(await moves.injectFault(victim, fault, random));
+          const moves = reusable ?? (await MigrationFaults.begin(scope, random));
+          reusable = undefined;
+          const results: FaultResult[] = [];
+          while (results.length < KILLS) results.push(await moves.injectFault(victim, fault, random));
           await moves.expectNoStagedKeys();
-          sound = moves;
-          const ends = struck.map(({ phase, hasMoved }) => `${phase}: ${hasMoved ? "moved" : "stayed"}`);
+          reusable = moves;
+          const ends = results.map(({ phase, hasMoved }) => `${phase}: ${hasMoved ? "moved" : "stayed"}`);
           const counts = [...Map.groupBy(ends, (end) => end)].map(([end, { length }]) => `${length} ${end}`);
-          const forgone = struck.reduce((sum, each) => sum + each.unreplicated, 0);
-          const longestMs = Math.round(Math.max(...struck.map(({ endedAfterMs }) => endedAfterMs)));
+          const unreplicated = results.reduce((sum, each) => sum + each.unreplicated, 0);
+          const longestMs = Math.round(Math.max(...results.map(({ endedAfterMs }) => endedAfterMs)));
           console.log(
             `the ${victim} was ${fault} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; ended after ${longestMs} ms ` +
-              `at most, ${forgone} acknowledged writes that no surviving node had`,
+              `at most, ${unreplicated} acknowledged writes that no surviving node had`,
           );
-          expect(struck.length).toBe(KILLS);
+          expect(results.length).toBe(KILLS);
         }),
       HOUR_MS,
     );

@@ -22,9 +22,9 @@ test(
 
 test.each(Object.entries(FAULTS))(
   "a fault in each phase of a migration: %s",
-  (_, misfortune) => {
+  (_, fault) => {
     for (const phase of PHASES)
-      for (let seed = FIRST; seed < FIRST + RUNS / 100; seed++) runWithFault(seed, phase, misfortune);
+      for (let seed = FIRST; seed < FIRST + RUNS / 100; seed++) runWithFault(seed, phase, fault);
   },
   HOUR_MS,
 );
