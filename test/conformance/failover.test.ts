@@ -53,8 +53,8 @@ async function expectRolesSwapped({ master, replica }: Pair): Promise<void> {
 
 test("invalid FAILOVER requests are rejected with Redis's errors", async () => {
   const [theirs, mine] = await Promise.all([pair(redis, redis), pair(ours, ours)]);
-  const expectEqual = async (who: "master" | "replica", ...request: (string | number)[]): Promise<void> => {
-    const replies = await Promise.all([theirs, mine].map((servers) => servers[who].reply(...request)));
+  const expectEqual = async (role: "master" | "replica", ...request: (string | number)[]): Promise<void> => {
+    const replies = await Promise.all([theirs, mine].map((servers) => servers[role].reply(...request)));
     const [expected, found] = replies.map(({ raw }) => raw.toString());
     expect({ request, reply: found }).toEqual({ request, reply: expected! });
   };

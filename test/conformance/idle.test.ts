@@ -36,13 +36,13 @@ const IDLE_CLIENTS: Readonly<Record<string, readonly (readonly (string | number)
  */
 async function survivors(server: Server): Promise<string[]> {
   const clients = new Map<string, Client>();
-  for (const [who, requests] of Object.entries(IDLE_CLIENTS)) {
+  for (const [name, requests] of Object.entries(IDLE_CLIENTS)) {
     const client = await server.connect();
     for (const request of requests) client.write(encodeRequest(request));
-    clients.set(who, client);
+    clients.set(name, client);
   }
   for (let i = 0; i < 2; i++) await (await server.connect()).untilClosed();
-  return [...clients].filter(([, client]) => !client.isClosed).map(([who]) => who);
+  return [...clients].filter(([, client]) => !client.isClosed).map(([name]) => name);
 }
 
 test("the idle timeout does not close blocked clients, subscribers, monitors or replicas", async () => {

@@ -119,7 +119,8 @@ describe("keyspace notifications", () => {
 
   test("RESTORE emits the same events with each option", () =>
     expectSameDialogue(pair.servers, { listener: 2, writer: 3 }, async (group) => {
-      for (const who of ["listener", "writer"]) await group.send(who, ["PSUBSCRIBE", "__key*__:*"]);
+      for (const connection of ["listener", "writer"])
+        await group.send(connection, ["PSUBSCRIBE", "__key*__:*"]);
       for (const more of [
         ["0"],
         ["0"],
@@ -135,7 +136,8 @@ describe("keyspace notifications", () => {
 
   test("keys that expire on access emit the same events", () =>
     expectSameDialogue(pair.servers, { listener: 2, writer: 3 }, async (group) => {
-      for (const who of ["listener", "writer"]) await group.send(who, ["PSUBSCRIBE", "__key*__:*"]);
+      for (const connection of ["listener", "writer"])
+        await group.send(connection, ["PSUBSCRIBE", "__key*__:*"]);
       const accesses = [
         "GET k",
         "EXISTS a k",

@@ -142,10 +142,10 @@ describe("a subscribed connection", () => {
     expectSameDialogue(alone.servers, { a: 2, b: 3, other: 2 }, async (group) => {
       await group.send("other", ["SUBSCRIBE", "x"]);
       await group.send("b", ["SUBSCRIBE", "z"]);
-      for (const who of ["a", "b"]) {
-        await group.send(who, ...all("MULTI\nSUBSCRIBE x\nPSUBSCRIBE y*\nPING\nEXEC\nPING"));
-        await group.send(who, ...all("UNSUBSCRIBE x\nPUNSUBSCRIBE y*"));
-        await group.send(who, ...all("MULTI\nPUBLISH x 1\nGET k\nUNSUBSCRIBE x\nPUBLISH x 2\nEXEC"));
+      for (const connection of ["a", "b"]) {
+        await group.send(connection, ...all("MULTI\nSUBSCRIBE x\nPSUBSCRIBE y*\nPING\nEXEC\nPING"));
+        await group.send(connection, ...all("UNSUBSCRIBE x\nPUNSUBSCRIBE y*"));
+        await group.send(connection, ...all("MULTI\nPUBLISH x 1\nGET k\nUNSUBSCRIBE x\nPUBLISH x 2\nEXEC"));
       }
     }));
 });
@@ -175,8 +175,12 @@ test("patterns match bytes, not characters", () =>
 describe("tracking invalidations redirected to a RESP2 connection", () => {
   test("arrive on __redis__:invalidate if the connection has any subscription", () =>
     expectSameDialogue(alone.servers, { reader: 2, reader3: 3, old: 2, other: 2 }, async (group) => {
-      for (const who of ["reader", "reader3"])
-        await group.send(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$old"], ["MGET", "k", "l", "m"]);
+      for (const connection of ["reader", "reader3"])
+        await group.send(
+          connection,
+          ["CLIENT", "TRACKING", "ON", "REDIRECT", "$old"],
+          ["MGET", "k", "l", "m"],
+        );
       await group.send("other", ["SET", "k", "1"]);
       await group.send("old", ["SUBSCRIBE", "__redis__:invalidate"]);
       await group.send(

@@ -179,9 +179,9 @@ describe("during daemon startup", () => {
     const fifo = join(daemonDir.dir, "more.conf");
     await run(["mkfifo", fifo]);
     const child = spawn(scope, [program, "server", "redis.conf"], { cwd: daemonDir.dir, env });
-    const reader = async (who: string): Promise<(text: string) => void> => {
+    const reader = async (processName: string): Promise<(text: string) => void> => {
       const open = (): number => openSync(fifo, constants.O_WRONLY | constants.O_NONBLOCK); // throws until the FIFO has a reader
-      const writer = await eventually(open, 10_000, `${who} opens the FIFO`);
+      const writer = await eventually(open, 10_000, `${processName} opens the FIFO`);
       return (text) => {
         writeSync(writer, text);
         closeSync(writer);

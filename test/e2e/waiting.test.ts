@@ -188,7 +188,7 @@ async function replicate(master: Server, replica: Server, random: Random): Promi
   const end = (): string => random.pick(["LEFT", "RIGHT"]);
   const last = waiters.map(() => Promise.resolve<unknown>(undefined));
   for (let i = 0; i < 600; i++) {
-    const who = random.below(waiters.length);
+    const waiterIndex = random.below(waiters.length);
     const wait = random.pick([
       ["BLPOP", key(), key(), "0.05"],
       ["BRPOP", key(), "0.05"],
@@ -198,7 +198,7 @@ async function replicate(master: Server, replica: Server, random: Random): Promi
       ["BZPOPMIN", `z${key()}`, "0.05"],
       ["BZMPOP", "0.05", "1", `z${key()}`, "MAX", "COUNT", "2"],
     ]);
-    last[who] = waiters[who]!.reply(...wait);
+    last[waiterIndex] = waiters[waiterIndex]!.reply(...wait);
     const push = random.chance(0.5)
       ? ["RPUSH", key(), `a${i}`, `b${i}`]
       : ["ZADD", `z${key()}`, String(i), `m${i}`, "1.5", `n${i}`];

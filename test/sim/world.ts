@@ -396,8 +396,8 @@ export class World implements WorldContext {
     if (connection !== undefined) this.network.freeze(connection);
   }
 
-  #note(who: string, what: string): void {
-    this.#transcript.note(this.nowMs, who, what);
+  #note(actor: string, what: string): void {
+    this.#transcript.note(this.nowMs, actor, what);
   }
 
   // --- The simulated server around each state machine ------------------------------------------------------

@@ -66,7 +66,7 @@ function takeBatch(steps: readonly Step[], from: number): Request[] {
 }
 
 /** Sends a pipeline and returns its replies. Returns fewer replies than requests if the connection closes. */
-async function sendBatch(who: string, client: Client, batch: readonly Request[]): Promise<Reply[]> {
+async function sendBatch(side: string, client: Client, batch: readonly Request[]): Promise<Reply[]> {
   const replies: Reply[] = [];
   try {
     client.write(Buffer.concat(batch.map(({ args }) => encodeRequest(args))));
@@ -74,7 +74,7 @@ async function sendBatch(who: string, client: Client, batch: readonly Request[])
   } catch (error) {
     const unanswered = batch[replies.length]!;
     if (!client.isClosed)
-      throw new Error(`${who}, ${printRequest(unanswered.args)}: ${String(error)}`, { cause: error });
+      throw new Error(`${side}, ${printRequest(unanswered.args)}: ${String(error)}`, { cause: error });
   }
   return replies;
 }

@@ -13,19 +13,19 @@ scenario(
   "SETSLOT validates its arguments in the same order as Redis",
   ["a", "b", "ra", "rb"]
     .map(
-      (who) => `
-  ${who}: cluster setslot 3300 | cluster setslot | cluster setslot x | cluster setslot x migrating
-  ${who}: cluster setslot x migrating ${UNKNOWN_NODE_ID} | cluster setslot -1 migrating $B | cluster setslot 16384 stable
-  ${who}: cluster setslot 3300 foo | cluster setslot 3300 foo bar | cluster setslot 3300 stable x | cluster setslot 3300 node
-  ${who}: cluster setslot 3300 migrating | cluster setslot 3300 importing | cluster setslot 3300 migrating $B x
-  ${who}: cluster setslot 3300 node $B x | cluster setslot 3300 '' | cluster setslot 03300 stable | cluster setslot 3300.0 stable
-  ${who}: cluster setslot 3300 migrating ${UNKNOWN_NODE_ID} | cluster setslot 3300 importing ${UNKNOWN_NODE_ID} | cluster setslot 3300 node ${UNKNOWN_NODE_ID}
-  ${who}: cluster setslot 3300 node '' | cluster setslot 3300 migrating '' | cluster setslot 3300 migrating nosuch
-  ${who}: cluster setslot 3300 migrating $RA | cluster setslot 3300 importing $RA | cluster setslot 3300 node $RA
-  ${who}: cluster setslot 3300 migrating $RB | cluster setslot 3300 importing $RB | cluster setslot 3300 node $RB
-  ${who}: cluster setslot 16000 migrating $RA | cluster setslot 16000 importing $RA | cluster setslot 16000 node $RA
-  ${who}: cluster setslot 16000 migrating ${UNKNOWN_NODE_ID} | cluster setslot 16000 importing ${UNKNOWN_NODE_ID} | CLUSTER SetSlot 3300 StAbLe
-  ${who}: cluster nodes`,
+      (node) => `
+  ${node}: cluster setslot 3300 | cluster setslot | cluster setslot x | cluster setslot x migrating
+  ${node}: cluster setslot x migrating ${UNKNOWN_NODE_ID} | cluster setslot -1 migrating $B | cluster setslot 16384 stable
+  ${node}: cluster setslot 3300 foo | cluster setslot 3300 foo bar | cluster setslot 3300 stable x | cluster setslot 3300 node
+  ${node}: cluster setslot 3300 migrating | cluster setslot 3300 importing | cluster setslot 3300 migrating $B x
+  ${node}: cluster setslot 3300 node $B x | cluster setslot 3300 '' | cluster setslot 03300 stable | cluster setslot 3300.0 stable
+  ${node}: cluster setslot 3300 migrating ${UNKNOWN_NODE_ID} | cluster setslot 3300 importing ${UNKNOWN_NODE_ID} | cluster setslot 3300 node ${UNKNOWN_NODE_ID}
+  ${node}: cluster setslot 3300 node '' | cluster setslot 3300 migrating '' | cluster setslot 3300 migrating nosuch
+  ${node}: cluster setslot 3300 migrating $RA | cluster setslot 3300 importing $RA | cluster setslot 3300 node $RA
+  ${node}: cluster setslot 3300 migrating $RB | cluster setslot 3300 importing $RB | cluster setslot 3300 node $RB
+  ${node}: cluster setslot 16000 migrating $RA | cluster setslot 16000 importing $RA | cluster setslot 16000 node $RA
+  ${node}: cluster setslot 16000 migrating ${UNKNOWN_NODE_ID} | cluster setslot 16000 importing ${UNKNOWN_NODE_ID} | CLUSTER SetSlot 3300 StAbLe
+  ${node}: cluster nodes`,
     )
     .join("\n"),
 );

@@ -195,8 +195,8 @@ function findDifference(
   for (const [i, request] of requests.entries()) {
     const [a, b] = [theirs[i], ours[i]];
     if (a === undefined || b === undefined) {
-      const who = a === undefined ? "theirs" : "ours";
-      return `${who} did not reply\n${recent(requests, i)}`;
+      const side = a === undefined ? "theirs" : "ours";
+      return `${side} did not reply\n${recent(requests, i)}`;
     }
     const difference = (request.compare ?? sameBytes)(a, b);
     if (difference === undefined || reasonIfIntended(request, a, b, "alone") !== undefined) continue;

@@ -469,9 +469,9 @@ export class SentinelWorld {
         if (request[1] === HELLO_CHANNEL) this.ask(sentinel, (step) => handleHello(step, request[2] ?? ""));
         return 1;
       case "SENTINEL": {
-        const [, , ip = "", at = "", wanted = "", who = "*"] = request;
+        const [, , ip = "", at = "", wanted = "", actor = "*"] = request;
         const view = this.ask(sentinel, (step) =>
-          viewOfMaster(step, ip, Number(at), Number(wanted), who === "*" ? undefined : who),
+          viewOfMaster(step, ip, Number(at), Number(wanted), actor === "*" ? undefined : actor),
         );
         const { isDown, leader, epoch } = withoutUnsavedVote(sentinel.machine.state, view);
         const master = sentinel.machine.state.masterAt({ host: ip, port: Number(at) });

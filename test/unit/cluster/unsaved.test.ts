@@ -80,8 +80,8 @@ describe("a request that cannot be saved changes nothing", () => {
     ["replica", `replicate ${C}`],
     ["new", "set-config-epoch 7"],
     ["new", "addslotsrange 0 16383"],
-  ] as const)("%s: %s", (who, line) => {
-    const node = settled(CONFS[who]);
+  ] as const)("%s: %s", (role, line) => {
+    const node = settled(CONFS[role]);
     const before = picture(node.state);
     const serves = Buffer.from(node.machine.serveHere).toString("base64");
     node.cluster(line);
