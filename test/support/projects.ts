@@ -43,7 +43,7 @@ if (QUEUE_TEST === undefined) throw new Error("docs/clients.md has no Vitest exa
  * Returns the files of the "One cluster for all files" example in docs/testing.md, keyed by the name in their
  * first line. `ts` selects Vitest's files and `js` selects Jest's.
  */
-const shownFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
+const documentedFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
   Object.fromEntries(
     readFileSync(`${ROOT}docs/testing.md`, "utf8")
       .split(/^```/m)
@@ -56,7 +56,7 @@ const shownFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
  * Tests for any runner with a `test(name, run)` function. A leaked socket or timer makes the runner fail or
  * hang.
  */
-const STORY = `
+const CLUSTER_TESTS = `
 test("a cluster stores keys on all masters", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 1 });
   const client = new Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
@@ -213,10 +213,10 @@ const typed = (name: string, flags: string): Project => ({
 const JEST: Pick<Project, "packages" | "files"> = {
   packages: ["ioredis", "jest", "jest-environment-jsdom", "ts-jest", "typescript", "@types/node"],
   files: {
-    "cluster.test.js": `${REQUIRES}${STORY}`,
+    "cluster.test.js": `${REQUIRES}${CLUSTER_TESTS}`,
     "nodes.test.js": NODES_TEST,
     "dom.test.js": JSDOM_TEST,
-    ...shownFiles("js"),
+    ...documentedFiles("js"),
     "passing.test.ts": recipeFor("@jest/globals"),
     "failing.test.ts": withFailure(recipeFor("@jest/globals")),
     "pass-and-fail.mjs": PASS_AND_FAIL,
@@ -232,10 +232,10 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     name: "vitest",
     packages: ["bullmq", "ioredis", "vitest"],
     files: {
-      "cluster.test.ts": `import { test } from "vitest";${IMPORTS}${STORY}`,
+      "cluster.test.ts": `import { test } from "vitest";${IMPORTS}${CLUSTER_TESTS}`,
       "queue.test.ts": QUEUE_TEST,
       "recipe.test.ts": recipeFor("vitest"),
-      ...shownFiles("ts"),
+      ...documentedFiles("ts"),
     },
     command: ["npx", "vitest", "run", LIMIT],
   },
@@ -244,19 +244,22 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   {
     name: "node --test",
     packages: ["ioredis"],
-    files: { "cluster.test.mjs": `import { test } from "node:test";${IMPORTS}${STORY}` },
+    files: { "cluster.test.mjs": `import { test } from "node:test";${IMPORTS}${CLUSTER_TESTS}` },
     command: ["node", "--test"],
   },
   {
     name: "deno test",
     packages: ["ioredis"],
-    files: { "cluster_test.js": `${DENO_TEST}${IMPORTS}${STORY}`, "recipe.test.mjs": recipeFor("node:test") },
+    files: {
+      "cluster_test.js": `${DENO_TEST}${IMPORTS}${CLUSTER_TESTS}`,
+      "recipe.test.mjs": recipeFor("node:test"),
+    },
     command: [deno, "test", "-A", "--no-check"], // ioredis needs Node's type declarations
   },
   {
     name: "bun test",
     packages: ["ioredis"],
-    files: { "cluster.test.ts": `import { test } from "bun:test";${IMPORTS}${STORY}` },
+    files: { "cluster.test.ts": `import { test } from "bun:test";${IMPORTS}${CLUSTER_TESTS}` },
     command: [bun, "test", "--timeout=60000"],
   },
   bundled("esbuild", "cjs"),
