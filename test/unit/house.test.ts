@@ -42,9 +42,9 @@ const PURE = new Set([
   "sentinel",
   "proxy",
 ]);
-const OUTSIDE =
+const IMPURE_API =
   /\b(Date\.now|new Date|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
-const FILES_MOST = 25;
+const MAX_FILES_PER_FOLDER = 25;
 
 interface Import {
   readonly from: string;
@@ -70,7 +70,7 @@ function importsOf(file: string): Import[] {
  */
 const folderOf = (file: string): string | undefined => file.split("/").slice(1, -1)[0];
 
-const against = (top: string, order: readonly string[]): string[] =>
+const orderViolations = (top: string, order: readonly string[]): string[] =>
   imports.flatMap(({ from, to }) => {
     if (!from.startsWith(top) || !to.startsWith(top)) return [];
     const [mine, other] = [folderOf(from), folderOf(to)];
@@ -94,16 +94,16 @@ describe.each([
   });
 
   test("a folder imports only the folders listed before it", () => {
-    expect(against(top, order)).toEqual([]);
+    expect(orderViolations(top, order)).toEqual([]);
   });
 });
 
 test("src imports nothing from assembly except the shared constants", () => {
   const known = new Set(["assembly/abi.ts", "assembly/rdb/format.ts"]);
-  const strays = imports.filter(
+  const violations = imports.filter(
     ({ from, to }) => from.startsWith("src/") && to.startsWith("assembly/") && !known.has(to),
   );
-  expect(strays).toEqual([]);
+  expect(violations).toEqual([]);
 });
 
 /** Type-only imports, and imports between a folder and its subfolders, do not count. */
@@ -137,7 +137,8 @@ test("pure folders use no clock, randomness, timer, runtime API or await", () =>
       textOf(file)
         .split("\n")
         .filter(
-          (line) => !/^\s*(\/\/|\*|\/\*)/.test(line) && OUTSIDE.test(line.replaceAll(/(["'`]).*?\1/g, '""')),
+          (line) =>
+            !/^\s*(\/\/|\*|\/\*)/.test(line) && IMPURE_API.test(line.replaceAll(/(["'`]).*?\1/g, '""')),
         )
         .map((line) => `${file}: ${line.trim()}`),
     );
@@ -147,7 +148,7 @@ test("pure folders use no clock, randomness, timer, runtime API or await", () =>
 test("no folder has more than 25 files", () => {
   const counts = Map.groupBy(files, dirname);
   const crowded = [...counts]
-    .filter(([, folderFiles]) => folderFiles.length > FILES_MOST)
+    .filter(([, folderFiles]) => folderFiles.length > MAX_FILES_PER_FOLDER)
     .map(([folder]) => folder);
   expect(crowded).toEqual([]);
 });

@@ -4,13 +4,13 @@ import { sameBytes } from "./compare.ts";
 import type { Compare } from "./step.ts";
 
 /** Returns true if `value` looks like a Unix time in milliseconds (between the years 2014 and 2065). */
-const isMoment = (value: number): boolean => value > 1.4e12 && value < 3e12;
+const isTimestamp = (value: number): boolean => value > 1.4e12 && value < 3e12;
 
 /** Returns the reply with a placeholder for each timestamp and for the value of each named field. */
 export function maskTimestamps(value: Value, ...fields: readonly string[]): Plain {
   const mask = (at: Plain, before: Plain | undefined): Plain => {
     if (typeof before === "string" && fields.includes(before)) return "<timestamp>";
-    if (typeof at === "number" && isMoment(at)) return "<timestamp>";
+    if (typeof at === "number" && isTimestamp(at)) return "<timestamp>";
     return Array.isArray(at) ? at.map((item, i) => mask(item, at[i - 1])) : at;
   };
   return mask(plain(value), undefined);

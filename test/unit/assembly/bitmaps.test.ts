@@ -94,8 +94,8 @@ test("BITFIELD INCRBY handles every width and overflow mode", async () => {
       const at = random.below(bits.length - width + 1);
       const raw = BigInt(`0b${bits.slice(at, at + width).join("")}`);
       const old = isSigned ? BigInt.asIntN(width, raw) : raw;
-      const reach = random.pick([width, width, 64, 5]);
-      const amount = BigInt.asIntN(reach, BigInt(`0x${random.bytes(8).toString("hex")}`));
+      const amountBits = random.pick([width, width, 64, 5]);
+      const amount = BigInt.asIntN(amountBits, BigInt(`0x${random.bytes(8).toString("hex")}`));
       const overflow = random.pick(["WRAP", "SAT", "FAIL"]);
       const [min, max] = isSigned
         ? [-(1n << BigInt(width - 1)), (1n << BigInt(width - 1)) - 1n]

@@ -88,7 +88,7 @@ test("keys can be created, modified and deleted during a defragmentation pass", 
     const values = new Map<string, string>();
     const kinds = ["list", "hash", "zset", "stream"];
     const { wasm } = space.memory;
-    let isUnderWay = false;
+    let isDefragRunning = false;
     for (let i = 0; i < 30_000; i++) {
       const key = `{t}${random.below(900)}`;
       const shrinks = i % 10_000 > 5000;
@@ -103,13 +103,13 @@ test("keys can be created, modified and deleted during a defragmentation pass", 
       const big = `{t}${kind}:${kind}`;
       if (random.chance(0.3)) grow(space, random, kind, big, random.between(1, 60));
       if (random.chance(0.005)) space.keys.delete(bytesOf(big));
-      if (!isUnderWay && random.chance(0.01)) {
-        isUnderWay = wasm.beginQuarantine() > 0;
+      if (!isDefragRunning && random.chance(0.01)) {
+        isDefragRunning = wasm.beginQuarantine() > 0;
         wasm.beginDefrag();
       }
-      if (isUnderWay && random.chance(0.5)) {
-        isUnderWay = wasm.defrag(random.between(1, 200)) !== 0;
-        if (!isUnderWay) wasm.endQuarantine();
+      if (isDefragRunning && random.chance(0.5)) {
+        isDefragRunning = wasm.defrag(random.between(1, 200)) !== 0;
+        if (!isDefragRunning) wasm.endQuarantine();
       }
       if (random.chance(0.3)) space.keys.release(50);
     }

@@ -36,15 +36,15 @@ function reference(value: number): string {
   const fraction = bits & ((1n << 52n) - 1n);
   const exponent = (biased === 0 ? 1 : biased) - 1075;
   const mantissa = biased === 0 ? fraction : fraction | (1n << 52n);
-  const above = mantissa << BigInt(Math.max(exponent, 0));
-  const below = 1n << BigInt(Math.max(-exponent, 0));
+  const numerator = mantissa << BigInt(Math.max(exponent, 0));
+  const denominator = 1n << BigInt(Math.max(-exponent, 0));
   let first = Math.floor(Math.log10(value)) - 2; // starts too low, even if the logarithm is imprecise
   let digits: bigint;
   do {
     first++;
     const power = BigInt(16 - first);
-    const a = power > 0n ? above * 10n ** power : above;
-    const b = power < 0n ? below * 10n ** -power : below;
+    const a = power > 0n ? numerator * 10n ** power : numerator;
+    const b = power < 0n ? denominator * 10n ** -power : denominator;
     digits = a / b;
     const rest = (a % b) * 2n;
     if (rest > b || (rest === b && digits % 2n === 1n)) digits++;
@@ -123,17 +123,18 @@ test("a decimal halfway between two doubles rounds to even, and rounds up if any
       const bits = view.getBigUint64(0);
       const next = fromBits(bits + 1n);
       if (value === 0 || !Number.isFinite(next)) continue;
-      const half = exactHalf(value, next);
+      const half = exactMidpoint(value, next);
       const even = bits % 2n === 0n ? value : next;
       if (parse(half) !== even) throw new Error(`${half} parsed as ${parse(half)}, expected ${even}`);
       const zeros = "0".repeat(random.pick([0, 10, 800]));
-      const above = half.replace("e", `${zeros}1e`);
-      if (parse(above) !== next) throw new Error(`${above} parsed as ${parse(above)}, expected ${next}`);
+      const numerator = half.replace("e", `${zeros}1e`);
+      if (parse(numerator) !== next)
+        throw new Error(`${numerator} parsed as ${parse(numerator)}, expected ${next}`);
     }
   }));
 
 /** Returns the exact midpoint of two adjacent doubles, in the form `<digits>.e-1076`. */
-function exactHalf(low: number, high: number): string {
+function exactMidpoint(low: number, high: number): string {
   const scaled = (value: number): bigint => {
     view.setFloat64(0, value);
     const bits = view.getBigUint64(0);

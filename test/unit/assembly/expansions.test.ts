@@ -26,7 +26,7 @@ test("an element stays valid while the next node is decompressed, whatever the c
 test("cache entries are freed with their nodes, even as the nodes of successive lists grow", () => {
   const engine = new InProcess();
   engine.memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, 1);
-  const rest = (): number => {
+  const flushAndMeasure = (): number => {
     engine.keys.flushAll();
     while (engine.keys.release(1000));
     return engine.memory.usedBytes;
@@ -35,11 +35,11 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
    * Builds a list, reads some of its compressed nodes, calls `end` to remove them, and returns the bytes in
    * use after a flush.
    */
-  const used = (length: number, end: () => void): number => {
+  const usedBytesAfter = (length: number, end: () => void): number => {
     for (let i = 0; i < 14; i++) engine.run("RPUSH", "k", String(i % 10).repeat(length));
     for (let index = 4; index < 10; index++) engine.run("LINDEX", "k", index);
     end();
-    return rest();
+    return flushAndMeasure();
   };
   const removals: Readonly<Record<string, () => void>> = {
     deleted: () => engine.run("DEL", "k"),
@@ -48,8 +48,8 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
       for (let index = 3; index < 11; index++) engine.run("LSET", "k", index, "v");
     },
   };
-  const atFirst = used(100, () => {});
+  const baseline = usedBytesAfter(100, () => {});
   for (const [name, end] of Object.entries(removals))
     for (const length of [200, 1000, 5000, 40_000])
-      expect([name, length, used(length, end)]).toEqual([name, length, atFirst]);
+      expect([name, length, usedBytesAfter(length, end)]).toEqual([name, length, baseline]);
 });

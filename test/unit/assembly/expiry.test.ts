@@ -108,7 +108,7 @@ test("active expiry deletes all expired keys and no others, in small steps", asy
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const due = new Set<string>();
-    const living = new Map<number, number>();
+    const liveCounts = new Map<number, number>();
     for (let i = 0; i < 30_000; i++) {
       const database = random.chance(0.1) ? 3 : 0;
       space.memory.database = database;
@@ -116,7 +116,7 @@ test("active expiry deletes all expired keys and no others, in small steps", asy
       const kind = random.below(3);
       space.put(key, "v", kind === 0 ? 0 : kind === 1 ? NOW - 1 - random.below(1000) : NOW + 50_000);
       if (kind === 1) due.add(`${database}:${key}`);
-      else living.set(database, (living.get(database) ?? 0) + 1);
+      else liveCounts.set(database, (liveCounts.get(database) ?? 0) + 1);
     }
     space.memory.database = 7;
     const reported = new Set<string>();
@@ -131,9 +131,9 @@ test("active expiry deletes all expired keys and no others, in small steps", asy
     expect(space.memory.database).toBe(7);
     expect(reported).toEqual(due);
     for (const database of [0, 3]) {
-      expect(space.keys.size(database)).toBe(living.get(database) ?? 0);
+      expect(space.keys.size(database)).toBe(liveCounts.get(database) ?? 0);
       space.memory.database = database;
-      expect(space.names().length).toBe(living.get(database) ?? 0);
+      expect(space.names().length).toBe(liveCounts.get(database) ?? 0);
       expect(space.keys.averageTtlMs()).toBeGreaterThan(49_000);
       expect(space.keys.averageTtlMs()).toBeLessThan(51_000);
     }
@@ -164,12 +164,12 @@ test("active expiry that repeats while 5% of the examined keys are expired keeps
     const startMs = space.memory.nowMs;
     const keys = 60_000;
     const spanMs = 30_000;
-    const deaths = Float64Array.from({ length: keys }, () => startMs + random.unit() * spanMs);
-    deaths.forEach((atMs, i) => space.put(`${i % 3 === 0 ? "{tag}" : ""}${i}`, "x", atMs));
-    deaths.sort();
-    let dead = 0;
+    const expiryTimes = Float64Array.from({ length: keys }, () => startMs + random.unit() * spanMs);
+    expiryTimes.forEach((atMs, i) => space.put(`${i % 3 === 0 ? "{tag}" : ""}${i}`, "x", atMs));
+    expiryTimes.sort();
+    let expiredCount = 0;
     // Run ten cycles per second, like the server cron, until 10% of the keys remain.
-    for (let nowMs = startMs; dead < keys * 0.9; nowMs += 100) {
+    for (let nowMs = startMs; expiredCount < keys * 0.9; nowMs += 100) {
       space.memory.nowMs = nowMs;
       for (let shouldContinue = true; shouldContinue;) {
         const { expired, examined } = space.keys.expireCycle(1024);
@@ -178,9 +178,9 @@ test("active expiry that repeats while 5% of the examined keys are expired keeps
         shouldContinue = examined > 0 && expired >= examined * 0.05;
       }
       space.memory.takeEvents(() => undefined);
-      while (dead < keys && deaths[dead]! < nowMs) dead++;
+      while (expiredCount < keys && expiryTimes[expiredCount]! < nowMs) expiredCount++;
       const size = space.keys.size();
-      expect((size - (keys - dead)) / size).toBeLessThan(0.1);
+      expect((size - (keys - expiredCount)) / size).toBeLessThan(0.1);
     }
   });
 });

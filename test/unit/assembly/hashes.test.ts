@@ -11,7 +11,7 @@ const TIGHT_LIMIT_BYTES = 6 * 2 ** 20;
 
 type Model = Map<string, Map<string, string>>;
 
-function hashspace(
+function createKeyspace(
   seed: number,
   limits: readonly [entries: number, value: number],
   bytes?: number,
@@ -100,7 +100,7 @@ test.each([
   ["as listpacks, under a memory limit", [1000, 100_000], TIGHT_LIMIT_BYTES],
 ] as const)("hashes match a Map model %s", async (_, limits, bytes) => {
   await seeded((random) => {
-    const space = hashspace(random.seed, limits, bytes);
+    const space = createKeyspace(random.seed, limits, bytes);
     const model: Model = new Map();
     let rejected = 0;
     for (let i = 0; i < 4000; i++) {
@@ -116,20 +116,20 @@ test.each([
 });
 
 test("deleting the last field of a hash frees all of its memory", () => {
-  const space = hashspace(1, [128, 64]);
-  const keep = (): number => {
+  const space = createKeyspace(1, [128, 64]);
+  const measure = (): number => {
     space.run("hset", "h", "last", "1");
     space.request("hget", "h", "last");
     space.arena.reset();
     return space.memory.usedBytes;
   };
-  const before = keep();
+  const before = measure();
   const names = Array.from({ length: 5000 }, (_, i) => `field:${i}`);
   for (const name of names) space.run("hset", "h", name, "x".repeat(name.length));
   for (const name of names) space.run("hset", "h", name, "y".repeat(100));
   for (const name of names) space.run("hdel", "h", name);
   space.run("hdel", "h", "last");
-  expect(keep()).toBe(before);
+  expect(measure()).toBe(before);
 });
 
 test.each([
@@ -137,7 +137,7 @@ test.each([
   ["a hashtable, taking a small fraction", 600, 0],
   ["a hashtable, taking most fields", 100, 0],
 ])("HRANDFIELD samples uniformly from %s", (_, size, entries) => {
-  const space = hashspace(2, [entries, 64]);
+  const space = createKeyspace(2, [entries, 64]);
   for (let i = 0; i < size; i++) space.run("hset", "h", `f${i}`, `v${i}`);
   const drawn = new Map<string, number>();
   const rounds = size * 5;
@@ -154,13 +154,13 @@ test.each([
   }
   // Each field is expected `mean` times, with a standard deviation of at most sqrt(mean).
   const mean = (rounds * taken) / size;
-  const far = 6 * Math.sqrt(mean);
+  const tolerance = 6 * Math.sqrt(mean);
   expect(drawn.size).toBe(size);
-  for (const count of drawn.values()) expect(Math.abs(count - mean)).toBeLessThan(far);
+  for (const count of drawn.values()) expect(Math.abs(count - mean)).toBeLessThan(tolerance);
 });
 
 test("HRANDFIELD fails immediately if the count is too large for any reply", () => {
-  const space = hashspace(3, [128, 64]);
+  const space = createKeyspace(3, [128, 64]);
   space.run("hset", "h", "f", "v");
   expect(space.run("hrandfield", "h", "-9223372036854775807")).toBe(abi.REFUSED_OUT_OF_MEMORY);
   expect(space.run("hrandfield", "h", "9223372036854775807")).toBe("*1\r\n$1\r\nf\r\n");

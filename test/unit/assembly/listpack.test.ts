@@ -19,8 +19,8 @@ const part = {
   findElement: (at: number, ptr: number, length: number, step: number) =>
     parts.call("findElement", at, ptr, length, step),
   listpackCount: (lp: number) => parts.call("listpackCount", lp),
-  replaceBytes: (lp: number, at: number, had: number, size: number, more: number) =>
-    parts.call("replaceBytes", lp, at, had, size, more),
+  replaceBytes: (lp: number, at: number, oldCount: number, size: number, more: number) =>
+    parts.call("replaceBytes", lp, at, oldCount, size, more),
   seekElement: (lp: number, index: number, count: number) => parts.call("seekElement", lp, index, count),
   skipElements: (at: number, count: number) => parts.call("skipElements", at, count),
   elementBytes: (at: number) => parts.call("elementBytes", at),
@@ -58,9 +58,9 @@ function someElement(random: Random): Buffer {
  * Replaces `oldCount` elements at `index` with `elements`, using the steps described in
  * assembly/formats/listpack.ts.
  */
-function splice(index: number, had: number, elements: readonly Buffer[], count: number): void {
+function splice(index: number, oldCount: number, elements: readonly Buffer[], count: number): void {
   const at = part.seekElement(LISTPACK, index, count);
-  const hadBytes = part.skipElements(at, had) - at;
+  const oldBytes = part.skipElements(at, oldCount) - at;
   let scratch = SCRATCH;
   const placed = elements.map((element) => {
     view.set(element, scratch);
@@ -68,7 +68,7 @@ function splice(index: number, had: number, elements: readonly Buffer[], count: 
     return { ptr: scratch - element.length, length: element.length };
   });
   const size = placed.reduce((sum, { ptr, length }) => sum + part.elementSize(ptr, length), 0);
-  let to = part.replaceBytes(LISTPACK, at, hadBytes, size, elements.length - had);
+  let to = part.replaceBytes(LISTPACK, at, oldBytes, size, elements.length - oldCount);
   for (const { ptr, length } of placed) to = part.writeElement(to, ptr, length);
   expect(to).toBe(at + size);
 }
@@ -99,10 +99,12 @@ test("a listpack matches an array model", async () => {
     const model: Buffer[] = [];
     for (let i = 0; i < 4000; i++) {
       const index = random.below(model.length + 1);
-      const had = random.chance(model.length / 150) ? random.below(Math.min(5, model.length - index + 1)) : 0;
+      const oldCount = random.chance(model.length / 150)
+        ? random.below(Math.min(5, model.length - index + 1))
+        : 0;
       const elements = Array.from({ length: random.below(3) }, () => someElement(random));
-      splice(index, had, elements, model.length);
-      model.splice(index, had, ...elements);
+      splice(index, oldCount, elements, model.length);
+      model.splice(index, oldCount, ...elements);
       if (i % 20 === 0) check(model);
       const sought = random.chance(0.8) && model.length > 0 ? random.pick(model) : someElement(random);
       view.set(sought, SCRATCH);

@@ -29,7 +29,7 @@ function someElement(random: Random): string {
 }
 
 /** Converts an inclusive LRANGE-style range to arguments for `Array.slice`. */
-function cut(start: number, stop: number, length: number): [from: number, to: number] {
+function toSliceRange(start: number, stop: number, length: number): [from: number, to: number] {
   const from = start < 0 ? Math.max(0, start + length) : start;
   const to = Math.min(stop < 0 ? stop + length : stop, length - 1);
   return from > to ? [0, 0] : [from, to + 1];
@@ -85,7 +85,7 @@ function pop(random: Random, list: string[]): Outcome {
 }
 
 function lrange(list: string[], start: number, stop: number): Outcome {
-  return ["lrange", ["k", start, stop], array(list.slice(...cut(start, stop, list.length)))];
+  return ["lrange", ["k", start, stop], array(list.slice(...toSliceRange(start, stop, list.length)))];
 }
 
 function lindex(list: string[], index: number): Outcome {
@@ -118,7 +118,7 @@ function lrem(list: string[], count: number, element: string): Outcome {
 }
 
 function ltrim(list: string[], start: number, stop: number): Outcome {
-  list.splice(0, list.length, ...list.slice(...cut(start, stop, list.length)));
+  list.splice(0, list.length, ...list.slice(...toSliceRange(start, stop, list.length)));
   return ["ltrim", ["k", start, stop], "+OK\r\n"];
 }
 
@@ -189,7 +189,7 @@ test("a command that runs out of memory fails and leaves the list unchanged", as
       if (got === abi.REFUSED_OUT_OF_MEMORY) refused++;
       else if (got === expected) list = left;
       else throw new Error(`${name} ${args.join(" ").slice(0, 200)}: got ${got}, expected ${expected}`);
-      if (i % 1000 === 999) fillUp(space, i);
+      if (i % 1000 === 999) fillMemory(space, i);
     }
     expect(refused).toBeGreaterThan(50);
     for (let i = 0; i < 6000; i++) space.keys.delete(bytesOf(`filler${i}`));
@@ -210,7 +210,7 @@ function tryRun(space: Keyspace, name: EngineName, args: readonly (string | numb
 }
 
 /** Fills the available memory with keys, then deletes a few of them. */
-function fillUp(space: Keyspace, at: number): void {
+function fillMemory(space: Keyspace, at: number): void {
   let count = at;
   try {
     for (; count < at + 1000; count++) space.put(`filler${count}`, "v".repeat(6000));

@@ -30,43 +30,43 @@ function step(space: Keyspace, random: Random, model: Map<string, string>): bool
   const old = model.get(key);
   switch (random.below(8)) {
     case 0:
-      return done(
+      return tryApply(
         () => space.run("append", key, value),
         () => model.set(key, (old ?? "") + value),
       );
     case 1:
-      return done(
+      return tryApply(
         () => space.run("mset", key, value, `${key}x`, value),
         () => {
           model.set(key, value).set(`${key}x`, value);
         },
       );
     case 2:
-      return done(
+      return tryApply(
         () => space.run("set", key, value),
         () => model.set(key, value),
       );
     case 3:
-      return done(
+      return tryApply(
         () => space.run("setrange", key, "10", "x"),
         () => {
           model.set(key, `${(old ?? "").slice(0, 10).padEnd(10, "\0")}x${(old ?? "").slice(11)}`);
         },
       );
     case 4:
-      return done(
+      return tryApply(
         () => space.run("del", key),
         () => model.delete(key),
       );
     default:
-      return done(
+      return tryApply(
         () => space.run("set", key, value),
         () => model.set(key, value),
       );
   }
 }
 
-function done(run: () => string | number, updateModel: () => unknown): boolean {
+function tryApply(run: () => string | number, updateModel: () => unknown): boolean {
   let result: string | number;
   try {
     result = run();

@@ -11,17 +11,17 @@ test("GEOSEARCH returns all members within the radius, nearest first", async () 
   await seeded((random) => {
     const engine = new InProcess();
     const names = Array.from({ length: 400 }, (_, i) => `m${i}`);
-    const isTown = random.chance(0.5);
+    const isClustered = random.chance(0.5);
     for (const name of names) {
-      const longitude = isTown ? 13 + random.unit() : random.unit() * 360 - 180;
-      const latitude = isTown ? 38 + random.unit() : random.unit() * 160 - 80;
+      const longitude = isClustered ? 13 + random.unit() : random.unit() * 360 - 180;
+      const latitude = isClustered ? 38 + random.unit() : random.unit() * 160 - 80;
       engine.run("GEOADD", "k", longitude, latitude, name);
     }
     for (let i = 0; i < 60; i++) {
       const centre = random.pick(names);
       // A search covers only the geohash cells around the centre, so the radius must be well below the size
       // of the earth.
-      const km = random.unit() * (isTown ? 100 : 3000);
+      const km = random.unit() * (isClustered ? 100 : 3000);
       const distances = new Map(
         names.map((name) => [name, Number(ask(engine, "GEODIST", "k", centre, name, "km"))]),
       );
@@ -37,9 +37,9 @@ test("GEOSEARCH returns all members within the radius, nearest first", async () 
         "km",
         "ASC",
       ) as string[];
-      const along = found.map((name) => distances.get(name)!);
-      expect(along).toEqual(along.toSorted((a, b) => a - b));
-      expect(Math.max(...along)).toBeLessThanOrEqual(km + 0.001);
+      const foundDistances = found.map((name) => distances.get(name)!);
+      expect(foundDistances).toEqual(foundDistances.toSorted((a, b) => a - b));
+      expect(Math.max(...foundDistances)).toBeLessThanOrEqual(km + 0.001);
       for (const name of near) expect(found).toContain(name);
     }
   });

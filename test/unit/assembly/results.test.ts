@@ -17,7 +17,7 @@ import {
 } from "../../support/assembly-sources.ts";
 
 /** Functions whose return value may be ignored, grouped by reason. */
-const INFORMATION = new Set([
+const IGNORABLE_RESULTS = new Set([
   // They return the next write position.
   "writeElement",
   "writeInteger",
@@ -60,7 +60,7 @@ for (const file of files)
     functions.set(found.name, [...(functions.get(found.name) ?? []), found]);
 
 /** Resolves a call to an engine function that is declared in, or imported into, the calling file. */
-function calledBy(call: SyntaxNode): SourceFunction | undefined {
+function resolveCallee(call: SyntaxNode): SourceFunction | undefined {
   const name = textOf(call["expression"] as SyntaxNode);
   const { source } = call.range;
   const origin = originOf(name.split(".")[0]!, source) ?? source.normalizedPath.replace(/\.ts$/, "");
@@ -77,25 +77,25 @@ test("no return value of an engine function is ignored", () => {
     for (const statement of statements)
       visit(statement, (node) => {
         if (node.kind !== KIND["Expression"] || !isCall(node["expression"])) return;
-        const called = calledBy(node["expression"]);
-        if (called === undefined || called.returns === "void" || INFORMATION.has(called.name)) return;
+        const called = resolveCallee(node["expression"]);
+        if (called === undefined || called.returns === "void" || IGNORABLE_RESULTS.has(called.name)) return;
         dropped.push(`${locationOf(node)} ${textOf(node)} returns ${called.returns}`);
       });
   expect(dropped).toEqual([]);
 });
 
 test("a function that returns another function's NewAddress declares NewAddress as its return type", () => {
-  const unsaid: string[] = [];
+  const undeclared: string[] = [];
   for (const { name, returns, body } of [...functions.values()].flat())
     visit(body, (node) => {
       if (node.kind !== KIND["Return"] || returns !== "usize") return;
       visit(node, (inner, parent) => {
         if (parent?.kind === KIND["Call"] || !isCall(inner)) return;
-        if (calledBy(inner)?.returns === "NewAddress")
-          unsaid.push(`${locationOf(node)} ${name}: ${textOf(node)}`);
+        if (resolveCallee(inner)?.returns === "NewAddress")
+          undeclared.push(`${locationOf(node)} ${name}: ${textOf(node)}`);
       });
     });
-  expect(unsaid).toEqual([]);
+  expect(undeclared).toEqual([]);
 });
 
 test("a pointer is not used after a call that may have moved its value", () => {
@@ -114,14 +114,15 @@ function staleUses(body: SyntaxNode): string[] {
   const moved = new Map<string, SyntaxNode>();
   visit(body, (node, parent) => {
     if (parent !== undefined) parents.set(node, parent);
-    if (isCall(node) && calledBy(node)?.returns === "NewAddress") {
-      const index = calledBy(node)!.takes.indexOf("usize");
+    if (isCall(node) && resolveCallee(node)?.returns === "NewAddress") {
+      const index = resolveCallee(node)!.takes.indexOf("usize");
       const name = textOf((node["args"] as readonly SyntaxNode[])[index]!);
       if (!(isAssignment(parent) && textOf(parent["left"] as SyntaxNode) === name)) moved.set(name, node);
     }
     if (node.kind !== KIND["Identifier"]) return;
     const call = moved.get(textOf(node));
-    if (call === undefined || node.range.start < call.range.end || isApart(call, node, parents)) return;
+    if (call === undefined || node.range.start < call.range.end || isUnreachableFrom(call, node, parents))
+      return;
     if (isAssignment(parent) && parent["left"] === node) moved.delete(textOf(node));
     else uses.push(`${locationOf(node)} ${textOf(node)} after ${textOf(call)}`);
   });
@@ -136,21 +137,25 @@ function isAssignment(node: SyntaxNode | undefined): node is SyntaxNode {
  * Returns true if control cannot flow from the call to the use: they are in different branches, or the call's
  * branch returns.
  */
-function isApart(call: SyntaxNode, use: SyntaxNode, parents: ReadonlyMap<SyntaxNode, SyntaxNode>): boolean {
+function isUnreachableFrom(
+  call: SyntaxNode,
+  use: SyntaxNode,
+  parents: ReadonlyMap<SyntaxNode, SyntaxNode>,
+): boolean {
   let branch = call;
-  for (let above = parents.get(branch); above !== undefined; above = parents.get(branch)) {
-    const isFork = above.kind === KIND["If"] || above.kind === KIND["Ternary"];
-    const isWithin = use.range.start < above.range.end;
-    if (isFork && above["condition"] !== branch) {
-      if (isWithin ? use.range.start >= branch.range.end : endsThere(branch)) return true;
+  for (let ancestor = parents.get(branch); ancestor !== undefined; ancestor = parents.get(branch)) {
+    const isFork = ancestor.kind === KIND["If"] || ancestor.kind === KIND["Ternary"];
+    const isWithin = use.range.start < ancestor.range.end;
+    if (isFork && ancestor["condition"] !== branch) {
+      if (isWithin ? use.range.start >= branch.range.end : endsWithReturn(branch)) return true;
     }
     if (isWithin) return false;
-    branch = above;
+    branch = ancestor;
   }
   return false;
 }
 
-function endsThere(branch: SyntaxNode): boolean {
+function endsWithReturn(branch: SyntaxNode): boolean {
   const statements =
     branch.kind === KIND["Block"] ? (branch["statements"] as readonly SyntaxNode[]) : [branch];
   return statements.at(-1)?.kind === KIND["Return"];

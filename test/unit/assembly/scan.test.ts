@@ -23,29 +23,30 @@ test.each([
   ["one slot with a segmented table", "{tag}", 12_000],
 ])(
   "a scan of %s returns every key that exists throughout, while other keys are added and deleted",
-  async (_, tag, crowd) => {
+  async (_, tag, maxKeys) => {
     await seeded((random) => {
       for (let round = 0; round < 6; round++) {
         const space = new Keyspace(random.seed + round);
-        const stays: string[] = [];
+        const stableKeys: string[] = [];
         for (let i = 0; i < 200; i++) {
-          stays.push(`${tag}stay${i}`);
+          stableKeys.push(`${tag}stay${i}`);
           space.put(`${tag}stay${i}`, "x");
         }
         // Alternate between growing and shrinking, so that the table passes through all its sizes during the
         // scan.
         let grows = round % 2 === 0;
-        if (!grows) for (let i = 0; i < crowd; i++) space.put(`${tag}${i}`, "x");
-        let edge = grows ? 0 : crowd;
+        if (!grows) for (let i = 0; i < maxKeys; i++) space.put(`${tag}${i}`, "x");
+        let keyCount = grows ? 0 : maxKeys;
         const step = random.between(20, 400);
         const seen = scanAll(space, random.between(1, 20), () => {
           for (let i = 0; i < step; i++) {
-            if (grows) space.put(`${tag}${edge++}`, "x");
-            else space.keys.delete(bytesOf(`${tag}${--edge}`));
-            if (edge <= 0 || edge >= crowd) grows = edge <= 0;
+            if (grows) space.put(`${tag}${keyCount++}`, "x");
+            else space.keys.delete(bytesOf(`${tag}${--keyCount}`));
+            if (keyCount <= 0 || keyCount >= maxKeys) grows = keyCount <= 0;
           }
         });
-        for (const key of stays) if (!seen.has(key)) throw new Error(`round ${round}: ${key} was missed`);
+        for (const key of stableKeys)
+          if (!seen.has(key)) throw new Error(`round ${round}: ${key} was missed`);
       }
     });
   },

@@ -98,9 +98,9 @@ class Model {
    */
   checkSearch(score: number): void {
     const { cells, random, tree } = this;
-    const isPast = random.chance(0.5);
-    const before = cells.filter((cell) => (isPast ? cell.score <= score : cell.score < score)).length;
-    expect(parts.call("searchScore", tree, score, Number(isPast))).toBe(before);
+    const includesEqual = random.chance(0.5);
+    const before = cells.filter((cell) => (includesEqual ? cell.score <= score : cell.score < score)).length;
+    expect(parts.call("searchScore", tree, score, Number(includesEqual))).toBe(before);
     if (cells.length === 0) return;
     const rank = random.below(cells.length);
     const cell = cells[rank]!;
@@ -128,17 +128,17 @@ class Model {
   }
 }
 
-type Placed = Omit<Cell, "member">;
+type StoredCell = Omit<Cell, "member">;
 
 /**
  * Traverses the tree and returns its cells. Verifies the subtree counts, each subtree's first cell and the
  * links between leaves.
  */
-function checkNode(tree: number): Placed[] {
+function checkNode(tree: number): StoredCell[] {
   const view = new DataView(parts.memory.buffer);
   const u32 = (at: number): number => view.getUint32(at, true);
   const leaves: number[] = [];
-  const visit = (node: number, height: number): Placed[] => {
+  const visit = (node: number, height: number): StoredCell[] => {
     const count = u32(node);
     if (count === 0) throw new Error("the tree has an empty node");
     if (height === 0) {
@@ -167,7 +167,7 @@ function checkNode(tree: number): Placed[] {
 }
 
 /** Returns a score generator: random, ascending, descending, constant, or with few distinct values. */
-function scoring(random: Random): () => number {
+function scoreGenerator(random: Random): () => number {
   let next = 0;
   return random.pick([
     () => random.unit() * 1000 - 500,
@@ -184,7 +184,7 @@ test("the tree matches a sorted array", () =>
     const before = used();
     for (let round = 0; round < 30; round++) {
       const model = new Model(random);
-      const score = scoring(random);
+      const score = scoreGenerator(random);
       const size = random.pick([10, 100, 1000, 6000]);
       for (let phase = 0; phase < 4; phase++) {
         const grows = phase % 2 === 0 ? 0.8 : 0.2;
@@ -209,13 +209,13 @@ test("members with equal scores can be searched lexicographically", () =>
     for (let i = 0; i < 3000; i++) model.add(7);
     for (let i = 0; i < 300; i++) {
       const text = random.chance(0.5) ? random.pick(model.cells).member : `member:${random.below(1e6)}`;
-      const isPast = random.chance(0.5);
+      const includesEqual = random.chance(0.5);
       const bytes = Buffer.from(text, "latin1");
       const before = model.cells.filter((cell) => {
         const side = Buffer.compare(Buffer.from(cell.member, "latin1"), bytes);
-        return side < 0 || (isPast && side === 0);
+        return side < 0 || (includesEqual && side === 0);
       }).length;
-      expect(parts.call("searchLex", model.tree, TEXT, write(text), Number(isPast))).toBe(before);
+      expect(parts.call("searchLex", model.tree, TEXT, write(text), Number(includesEqual))).toBe(before);
     }
     model.clear();
   }));

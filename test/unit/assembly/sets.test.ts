@@ -151,7 +151,7 @@ test("at the memory limit, a set command fails before it changes anything", asyn
       }
     };
     /** Updates the model if the command succeeded, and otherwise counts an out-of-memory failure. */
-    const done = (reply: string | number, updateModel: () => void): void => {
+    const recordResult = (reply: string | number, updateModel: () => void): void => {
       if (typeof reply === "string") return updateModel();
       expect(reply).toBe(abi.REFUSED_OUT_OF_MEMORY);
       refused++;
@@ -165,19 +165,19 @@ test("at the memory limit, a set command fails before it changes anything", asyn
           : `${long.slice(random.below(2000))}${random.below(1e6)}`,
       );
       random.weighted<void>([
-        [6, () => done(run("sadd", a, ...members), () => members.forEach((member) => of(a).add(member)))],
-        [1, () => done(run("sunionstore", a, b, c), () => model.set(a, of(b).union(of(c))))],
+        [6, () => recordResult(run("sadd", a, ...members), () => members.forEach((member) => of(a).add(member)))],
+        [1, () => recordResult(run("sunionstore", a, b, c), () => model.set(a, of(b).union(of(c))))],
         [1, () => {
           const [member] = of(b);
           if (member === undefined) return;
-          done(run("smove", b, a, member), () => {
+          recordResult(run("smove", b, a, member), () => {
             of(b).delete(member);
             of(a).add(member);
           });
         }],
         [1, () => {
           const reply = run("spop", a, String(random.below(30)));
-          done(reply, () => bulks(reply).forEach((member) => expect(of(a).delete(member)).toBe(true)));
+          recordResult(reply, () => bulks(reply).forEach((member) => expect(of(a).delete(member)).toBe(true)));
         }],
       ]); // prettier-ignore
     }
@@ -193,10 +193,10 @@ test("at the memory limit, a set command fails before it changes anything", asyn
 test("SSCAN returns every member that exists throughout, while other members are added and removed", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
-    const crowd = random.pick([500, 8000]);
-    const stays = Array.from({ length: 200 }, (_, i) => `stay${i}`);
-    space.run("sadd", "s", ...stays);
-    let edge = 0;
+    const maxMembers = random.pick([500, 8000]);
+    const stableMembers = Array.from({ length: 200 }, (_, i) => `stay${i}`);
+    space.run("sadd", "s", ...stableMembers);
+    let memberCount = 0;
     let grows = true;
     const seen = new Set<string>();
     let cursor = "0";
@@ -205,12 +205,12 @@ test("SSCAN returns every member that exists throughout, while other members are
       cursor = next!;
       for (const member of shown) seen.add(member);
       for (let i = 0; i < 100; i++) {
-        if (grows) space.run("sadd", "s", `m${edge++}`);
-        else space.run("srem", "s", `m${--edge}`);
-        if (edge <= 0 || edge >= crowd) grows = edge <= 0;
+        if (grows) space.run("sadd", "s", `m${memberCount++}`);
+        else space.run("srem", "s", `m${--memberCount}`);
+        if (memberCount <= 0 || memberCount >= maxMembers) grows = memberCount <= 0;
       }
     } while (cursor !== "0");
-    expect(stays.filter((member) => !seen.has(member))).toEqual([]);
+    expect(stableMembers.filter((member) => !seen.has(member))).toEqual([]);
   });
 });
 

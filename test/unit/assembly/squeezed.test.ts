@@ -18,7 +18,7 @@ import { type Argument, plain } from "../../support/resp.ts";
 import { MemoryPressure } from "../../support/memory-pressure.ts";
 
 const MIB = 2 ** 20;
-const STREAMS = [mixedStep, listStep, hashStep, setStep, sortedSetStep, streamStep, sortingStep];
+const GENERATORS = [mixedStep, listStep, hashStep, setStep, sortedSetStep, streamStep, sortingStep];
 const LIMITS = new Map([
   ["list-max-listpack-size", abi.STATE_LIST_MAX_LISTPACK_SIZE],
   ["list-compress-depth", abi.STATE_LIST_COMPRESS_DEPTH],
@@ -98,33 +98,36 @@ function largeRequest(random: Random): Argument[] {
   ]); // prettier-ignore
 }
 
-class Twins {
-  readonly tight: InProcess;
-  readonly free: InProcess;
-  readonly #squeeze: MemoryPressure;
+class EnginePair {
+  readonly limited: InProcess;
+  readonly unlimited: InProcess;
+  readonly #pressure: MemoryPressure;
   refused = 0;
   done = 0;
 
   constructor(readonly random: Random) {
     const protocol = random.pick([2, 3] as const);
-    this.tight = new InProcess({ protocol, limitBytes: random.pick([4, 6, 8, 12]) * MIB });
-    this.free = new InProcess({ protocol });
-    this.#squeeze = new MemoryPressure(this.tight.memory, random);
+    this.limited = new InProcess({ protocol, limitBytes: random.pick([4, 6, 8, 12]) * MIB });
+    this.unlimited = new InProcess({ protocol });
+    this.#pressure = new MemoryPressure(this.limited.memory, random);
     for (const at of LIMITS.values()) this.#limit(at, 64);
     for (const eventClass of Object.values(EVENT_CLASSES))
-      this.tight.memory.enableEvents(eventClass, random.chance(0.5));
+      this.limited.memory.enableEvents(eventClass, random.chance(0.5));
   }
 
   #limit(at: number, value: number): void {
-    for (const { memory } of [this.tight, this.free]) memory.setU32(at, value);
+    for (const { memory } of [this.limited, this.unlimited]) memory.setU32(at, value);
   }
 
   step(): void {
     const { random } = this;
     if (random.chance(0.02))
       this.#limit(random.pick([...LIMITS.values()]), random.pick([0, 1, 3, 16, 128, 512]));
-    const step = random.chance(0.6) ? { args: largeRequest(random) } : random.pick(STREAMS)(random, "alone");
-    if (isProbe(step) || SKIPPED_COMMANDS.has(nameOf(step.args)) || lengthOf(step.args) > MOST_BYTES) return;
+    const step = random.chance(0.6)
+      ? { args: largeRequest(random) }
+      : random.pick(GENERATORS)(random, "alone");
+    if (isProbe(step) || SKIPPED_COMMANDS.has(nameOf(step.args)) || lengthOf(step.args) > MAX_REQUEST_BYTES)
+      return;
     try {
       this.run(step.args);
     } catch (error) {
@@ -135,40 +138,40 @@ class Twins {
   }
 
   run(args: readonly Argument[]): void {
-    const { tight, free } = this;
-    const before = digestOf(tight);
-    if (this.random.chance(0.9)) this.#squeeze.tighten();
-    else this.#squeeze.release();
-    const { reply, records } = tight.run(...args);
+    const { limited, unlimited } = this;
+    const before = digestOf(limited);
+    if (this.random.chance(0.9)) this.#pressure.tighten();
+    else this.#pressure.release();
+    const { reply, records } = limited.run(...args);
     if (reply.raw.toString().startsWith("-OOM")) {
       this.refused++;
-      expect(digestOf(tight)).toBe(before);
+      expect(digestOf(limited)).toBe(before);
       return;
     }
     this.done++;
     if (nameOf(args) === "spop") {
-      for (const record of records) free.run(...record.map((part) => Buffer.from(part, "latin1")));
+      for (const record of records) unlimited.run(...record.map((part) => Buffer.from(part, "latin1")));
     } else {
-      const { reply: expected } = free.run(...args);
+      const { reply: expected } = unlimited.run(...args);
       if (!UNORDERED.has(nameOf(args))) expect(sorted(reply.raw)).toEqual(sorted(expected.raw));
     }
-    expect(digestOf(tight)).toBe(digestOf(free));
+    expect(digestOf(limited)).toBe(digestOf(unlimited));
   }
 
   /** Deletes all keys and returns the bytes that the limited engine still uses. */
-  emptied(): number {
-    this.#squeeze.release();
-    for (const { memory } of [this.tight, this.free]) {
+  flushAndMeasure(): number {
+    this.#pressure.release();
+    for (const { memory } of [this.limited, this.unlimited]) {
       for (let db = 0; db < abi.DATABASE_COUNT; db++) memory.wasm.flushDatabase(db);
       while (memory.wasm.releaseWaiting(1e6) !== 0);
     }
-    for (const engine of [this.tight, this.free]) engine.run("SPOP", "nothing");
-    return this.tight.memory.usedBytes;
+    for (const engine of [this.limited, this.unlimited]) engine.run("SPOP", "nothing");
+    return this.limited.memory.usedBytes;
   }
 }
 
 /** Maximum total size of a request's arguments, so that the request itself fits in memory. */
-const MOST_BYTES = 500_000;
+const MAX_REQUEST_BYTES = 500_000;
 const lengthOf = (args: readonly Argument[]): number =>
   args.reduce<number>(
     (sum, arg) => sum + (arg instanceof Uint8Array ? arg.length : Buffer.byteLength(String(arg))),
@@ -184,14 +187,14 @@ const sorted = (bytes: Buffer): Uint8Array => bytes.toSorted();
 
 test("under memory pressure, a command is atomic and leaks nothing", async () => {
   await seeded((random) => {
-    const twins = new Twins(random);
+    const pair = new EnginePair(random);
     const used: number[] = [];
     for (let round = 0; round < 10; round++) {
-      for (let i = 0; i < 500; i++) twins.step();
-      used.push(twins.emptied());
+      for (let i = 0; i < 500; i++) pair.step();
+      used.push(pair.flushAndMeasure());
     }
-    expect(twins.done).toBeGreaterThan(500);
-    expect(twins.refused).toBeGreaterThan(200);
+    expect(pair.done).toBeGreaterThan(500);
+    expect(pair.refused).toBeGreaterThan(200);
     // Request and reply buffers grow and keep their size. A leak would increase the usage in every round.
     expect(used.some((bytes, round) => round > 0 && bytes <= used[round - 1]!)).toBe(true);
     expect(Math.max(...used) - used[0]!).toBeLessThan(MIB);
@@ -200,7 +203,7 @@ test("under memory pressure, a command is atomic and leaks nothing", async () =>
 
 test("a command is atomic when its elements need more size classes than there are free pages", async () => {
   await seeded((random) => {
-    const twins = new Twins(random);
+    const pair = new EnginePair(random);
     for (let i = 0; i < 400; i++) {
       const words = Array.from({ length: 40 }, (_, n) => "z".repeat(random.below(8000)) + String(n));
       const [command, args] = random.pick<[string, string[]]>([
@@ -211,11 +214,11 @@ test("a command is atomic when its elements need more size classes than there ar
         ["RPUSH", ["{f}l", ...words]],
         ["DEL", ["{f}h", "{f}s", "{f}z", "{f}l"]],
       ]);
-      twins.run([command, ...args]);
-      if (i % 20 === 19) twins.emptied();
+      pair.run([command, ...args]);
+      if (i % 20 === 19) pair.flushAndMeasure();
     }
-    expect(twins.refused).toBeGreaterThan(20);
-    expect(twins.done).toBeGreaterThan(20);
+    expect(pair.refused).toBeGreaterThan(20);
+    expect(pair.done).toBeGreaterThan(20);
   });
 }, 60_000);
 
@@ -227,9 +230,9 @@ test("LREM under memory pressure either searches every node or fails", async () 
     // Each compressed node (all but those at the ends) needs a block of a different size to decompress.
     const elements = Array.from({ length: 40 }, (_, i) => String.fromCharCode(65 + i).repeat(1000 + i * 750));
     for (const element of elements) engine.run("RPUSH", "k", element);
-    const squeeze = new MemoryPressure(memory, random);
+    const pressure = new MemoryPressure(memory, random);
     memory.setF64(abi.STATE_MEMORY_LIMIT, memory.bytes.length);
-    squeeze.fill();
+    pressure.fill();
     const remove = (count: number, index: number): unknown => {
       const all = memory.bytes.length;
       for (let pages = 0; pages < 200; pages++) {
@@ -240,9 +243,9 @@ test("LREM under memory pressure either searches every node or fails", async () 
       return "refused";
     };
     expect(remove(0, 30)).toEqual([true, 1]);
-    squeeze.fill();
+    pressure.fill();
     expect(remove(-1, 12)).toEqual([true, 1]);
-    squeeze.release();
+    pressure.release();
     const left = elements.filter((_, i) => i !== 30 && i !== 12);
     expect(plain(engine.run("LRANGE", "k", 0, -1).reply.value)).toEqual(left);
   });

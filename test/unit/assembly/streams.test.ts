@@ -74,7 +74,7 @@ class Model {
   }
 
   /** Deletes the stream and returns the bytes in use. */
-  emptied(): number {
+  deleteAndMeasure(): number {
     const { memory } = this.#keyspace;
     this.#entries = [];
     this.#keyspace.run("del", "k");
@@ -93,7 +93,7 @@ for (const perListpack of [1, 2, 7, 100])
     await seeded((random) => {
       const model = new Model(random, perListpack);
       model.add();
-      const before = model.emptied();
+      const before = model.deleteAndMeasure();
       for (const most of [200, 5000, 50, 3000, 0]) {
         while (model.length < most) {
           for (let i = random.below(100); i > 0; i--) model.add();
@@ -110,6 +110,6 @@ for (const perListpack of [1, 2, 7, 100])
         }
         model.checkAll();
       }
-      expect(model.emptied() - before).toBeLessThan(100_000);
+      expect(model.deleteAndMeasure() - before).toBeLessThan(100_000);
     });
   });

@@ -11,8 +11,8 @@ const REPL_ID = "1".repeat(40);
  * Delivers a status reply from the node `from`.
  * @param text the epoch, the replication offset, and 1 if the replica is in sync
  */
-function replyStatus(node: ScriptedNode, from: string, question: string, text: string): void {
-  node.receiveExtension(from, "statusReply", `${question} ${REPL_ID} ${text}`);
+function replyStatus(node: ScriptedNode, from: string, requestId: string, text: string): void {
+  node.receiveExtension(from, "statusReply", `${requestId} ${REPL_ID} ${text}`);
 }
 
 const withReplicas = (text: string, master: string): string =>
@@ -65,18 +65,18 @@ describe("a replica whose master has failed", () => {
     const [requests] = node.takeExtensions("statusRequest");
     expect(requests!.to).toBe(E);
     replyStatus(node, E, requests!.text, "2 100 1");
-    node.live(200, [B]);
+    node.runWithPongs(200, [B]);
     expect(node.takeExtensions("inSync").length).toBeGreaterThan(0);
   });
 
   test("discards the sibling's status when the master turns out to have been alive after it", () => {
     const node = candidate();
     replyStatus(node, E, node.takeExtensions("statusRequest")[0]!.text, "2 100 1");
-    node.live(1500, [B]);
+    node.runWithPongs(1500, [B]);
     const { slots } = node.header(B);
     node.take("send");
     node.receive(C, { type: "update", node: B, configEpoch: node.state.currentEpoch, slots });
-    node.live(200, [B]);
+    node.runWithPongs(200, [B]);
     expect(node.state.election.phase).toBe("voting");
     expect(node.takeExtensions("inSync")).toEqual([]);
   });
@@ -86,7 +86,7 @@ describe("a replica whose master has failed", () => {
     const [requests] = node.takeExtensions("statusRequest");
     node.nowMs += 60_000;
     replyStatus(node, E, requests!.text, "2 100 1");
-    node.live(200, [B]);
+    node.runWithPongs(200, [B]);
     expect(node.takeExtensions("inSync")).toEqual([]);
   });
 });

@@ -11,7 +11,7 @@ const OFFSET = 100;
 const TWO_REPLICAS = AS_REPLICA.replace("vars", `${E} 10.0.0.5:7005@17005 slave ${B} 0 0 2 connected\nvars`);
 
 /** Returns the message types sent on each link since the last call, excluding PING and PONG. */
-function spoken(node: ScriptedNode): BodyType[][] {
+function takeSentTypes(node: ScriptedNode): BodyType[][] {
   const byLink = new Map<number, BodyType[]>();
   for (const { link, message } of node.take("send")) {
     const { type } = message.body;
@@ -38,7 +38,7 @@ function replica(siblingsOffset: number): ScriptedNode {
 test("the best-ranked replica requests votes as soon as it receives FAIL, and first forwards the FAIL to each voter", () => {
   const node = replica(OFFSET - 1);
   node.receive(C, { type: "fail", node: B });
-  const sent = spoken(node);
+  const sent = takeSentTypes(node);
   expect(sent.length).toBeGreaterThanOrEqual(3);
   for (const types of sent) expect(types).toEqual(["fail", "authRequest"]);
 });
@@ -47,21 +47,21 @@ test("a replica waits as long as redis-server would for a responsive sibling wit
   const node = replica(OFFSET + 1);
   node.receive(C, { type: "fail", node: B });
   for (let ms = 0; ms < 1400; ms += 100) {
-    node.live(100, [B, E]);
+    node.runWithPongs(100, [B, E]);
     node.receive(E, pong([]), { offset: OFFSET + 1 });
   }
-  expect(spoken(node)).toEqual([]);
-  node.live(200, [B, E]);
-  expect(spoken(node).flat()).toContain("authRequest");
+  expect(takeSentTypes(node)).toEqual([]);
+  node.runWithPongs(200, [B, E]);
+  expect(takeSentTypes(node).flat()).toContain("authRequest");
 });
 
 test("a replica does not wait for an unresponsive sibling with a higher offset", () => {
   const node = replica(OFFSET + 1);
-  node.live(1900, [B, E]);
-  expect(node.saw(E)).toBe("pfail");
+  node.runWithPongs(1900, [B, E]);
+  expect(node.healthOf(E)).toBe("pfail");
   node.receive(C, { type: "fail", node: B });
   node.wait(100);
-  expect(spoken(node).flat()).toContain("authRequest");
+  expect(takeSentTypes(node).flat()).toContain("authRequest");
 });
 
 test.each([
@@ -69,20 +69,20 @@ test.each([
   ["ranks behind a sibling", OFFSET + 1, 500, 1500],
 ])(
   "the backoff after an election without a winner fits a candidate that %s",
-  (_, siblingsOffset, leastMs, mostMs) => {
+  (_, siblingsOffset, minMs, maxMs) => {
     const node = replica(siblingsOffset);
-    node.live(1900, [B, E]);
+    node.runWithPongs(1900, [B, E]);
     if (siblingsOffset < OFFSET) node.receive(E, pong([]), { offset: siblingsOffset }); // otherwise the sibling might have a higher offset by now
     node.receive(C, { type: "fail", node: B });
-    node.live(100, [B, E]);
+    node.runWithPongs(100, [B, E]);
     const voting = node.state.election;
     if (voting.phase !== "voting") throw new Error(`unexpected election phase: ${voting.phase}`);
-    node.live(voting.endAtMs - node.nowMs - 99, [B, E]);
+    node.runWithPongs(voting.endAtMs - node.nowMs - 99, [B, E]);
     node.nowMs = voting.endAtMs + 1;
     node.feed({ type: "tick" });
-    const resting = node.state.election;
-    if (resting.phase !== "backoff") throw new Error(`unexpected election phase: ${resting.phase}`);
-    expect(resting.untilMs - voting.endAtMs).toBeWithin(leastMs, mostMs);
+    const backoff = node.state.election;
+    if (backoff.phase !== "backoff") throw new Error(`unexpected election phase: ${backoff.phase}`);
+    expect(backoff.untilMs - voting.endAtMs).toBeWithin(minMs, maxMs);
   },
 );
 
@@ -90,12 +90,12 @@ test("a replica pings its sibling for the offset while the master is unresponsiv
   const node = replica(OFFSET);
   const { link } = node.state.nodes.get(B)!;
   node.feed({ type: "unlinked", link: link! });
-  node.live(400, [B]);
+  node.runWithPongs(400, [B]);
   node.take("send");
   node.wait(100);
   const pinged = node.take("send").filter(({ message }) => message.body.type === "ping");
   expect(pinged.map((effect) => effect.link)).toContain(node.state.nodes.get(E)!.link!);
-  node.live(100, [B]);
+  node.runWithPongs(100, [B]);
   node.take("send");
   node.wait(100);
   expect(node.take("send").filter(({ message }) => message.body.type === "ping")).toEqual([]);
@@ -106,7 +106,7 @@ test.each([100, 60_000])(
   (sleptMs) => {
     const node = replica(OFFSET);
     node.receive(C, { type: "fail", node: B });
-    expect(spoken(node).flat()).toContain("authRequest");
+    expect(takeSentTypes(node).flat()).toContain("authRequest");
     node.nowMs += sleptMs; // the master may have recovered during the pause
     for (const voter of [A, C]) node.receive(voter, { type: "authAck" });
     expect(isMaster(node.state.myself)).toBe(sleptMs === 100);
@@ -119,7 +119,7 @@ test.each([100, 20_000])(
     const node = replica(OFFSET);
     node.ask({ type: "failover", how: "normal" });
     node.receive(B, pong([]), { offset: OFFSET, paused: true });
-    expect(spoken(node).flat()).toContain("authRequest");
+    expect(takeSentTypes(node).flat()).toContain("authRequest");
     node.nowMs += sleptMs; // after the timeout, the master resumes accepting writes
     for (const voter of [A, C]) node.receive(voter, { type: "authAck" });
     expect(isMaster(node.state.myself)).toBe(sleptMs === 100);

@@ -10,13 +10,13 @@ const SUSPECTED = FLAG_MASTER | FLAG_PFAIL;
 
 test("a node is marked PFAIL after the node timeout, then FAIL with a majority, and the FAIL is broadcast", () => {
   const node = new ScriptedNode(THREE_MASTERS);
-  node.live(800, [C]);
-  expect(node.saw(C)).toBe("well");
-  node.live(1000, [C]);
-  expect(node.saw(C)).toBe("pfail");
+  node.runWithPongs(800, [C]);
+  expect(node.healthOf(C)).toBe("healthy");
+  node.runWithPongs(1000, [C]);
+  expect(node.healthOf(C)).toBe("pfail");
   node.effects = [];
   node.receive(B, report(C, SUSPECTED));
-  expect(node.saw(C)).toBe("fail");
+  expect(node.healthOf(C)).toBe("fail");
   const sent = node.take("send").filter(({ message }) => message.body.type === "fail");
   expect(sent.length).toBeGreaterThanOrEqual(2);
   expect(sent[0]?.message.body).toEqual({ type: "fail", node: C });
@@ -26,47 +26,47 @@ test("FAIL needs a local PFAIL, and reports that are expired or from replicas do
   const node = new ScriptedNode(THREE_MASTERS);
   node.receive(B, report(C, SUSPECTED));
   node.receive(D, report(C, SUSPECTED));
-  expect(node.saw(C)).toBe("well");
-  node.live(1800, [C]);
-  expect(node.saw(C)).toBe("fail"); // B's report is less than two node timeouts old
+  expect(node.healthOf(C)).toBe("healthy");
+  node.runWithPongs(1800, [C]);
+  expect(node.healthOf(C)).toBe("fail"); // B's report is less than two node timeouts old
 
   const late = new ScriptedNode(THREE_MASTERS);
-  late.live(1800, [C]);
+  late.runWithPongs(1800, [C]);
   late.receive(D, report(C, SUSPECTED));
-  expect(late.saw(C)).toBe("pfail");
+  expect(late.healthOf(C)).toBe("pfail");
   const old = new ScriptedNode(THREE_MASTERS);
   old.receive(B, report(C, SUSPECTED));
-  old.live(2100, []);
-  old.live(1800, [C]);
-  expect(old.saw(C)).toBe("pfail");
+  old.runWithPongs(2100, []);
+  old.runWithPongs(1800, [C]);
+  expect(old.healthOf(C)).toBe("pfail");
 });
 
 test("a reporter can withdraw its failure report", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   node.receive(B, report(C, SUSPECTED));
   node.receive(B, report(C, FLAG_MASTER));
-  node.live(1800, [C]);
-  expect(node.saw(C)).toBe("pfail");
+  node.runWithPongs(1800, [C]);
+  expect(node.healthOf(C)).toBe("pfail");
 });
 
 test("receiving part of a message counts as activity", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   const { link } = node.state.nodes.get(C)!;
   for (let i = 0; i < 10; i++) {
-    node.live(200, [C]);
+    node.runWithPongs(200, [C]);
     node.feed({ type: "partialData", link: link! });
   }
-  expect(node.saw(C)).toBe("well");
+  expect(node.healthOf(C)).toBe("healthy");
 });
 
 test("a failure report triggers an immediate check of the reported node's timeout", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   node.feed({ type: "unlinked", link: node.state.nodes.get(C)!.link! });
-  node.live(1000, [C]);
-  expect(node.saw(C)).toBe("well");
+  node.runWithPongs(1000, [C]);
+  expect(node.healthOf(C)).toBe("healthy");
   node.nowMs += 1;
   node.receive(D, report(C, SUSPECTED));
-  expect(node.saw(C)).toBe("pfail");
+  expect(node.healthOf(C)).toBe("pfail");
 });
 
 test("a stable link is reconnected at once, and after a second break only at the next tick", () => {
@@ -75,7 +75,7 @@ test("a stable link is reconnected at once, and after a second break only at the
     node.feed({ type: "unlinked", link: node.state.nodes.get(C)!.link! });
     return node.take("connect").length;
   };
-  node.live(1000, []);
+  node.runWithPongs(1000, []);
   expect(unlink()).toBe(1);
   expect(unlink()).toBe(0);
   node.wait(100);
@@ -84,11 +84,11 @@ test("a stable link is reconnected at once, and after a second break only at the
 
 test("a node that was paused marks no peer PFAIL for replies missed during the pause", () => {
   const node = new ScriptedNode(THREE_MASTERS);
-  node.live(1000, []);
+  node.runWithPongs(1000, []);
   node.wait(700); // PINGs are awaiting replies
   node.nowMs += 950;
   node.wait(100);
-  expect([B, C, D].map((id) => node.saw(id))).toEqual(["well", "well", "well"]);
+  expect([B, C, D].map((id) => node.healthOf(id))).toEqual(["healthy", "healthy", "healthy"]);
 });
 
 describe("a refused connection", () => {
@@ -103,37 +103,37 @@ describe("a refused connection", () => {
   };
 
   test("causes PFAIL with cluster-fast-fail, and FAIL once a majority agrees", () => {
-    expect(refused(B, false).saw(B)).toBe("well");
+    expect(refused(B, false).healthOf(B)).toBe("healthy");
     const node = refused(B, true);
-    expect(node.saw(B)).toBe("pfail");
+    expect(node.healthOf(B)).toBe("pfail");
     node.receive(C, report(B, SUSPECTED));
-    expect(node.saw(B)).toBe("fail");
+    expect(node.healthOf(B)).toBe("fail");
   });
 
   test("does not cause PFAIL for a master without replicas", () => {
-    expect(refused(C, true).saw(C)).toBe("well");
+    expect(refused(C, true).healthOf(C)).toBe("healthy");
   });
 });
 
 describe("FAIL is cleared", () => {
   const fails = (id: string): ScriptedNode => {
     const node = new ScriptedNode(THREE_MASTERS);
-    node.live(200, [id]);
+    node.runWithPongs(200, [id]);
     node.receive(B === id ? C : B, { type: "fail", node: id });
-    expect(node.saw(id)).toBe("fail");
+    expect(node.healthOf(id)).toBe("fail");
     return node;
   };
   test("at once for a replica that responds", () => {
     const node = fails(D);
-    node.live(700, []);
-    expect(node.saw(D)).toBe("well");
+    node.runWithPongs(700, []);
+    expect(node.healthOf(D)).toBe("healthy");
   });
   test("only after two node timeouts for a master with slots", () => {
     const node = fails(C);
-    node.live(1900, []);
-    expect(node.saw(C)).toBe("fail");
-    node.live(1000, []);
-    expect(node.saw(C)).toBe("well");
+    node.runWithPongs(1900, []);
+    expect(node.healthOf(C)).toBe("fail");
+    node.runWithPongs(1000, []);
+    expect(node.healthOf(C)).toBe("healthy");
   });
 });
 
@@ -142,23 +142,23 @@ test("a replica's FAIL for its master is ignored while the master responds to th
     const node = new ScriptedNode(THREE_MASTERS);
     live(node);
     node.receive(D, { type: "fail", node: B });
-    return node.saw(B);
+    return node.healthOf(B);
   };
   const answerOthers = (node: ScriptedNode): void => {
-    node.live(400, [B]);
+    node.runWithPongs(400, [B]);
     node.receive(C, report(B, FLAG_MASTER, node.nowMs / 1000));
-    node.live(400, [B]);
+    node.runWithPongs(400, [B]);
   };
-  expect(claims((node) => node.live(700, [B]))).toBe("well");
-  expect(claims((node) => node.live(800, [B]))).toBe("fail");
-  expect(claims(answerOthers)).toBe("well");
+  expect(claims((node) => node.runWithPongs(700, [B]))).toBe("healthy");
+  expect(claims((node) => node.runWithPongs(800, [B]))).toBe("fail");
+  expect(claims(answerOthers)).toBe("healthy");
 });
 
 test("a FAIL from an unknown peer or about this node is ignored", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   node.receive(B, { type: "fail", node: C }, { sender: "e".repeat(40) });
   node.receive(B, { type: "fail", node: A });
-  expect([node.saw(C), node.saw(A)]).toEqual(["well", "well"]);
+  expect([node.healthOf(C), node.healthOf(A)]).toEqual(["healthy", "healthy"]);
 });
 
 describe("a vote", () => {
@@ -195,15 +195,15 @@ describe("a vote", () => {
     node.receive(C, { type: "fail", node: B });
     node.receive(D, REQUEST, { currentEpoch: 4 });
     expect(votes(node)).toBe(1);
-    node.live(500, [B]);
+    node.runWithPongs(500, [B]);
     node.receive(E, REQUEST, { currentEpoch: 5 });
     expect(votes(node)).toBe(0);
     node.receive(D, REQUEST, { currentEpoch: 6 });
     expect(votes(node)).toBe(1);
-    node.live(1400, [B]);
+    node.runWithPongs(1400, [B]);
     node.receive(E, REQUEST, { currentEpoch: 7 });
     expect(votes(node)).toBe(0);
-    node.live(200, [B]);
+    node.runWithPongs(200, [B]);
     node.receive(E, REQUEST, { currentEpoch: 8 });
     expect(votes(node)).toBe(1);
   });
@@ -219,10 +219,10 @@ describe("a vote", () => {
         );
     expect(asked()).toEqual([4, 4, 4]);
     node.receiveExtension(A, "deny", "4");
-    node.live(300, []);
+    node.runWithPongs(300, []);
     expect(asked()).toEqual([]); // the two remaining masters can still form a majority
     node.receiveExtension(C, "deny", "4");
-    node.live(300, []);
+    node.runWithPongs(300, []);
     expect(asked()).toEqual([5, 5, 5]);
   });
 
@@ -232,7 +232,7 @@ describe("a vote", () => {
     node.receive(A, { type: "authAck" }, { currentEpoch: 4 });
     node.receiveExtension(A, "deny", "4");
     node.receiveExtension(C, "deny", "4");
-    node.live(300, []);
+    node.runWithPongs(300, []);
     node.receive(B, { type: "authAck" }, { currentEpoch: 4 });
     expect(isMaster(node.state.myself)).toBe(true);
   });
@@ -276,7 +276,7 @@ describe("a vote", () => {
     expect(votes(node)).toBe(1);
     node.receive(D, REQUEST, { currentEpoch: 5, forceAck: true });
     expect(votes(node)).toBe(0);
-    node.live(5000, []);
+    node.runWithPongs(5000, []);
     node.receive(D, REQUEST, { currentEpoch: 6, forceAck: true });
     expect(votes(node)).toBe(1);
   });
@@ -298,9 +298,9 @@ test("a candidate counts each voter once, and only votes from masters with slots
   const node = new ScriptedNode(AS_REPLICA);
   const facts = { offset: 1, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
   node.feed({ type: "replication", facts });
-  node.live(100, [B]);
+  node.runWithPongs(100, [B]);
   node.receive(C, { type: "fail", node: B });
-  node.live(1200, [B]);
+  node.runWithPongs(1200, [B]);
   expect(node.state.election).toMatchObject({ phase: "voting", epoch: 4 });
   node.receive(A, { type: "authAck" }, { currentEpoch: 3 });
   expect(node.state.election).toMatchObject({ votes: new Set() });

@@ -41,13 +41,13 @@ export class ScriptedNode extends OneNode {
 
   header(id: string, change: Partial<Header> = {}): Header {
     const node = this.state.nodes.get(id)!;
-    const seat = this.state.shardMasterOf(node) ?? node;
+    const shardMaster = this.state.shardMasterOf(node) ?? node;
     return {
       sender: id,
       master: node.masterId,
-      slots: seat.slots.slice(),
+      slots: shardMaster.slots.slice(),
       currentEpoch: this.state.currentEpoch,
-      configEpoch: seat.configEpoch,
+      configEpoch: shardMaster.configEpoch,
       offset: 0,
       ip: node.ip,
       port: node.port,
@@ -84,7 +84,7 @@ export class ScriptedNode extends OneNode {
   }
 
   /** Advances time by `forMs`. After each tick, every connected peer that is not in `silent` sends a PONG. */
-  live(forMs: number, silent: readonly string[]): void {
+  runWithPongs(forMs: number, silent: readonly string[]): void {
     for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.wait(100);
       for (const node of this.state.peers()) {
@@ -95,9 +95,9 @@ export class ScriptedNode extends OneNode {
     }
   }
 
-  saw(id: string): "fail" | "pfail" | "well" {
+  healthOf(id: string): "fail" | "pfail" | "healthy" {
     const node = this.state.nodes.get(id)!;
-    return hasFailed(node) ? "fail" : isSuspected(node) ? "pfail" : "well";
+    return hasFailed(node) ? "fail" : isSuspected(node) ? "pfail" : "healthy";
   }
 }
 

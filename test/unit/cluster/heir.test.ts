@@ -14,7 +14,7 @@ const SLOT = 5;
  */
 function replaced(isReplica: boolean, last: number): ScriptedNode {
   const node = new ScriptedNode(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
-  node.live(3000, []);
+  node.runWithPongs(3000, []);
   expect(node.state.isCurrent).toBe(true);
   node.keys.set(SLOT, 3);
   const claimant = isReplica ? D : B;
@@ -35,7 +35,7 @@ test("a master left with a slot that its promoted replica did not claim deletes 
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.owner(SLOT)?.id).toBe(D);
   expect(node.state.slots.importing.size).toBe(0);
-  node.live(3000, []);
+  node.runWithPongs(3000, []);
   expect(node.take("deleteSlotKeys")).toMatchObject([{ slots: [SLOT] }]);
 });
 
@@ -44,7 +44,7 @@ test("a master whose slots another master takes keeps the keys, because they may
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.owner(SLOT)?.id).toBe(B);
   expect(node.state.slots.importing.get(SLOT)).toBe(B);
-  node.live(3000, []);
+  node.runWithPongs(3000, []);
   expect(node.take("deleteSlotKeys")).toEqual([]);
 });
 
@@ -62,6 +62,6 @@ test("a master also deletes stale keys in slots that its promoted replica has si
   node.receive(B, pong([]), { slots, configEpoch: 10, currentEpoch: 10 });
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.importing.size).toBe(0);
-  node.live(3000, []);
+  node.runWithPongs(3000, []);
   expect(node.take("deleteSlotKeys").flatMap((effect) => effect.slots)).toContain(5460);
 });

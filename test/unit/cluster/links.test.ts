@@ -12,11 +12,11 @@ test("a peer that closed its own link is pinged again, because its last messages
     node.feed({ type: "received", link, message: { header: node.header(D, { offset }), body } });
   };
   node.receive(D, pong([]));
-  const [ours, its] = [replica.link!, replica.inbound!];
+  const [ours, theirs] = [replica.link!, replica.inbound!];
   receive(ours, "pong", 14);
-  receive(its, "ping", 0);
+  receive(theirs, "ping", 0);
   expect(replica.replicationOffset).toBe(0);
   node.effects = [];
-  node.feed({ type: "unlinked", link: its });
+  node.feed({ type: "unlinked", link: theirs });
   expect(node.take("send").map(({ link, message }) => [link, message.body.type])).toEqual([[ours, "ping"]]);
 });

@@ -16,7 +16,7 @@ const C = "c".repeat(40);
 const VARS = "vars currentEpoch 5 lastVoteEpoch 4\n";
 const KEYSPACE = { countKeysInSlot: () => 0, isEmpty: () => true };
 
-const recall = (text: string): ReturnType<typeof createMachine> =>
+const load = (text: string): ReturnType<typeof createMachine> =>
   createMachine(
     parseNodesConf(text),
     () => 0.5,
@@ -34,11 +34,11 @@ const FILE = [
 ].join("\n");
 
 test("parsing and formatting nodes.conf reproduces the file", () => {
-  expect(formatNodesConf(recall(FILE).state)).toBe(FILE);
+  expect(formatNodesConf(load(FILE).state)).toBe(FILE);
 });
 
 test("CLUSTER NODES matches nodes.conf without the vars line", () => {
-  expect(describeNodes(recall(FILE).state)).toBe(FILE.split("\n").slice(0, 3).join("\n") + "\n");
+  expect(describeNodes(load(FILE).state)).toBe(FILE.split("\n").slice(0, 3).join("\n") + "\n");
 });
 
 test("fields that newer Redis versions add after the hostname are ignored", () => {
@@ -46,7 +46,7 @@ test("fields that newer Redis versions add after the hostname are ignored", () =
     "two.example",
     "two.example,shard-id=0123456789abcdef0123456789abcdef01234567,nodename=two",
   ).replace("@17003", "@17003,,tls-port=0,shard-id=0123456789abcdef0123456789abcdef01234567");
-  expect(formatNodesConf(recall(newer).state)).toBe(FILE);
+  expect(formatNodesConf(load(newer).state)).toBe(FILE);
 });
 
 test("an address may be IPv6 and may omit the bus port", () => {

@@ -46,7 +46,7 @@ export class OneNode {
   }
 
   /** Forces cluster_state to ok or fail. */
-  declare(ok: boolean): void {
+  setClusterOk(ok: boolean): void {
     (this.machine.state as ClusterState).ok = ok;
   }
 
@@ -62,7 +62,7 @@ export class OneNode {
     const request = parseRequest(subcommand.toLowerCase(), args);
     if (request === undefined)
       throw new Error(`CLUSTER ${subcommand} is not a subcommand that changes state`);
-    return spell("error" in request ? request : this.ask(request));
+    return formatAnswer("error" in request ? request : this.ask(request));
   }
 
   ask(request: ClusterRequest): Answer {
@@ -97,6 +97,6 @@ export class OneNode {
   }
 }
 
-function spell(answer: Answer): string {
+function formatAnswer(answer: Answer): string {
   return "status" in answer ? answer.status : `-${answer.error}`;
 }

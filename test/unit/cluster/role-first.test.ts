@@ -10,7 +10,7 @@ test("a master that lost its last slot delays announcing its replica role, so th
   const node = new ScriptedNode(
     THREE_MASTERS.replace("connected 0-5460", "connected 0").replace("5461-", "1-"),
   );
-  node.live(3000, []);
+  node.runWithPongs(3000, []);
   node.take("send");
   expect(node.cluster(`SETSLOT 0 NODE ${B}`)).toBe("OK");
   expect(isMaster(node.state.myself)).toBe(false);

@@ -45,12 +45,12 @@ test("a stable slot is served only by its owner", () => {
 test("an unassigned slot or a cluster that is down gives CLUSTERDOWN", () => {
   const node = new OneNode(THREE_MASTERS);
   node.cluster("delslots 9");
-  node.declare(false);
+  node.setClusterOk(false);
   expect(ask(node, { slot: 9, crossSlot: true })).toBe("CLUSTERDOWN Hash slot not served");
   expect(ask(node, { slot: 1 })).toBe("CLUSTERDOWN The cluster is down");
   expect(ask(node, { slot: 1, shardPubsub: true })).toBe("here");
   const reading = new OneNode(THREE_MASTERS, { allowReadsWhenDown: true, allowPubsubShardWhenDown: false });
-  reading.declare(false);
+  reading.setClusterOk(false);
   expect(ask(reading, { slot: 1 })).toBe("here");
   expect(ask(reading, { slot: 1, write: true })).toBe(
     "CLUSTERDOWN The cluster is down and only accepts read commands",
@@ -138,6 +138,6 @@ test("serveHere and servesAsking agree with route for every slot after every cha
   }
   expect(agree()).toBe(1); // only 6000: slot 6001 is unassigned, so it is not served
   expect(node.machine.serveHere).toBe(serveHere);
-  node.declare(false);
+  node.setClusterOk(false);
   expect(servesAsking(node.state, 6000)).toBe(false);
 });

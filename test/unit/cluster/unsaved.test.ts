@@ -15,11 +15,16 @@ const FULL = "No space left on device";
  * Serializes the state for comparison. Omits `areSlotsShared` and `slotsVersion`, which can differ between
  * equivalent states.
  */
-function picture(state: Readonly<ClusterState>): string {
+function serializeState(state: Readonly<ClusterState>): string {
   const { replication, links, slots, election, manual, ...rest } = state;
   const nodes = [...state.nodes.values()].map((node) => {
-    const { slots: bitmap, slotsVersion: _, areSlotsShared: __, reports, pendingNews, ...plainly } = node;
-    return [plainly, Buffer.from(bitmap).toString("base64"), [...(reports ?? [])], [...(pendingNews ?? [])]];
+    const { slots: bitmap, slotsVersion: _, areSlotsShared: __, reports, pendingNews, ...otherFields } = node;
+    return [
+      otherFields,
+      Buffer.from(bitmap).toString("base64"),
+      [...(reports ?? [])],
+      [...(pendingNews ?? [])],
+    ];
   });
   const owners = Array.from({ length: 16_384 }, (_, slot) => slots.owner(slot)?.id.at(0) ?? "-").join("");
   const open = [[...slots.migrating], [...slots.importing], [...state.blacklist], [...state.claimedForKeys]];
@@ -82,12 +87,12 @@ describe("a request that cannot be saved changes nothing", () => {
     ["new", "addslotsrange 0 16383"],
   ] as const)("%s: %s", (role, line) => {
     const node = settled(CONFS[role]);
-    const before = picture(node.state);
+    const before = serializeState(node.state);
     const serves = Buffer.from(node.machine.serveHere).toString("base64");
     node.cluster(line);
-    expect(picture(node.state)).not.toBe(before);
+    expect(serializeState(node.state)).not.toBe(before);
     const effects = fail(node);
-    expect(picture(node.state)).toBe(before);
+    expect(serializeState(node.state)).toBe(before);
     expect(Buffer.from(node.machine.serveHere).toString("base64")).toBe(serves);
     expect(sent(effects)).toEqual([]);
     expect(effects.map(({ type }) => type).toSorted()).toEqual(["log", "persist", "routesChanged"]);
@@ -95,10 +100,10 @@ describe("a request that cannot be saved changes nothing", () => {
     // The request is rejected at once while the disk is known to be full, and succeeds after the next
     // successful save.
     expect(node.cluster(line)).toBe(`-ERR error saving the cluster node config: ${FULL}`);
-    expect(picture(node.state)).toBe(before);
+    expect(serializeState(node.state)).toBe(before);
     node.machine.step({ type: "saved" }, node.nowMs);
     expect(node.cluster(line)).not.toStartWith("-");
-    expect(picture(node.state)).not.toBe(before);
+    expect(serializeState(node.state)).not.toBe(before);
   });
 });
 
@@ -116,13 +121,13 @@ test("MEET and PUBLISH still work, because they need no save", () => {
 
 const header = (node: OneNode, sender: string, master: string | null): BusMessage["header"] => {
   const seen = node.state.nodes.get(sender)!;
-  const seat = node.state.nodes.get(master ?? sender)!;
+  const shardMaster = node.state.nodes.get(master ?? sender)!;
   return {
     sender,
     master,
-    slots: seat.slots.slice(),
+    slots: shardMaster.slots.slice(),
     currentEpoch: node.state.currentEpoch,
-    configEpoch: seat.configEpoch,
+    configEpoch: shardMaster.configEpoch,
     offset: 0,
     ip: "",
     port: seen.port,

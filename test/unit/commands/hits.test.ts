@@ -52,7 +52,7 @@ async function redisChanges(): Promise<number> {
  * Creates an engine with Redis's default encoding thresholds, which affect the changes counted by PFDEBUG and
  * stream trimming.
  */
-function withUsualLimits(): InProcess {
+function withDefaultLimits(): InProcess {
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   ours.memory.setU32(STATE_HLL_SPARSE_MAX_BYTES, 3000);
   ours.memory.setU32(STATE_STREAM_MAX_BYTES, 4096);
@@ -70,8 +70,8 @@ async function countBoth(
   await redis.reply(...args);
   const ran = ours.run(...args);
   return {
-    theirs: { lookups: moved(theirs, await redisLookups()), changes: (await redisChanges()) - changes },
-    own: { lookups: moved(own, ourCount()), changes: ran.changes },
+    theirs: { lookups: delta(theirs, await redisLookups()), changes: (await redisChanges()) - changes },
+    own: { lookups: delta(own, ourCount()), changes: ran.changes },
   };
 }
 
@@ -91,7 +91,7 @@ test.each([
   "the counters match redis-server for %s",
   async (_, families) => {
     await seeded(async (random: Random) => {
-      const ours = withUsualLimits();
+      const ours = withDefaultLimits();
       await redis.ok("FLUSHALL");
       for (let i = 0; i < 1500; i++) {
         const step = random.pick<Generator>(families)(random, "alone");
@@ -108,7 +108,7 @@ test.each([
 );
 
 test("the counters match redis-server for SPOP, consumer groups, GEO stores and introspection", async () => {
-  const ours = withUsualLimits();
+  const ours = withDefaultLimits();
   await redis.ok("FLUSHALL");
   for (const line of [
     "SADD s 1 2 3 4 5 6 7 8 9", "SPOP s", "SPOP s 2", "SPOP s 5", "SPOP s 100", "SPOP s 100",
@@ -124,7 +124,7 @@ test("the counters match redis-server for SPOP, consumer groups, GEO stores and 
 }); // prettier-ignore
 
 test("SCAN with TYPE counts a hit for each key whose type it checks", async () => {
-  const ours = withUsualLimits();
+  const ours = withDefaultLimits();
   await redis.ok("FLUSHALL");
   for (const args of [["MSET", ...Array.from({ length: 40 }, (_, i) => [`s${i}`, "v"]).flat()], ["RPUSH", "l1", "a"], ["HSET", "h1", "f", "v"]]) {
     await redis.reply(...args);
@@ -135,7 +135,7 @@ test("SCAN with TYPE counts a hit for each key whose type it checks", async () =
     await redis.reply(...args);
     ours.run(...args);
     const { hits, misses } = ours.keys.lookups;
-    return { theirs: moved(theirs, await redisLookups()), own: moved([own.hits, own.misses], [hits, misses]) };
+    return { theirs: delta(theirs, await redisLookups()), own: delta([own.hits, own.misses], [hits, misses]) };
   };
   for (const [options, hits] of [
     [[], 0], [["MATCH", "s*"], 0], [["TYPE", "*"], 42], [["TYPE", "list"], 42], [["TYPE", "none"], 42],
@@ -146,6 +146,6 @@ test("SCAN with TYPE counts a hit for each key whose type it checks", async () =
   }
 }); // prettier-ignore
 
-function moved([hits, misses]: Count, [hitsAfter, missesAfter]: Count): Count {
+function delta([hits, misses]: Count, [hitsAfter, missesAfter]: Count): Count {
   return [hitsAfter - hits, missesAfter - misses];
 }

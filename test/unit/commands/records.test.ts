@@ -14,7 +14,7 @@ const TOLERANCE_MS = 60_000;
 const END = ["SET", "the end", "of a round"];
 
 /** A fake replica that sends SYNC and collects the commands that follow the RDB. */
-class Listener {
+class FakeReplica {
   #bytes = Buffer.alloc(0);
   #snapshotLeft = -1;
   #reader = new ReplyReader();
@@ -82,20 +82,22 @@ class Listener {
 
 const scope = fileScope();
 let redis: Client;
-let listener: Listener;
+let replica: FakeReplica;
 beforeAll(async () => {
   const server = await startRedis(scope, { "repl-diskless-sync": "no", "repl-timeout": 3600 });
   redis = await server.connect();
-  listener = new Listener(server.port);
-  await listener.ready();
+  replica = new FakeReplica(server.port);
+  await replica.ready();
 }, 60_000);
 
 /** Returns true if two arguments are equal, or are timestamps within TOLERANCE_MS of each other. */
 function isSame(theirs: string, ours: string): boolean {
   if (theirs === ours) return true;
-  const isMoment = /^\d{13,}$/;
+  const timestampPattern = /^\d{13,}$/;
   return (
-    isMoment.test(theirs) && isMoment.test(ours) && Math.abs(Number(theirs) - Number(ours)) <= TOLERANCE_MS
+    timestampPattern.test(theirs) &&
+    timestampPattern.test(ours) &&
+    Math.abs(Number(theirs) - Number(ours)) <= TOLERANCE_MS
   );
 }
 
@@ -149,7 +151,7 @@ async function compareWithRedis(requests: readonly (readonly string[])[]): Promi
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   await redis.ok("FLUSHALL");
   await redis.pipeline([...requests, END]);
-  const theirs = (await listener.round()).slice(1); // skip the FLUSHALL
+  const theirs = (await replica.round()).slice(1); // skip the FLUSHALL
   // Compare request by request, so that a failure names the request that caused it.
   let at = 0;
   for (const request of requests) {

@@ -18,7 +18,7 @@ beforeAll(() => {
 afterAll(() => chooseEngine(before));
 
 /** Creates a keyspace with encoding thresholds set, and values in several encodings. */
-function filled(): Keyspace {
+function populatedKeyspace(): Keyspace {
   const space = new Keyspace(7);
   const { memory } = space;
   memory.setU32(abi.STATE_LIST_MAX_LISTPACK_SIZE, -2 >>> 0);
@@ -50,7 +50,7 @@ function addressOf(space: Keyspace, text: string | Uint8Array): number {
 }
 
 test("valid values pass the checks", () => {
-  const space = filled();
+  const space = populatedKeyspace();
   for (const key of space.names()) space.run("exists", key);
   for (let i = 0; i < 5000; i++) space.run("exists", "list");
 });
@@ -66,19 +66,19 @@ test.each([
   ["sorted set", zsetForms([["m".repeat(65), 0.5], ["n", 2]])], // prettier-ignore
 ] as const)("a listpack-encoded %s that was dumped under higher thresholds passes the checks", (_, forms) => {
   for (const form of forms) {
-    const space = filled();
+    const space = populatedKeyspace();
     const rdb = new Rdb(space.memory);
     const bytes = payload(form, 10, (crc, all) => rdb.crc64(crc, all));
     readAll(rdb.beginRestore(slice(space, bytesOf("loaded")), slice(space, bytes), 0)).store(0);
     space.run("exists", "loaded");
-    const other = filled();
+    const other = populatedKeyspace();
     other.run("restore", "loaded", "0", bytes);
     other.run("exists", "loaded");
   }
 });
 
 test("a hash that a handler wrote under a higher hash-max-listpack-value passes the checks", () => {
-  const space = filled();
+  const space = populatedKeyspace();
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 200);
   space.keys.setField(bytesOf("hash"), slice(space, bytesOf("field")), bytesOf("x".repeat(150)));
   space.memory.setU32(abi.STATE_HASH_MAX_VALUE, 64);
@@ -86,7 +86,7 @@ test("a hash that a handler wrote under a higher hash-max-listpack-value passes 
 });
 
 test("a write into a request or a payload is detected", () => {
-  const space = filled();
+  const space = populatedKeyspace();
   const { wasm } = space.memory;
   const checks = wasm as typeof wasm & Checks;
   space.request("get", "string");
@@ -99,10 +99,10 @@ test("a write into a request or a payload is detected", () => {
   expect(() => checks.checkBytes(ptr, length)).toThrow("modified a read-only input buffer");
 });
 
-const damages: readonly (readonly [
+const corruptions: readonly (readonly [
   title: string,
   key: string,
-  damage: (space: Keyspace) => void,
+  corrupt: (space: Keyspace) => void,
   message: string,
 ])[] = [
   [
@@ -131,9 +131,9 @@ const damages: readonly (readonly [
   ],
 ];
 
-test.each(damages)("%s is detected", (_, key, damage, message) => {
-  const space = filled();
-  damage(space);
+test.each(corruptions)("%s is detected", (_, key, corrupt, message) => {
+  const space = populatedKeyspace();
+  corrupt(space);
   expect(() => space.run("exists", key)).toThrow(message);
 });
 

@@ -19,9 +19,9 @@ import {
 import { Budgets, readAll } from "../../support/restores.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-const DAMAGED = "ERR Bad data format";
+const BAD_FORMAT = "ERR Bad data format";
 
-class Bench {
+class Fixture {
   readonly memory: Memory;
   readonly keys: Keys;
   readonly rdb: Rdb;
@@ -134,18 +134,18 @@ function randomForms(random: Random): number[][] {
 describe("serialized collections", () => {
   test("load with the same elements and encoding from every RDB encoding, whole or in chunks", async () => {
     await seeded((random) => {
-      const bench = new Bench();
+      const fixture = new Fixture();
       for (let i = 0; i < 400; i++) {
         const found = new Set<string>();
         for (const form of randomForms(random)) {
-          bench.restore(form);
-          found.add(`${bench.digest()} ${bench.keys.encoding(bench.key)}`);
-          const dumped = hex(bench.dump());
-          bench.restore(bench.dump().subarray(0, -10));
-          expect(bench.digest()).toBe([...found][0]!.split(" ")[0]!);
-          bench.load(form, 1 + random.below(30));
-          if (!dumped.startsWith("02")) expect(hex(bench.dump())).toBe(dumped);
-          found.add(`${bench.digest()} ${bench.keys.encoding(bench.key)}`);
+          fixture.restore(form);
+          found.add(`${fixture.digest()} ${fixture.keys.encoding(fixture.key)}`);
+          const dumped = hex(fixture.dump());
+          fixture.restore(fixture.dump().subarray(0, -10));
+          expect(fixture.digest()).toBe([...found][0]!.split(" ")[0]!);
+          fixture.load(form, 1 + random.below(30));
+          if (!dumped.startsWith("02")) expect(hex(fixture.dump())).toBe(dumped);
+          found.add(`${fixture.digest()} ${fixture.keys.encoding(fixture.key)}`);
         }
         expect([...found]).toHaveLength(1);
       }
@@ -154,10 +154,10 @@ describe("serialized collections", () => {
 
   test("are handled safely and leak no memory when corrupt", async () => {
     await seeded((random) => {
-      const bench = new Bench();
-      bench.restore(setForms(["a"])[0]!);
-      bench.keys.delete(bench.key);
-      bench.settle();
+      const fixture = new Fixture();
+      fixture.restore(setForms(["a"])[0]!);
+      fixture.keys.delete(fixture.key);
+      fixture.settle();
       for (let i = 0; i < 6000; i++) {
         const value = Uint8Array.from(random.pick(randomForms(random)));
         for (let n = random.below(4); n >= 0; n--) {
@@ -167,32 +167,32 @@ describe("serialized collections", () => {
           value[at] = random.pick([0, 1, 127, 128, 253, 254, 255, random.below(256)]);
         }
         try {
-          bench.restore(random.chance(0.2) ? value.subarray(0, random.below(value.length)) : value);
+          fixture.restore(random.chance(0.2) ? value.subarray(0, random.below(value.length)) : value);
         } catch (error) {
           if (!(error instanceof ReplyError)) throw error;
           expect(error.message).toMatch(/Bad data format|does not support modules/);
           continue;
         }
-        const digest = bench.digest();
-        bench.restore(bench.dump().subarray(0, -10));
-        expect(bench.digest()).toBe(digest);
-        bench.keys.copy(bench.key, 0, Buffer.from("copy"));
+        const digest = fixture.digest();
+        fixture.restore(fixture.dump().subarray(0, -10));
+        expect(fixture.digest()).toBe(digest);
+        fixture.keys.copy(fixture.key, 0, Buffer.from("copy"));
       }
-      expect(bench.settle()).toBeLessThan(2_000_000);
-      const used = bench.settle();
-      bench.restore(setForms(["a"])[0]!);
-      expect(bench.settle()).toBe(used);
+      expect(fixture.settle()).toBeLessThan(2_000_000);
+      const used = fixture.settle();
+      fixture.restore(setForms(["a"])[0]!);
+      expect(fixture.settle()).toBe(used);
     });
   }, 60_000);
 
   test("are rejected if they are empty", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const empty = [[1, 0], [2, 0], [3, 0], [4, 0], [5, 0], [14, 0], [18, 0], [16, ...string(listpack([]))], [17, ...string(listpack([]))]]; // prettier-ignore
-    for (const value of empty) expect(() => bench.restore(value)).toThrow(DAMAGED);
+    for (const value of empty) expect(() => fixture.restore(value)).toThrow(BAD_FORMAT);
   });
 
   test("are rejected if they have a duplicate member, a field without a value, or an invalid or unsorted score", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const bad = [
       ...setForms(["a", "b", "a"]),
       ...setForms(["1", "2", "1"]),
@@ -204,13 +204,13 @@ describe("serialized collections", () => {
       [17, ...string(listpack(["a", "2", "b", "1"]))],
       [3, 1, ...text("a"), 253],
     ];
-    for (const value of bad) expect(() => bench.restore(value)).toThrow(DAMAGED);
+    for (const value of bad) expect(() => fixture.restore(value)).toThrow(BAD_FORMAT);
   });
 });
 
 test("a RESTORE or COPY that runs out of memory changes nothing and leaks nothing", async () => {
   await seeded((random) => {
-    const plenty = new Bench();
+    const unlimited = new Fixture();
     const values = Array.from({ length: 6 }, (_, i) => {
       const members = Array.from({ length: 4000 }, (__, n) => `${n} ${"m".repeat(random.below(60))}`);
       const forms = [
@@ -222,23 +222,24 @@ test("a RESTORE or COPY that runs out of memory changes nothing and leaks nothin
       return forms[i % 4]!();
     });
     for (const value of values) {
-      plenty.restore(value);
-      const digest = plenty.digest();
+      unlimited.restore(value);
+      const digest = unlimited.digest();
       for (let i = 0; i < 12; i++) {
-        const bench = new Bench(2 ** 20 * 3 + 65536 * random.below(40));
-        const before = bench.settle();
+        const fixture = new Fixture(2 ** 20 * 3 + 65536 * random.below(40));
+        const before = fixture.settle();
         let restoredDigest = "";
         try {
-          bench.restore(value);
-          restoredDigest = bench.digest();
+          fixture.restore(value);
+          restoredDigest = fixture.digest();
           expect(restoredDigest).toBe(digest);
-          for (let copy = 0; copy < 50; copy++) bench.keys.copy(bench.key, 0, Buffer.from(`copy ${copy}`));
+          for (let copy = 0; copy < 50; copy++)
+            fixture.keys.copy(fixture.key, 0, Buffer.from(`copy ${copy}`));
           throw new Error("expected the copies to run out of memory");
         } catch (error) {
           if (error !== OUT_OF_MEMORY) throw error;
         }
-        if (restoredDigest !== "") expect(bench.digest()).toBe(digest);
-        expect(bench.settle()).toBeLessThanOrEqual(before + 800_000);
+        if (restoredDigest !== "") expect(fixture.digest()).toBe(digest);
+        expect(fixture.settle()).toBeLessThanOrEqual(before + 800_000);
       }
     }
   });

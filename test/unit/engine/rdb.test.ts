@@ -15,7 +15,7 @@ import { Budgets, readAll } from "../../support/restores.ts";
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bytes = (value: string): Uint8Array => Buffer.from(value, "latin1");
 
-class Bench {
+class Fixture {
   readonly memory = new Memory({ seed: [1, 2, 3, 4] });
   readonly keys = new Keys(this.memory, () => 0.5);
   readonly rdb = new Rdb(this.memory);
@@ -55,11 +55,11 @@ class Bench {
 
 describe("the engine's CRC-64", () => {
   test("returns the published check value", () => {
-    expect(new Bench().rdb.crc64(0n, bytes("123456789"))).toBe(0xe9c6d914c4b8d9can);
+    expect(new Fixture().rdb.crc64(0n, bytes("123456789"))).toBe(0xe9c6d914c4b8d9can);
   });
 
   test("matches the reference implementation, incrementally, for bytes inside and outside engine memory", () => {
-    const { rdb, memory } = new Bench();
+    const { rdb, memory } = new Fixture();
     const buffer = memory.alloc(4096);
     const check = (data: Uint8Array, cut: number, shift: number): void => {
       const expected = plainCrc64(0n, data);
@@ -76,8 +76,8 @@ describe("the engine's CRC-64", () => {
 
 describe("DUMP payloads", () => {
   test("match Redis's string encodings byte for byte", () => {
-    const bench = new Bench();
-    const body = (value: string): string => hex(bench.dump(bytes(value)).subarray(0, -10));
+    const fixture = new Fixture();
+    const body = (value: string): string => hex(fixture.dump(bytes(value)).subarray(0, -10));
     expect(body("")).toBe("0000");
     expect(body("12")).toBe("00c00c");
     expect(body("-128")).toBe("00c080");
@@ -90,12 +90,12 @@ describe("DUMP payloads", () => {
     expect(body("a".repeat(20))).toBe(`0014${"61".repeat(20)}`);
     expect(body("a".repeat(21))).toBe("00c30615016161e00a00");
     expect(body("ab".repeat(32)).startsWith("00c3")).toBe(true);
-    bench.rdb.compression = false;
+    fixture.rdb.compression = false;
     expect(body("a".repeat(64))).toBe(`004040${"61".repeat(64)}`);
   });
 
   test("restore to the original value", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const words = fc
       .array(fc.constantFrom("ab", "hello ", "\0\0\0\0", "xyz", "q"), { maxLength: 400 })
       .map((parts) => bytes(parts.join("")));
@@ -106,27 +106,27 @@ describe("DUMP payloads", () => {
     );
     fc.assert(
       fc.property(value, (original) => {
-        const dumped = bench.dump(original);
-        expect(hex(bench.restore(dumped))).toBe(hex(original));
+        const dumped = fixture.dump(original);
+        expect(hex(fixture.restore(dumped))).toBe(hex(original));
       }),
       { numRuns: 1000 },
     );
   });
 
   test("of long compressible values can be decompressed by the reference LZF implementation", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const value = Buffer.alloc(300_000, "the quick brown fox jumps over the lazy dog. ");
     for (let i = 0; i < value.length; i += 1000) value[i] = (i * 7) & 255;
-    const dumped = bench.dump(value);
+    const dumped = fixture.dump(value);
     expect([dumped[0], dumped[1], (dumped[2] as number) >> 6, dumped[4]]).toEqual([0, 0xc3, 1, 0x80]);
     const packed = (((dumped[2] as number) & 63) << 8) | (dumped[3] as number);
     expect(new DataView(dumped.buffer, dumped.byteOffset).getUint32(5)).toBe(value.length);
     expect(hex(plainDecompress(dumped.subarray(9, 9 + packed), value.length) as Uint8Array)).toBe(hex(value));
-    expect(hex(bench.restore(dumped))).toBe(hex(value));
+    expect(hex(fixture.restore(dumped))).toBe(hex(value));
   });
 
   test("with LZF back-references of every distance and length restore correctly, at or before the end of the value", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const compressed = (packed: readonly number[], size: number): Uint8Array =>
       payload([0, 0xc3, 0x80, 0, 0, 0, packed.length, 0x80, 0, 0, size >> 8, size & 255, ...packed]);
     const head = Array.from({ length: 40 }, (_, i) => 200 - i * 3);
@@ -138,7 +138,7 @@ describe("DUMP payloads", () => {
           const packed = [31, ...head.slice(0, 32), 7, ...head.slice(32), ...match, ...literals];
           const size = head.length + count + tail;
           const expected = hex(plainDecompress(Uint8Array.from(packed), size)!);
-          if (hex(bench.restore(compressed(packed, size))) !== expected)
+          if (hex(fixture.restore(compressed(packed, size))) !== expected)
             throw new Error(
               `wrong result for a match of length ${count} at distance ${back}, followed by ${tail} literals`,
             );
@@ -148,39 +148,40 @@ describe("DUMP payloads", () => {
   });
 
   test("are rejected if truncated, modified, or of a newer RDB version", () => {
-    const bench = new Bench();
-    const good = bench.dump(bytes("some value"));
+    const fixture = new Fixture();
+    const good = fixture.dump(bytes("some value"));
     const rejected = "ERR DUMP payload version or checksum are wrong";
     for (let length = 0; length < good.length; length++) {
-      expect(() => bench.restore(good.slice(0, length))).toThrow(rejected);
+      expect(() => fixture.restore(good.slice(0, length))).toThrow(rejected);
     }
     for (let at = 0; at < good.length; at++) {
       const changed = good.slice();
       changed[at] = (changed[at] as number) ^ 0x40;
-      expect(() => bench.restore(changed)).toThrow(rejected);
+      expect(() => fixture.restore(changed)).toThrow(rejected);
     }
-    expect(() => bench.restore(payload([0, 1, 97], 11))).toThrow(rejected);
-    expect(hex(bench.restore(payload([0, 1, 97], 1)))).toBe("61");
+    expect(() => fixture.restore(payload([0, 1, 97], 11))).toThrow(rejected);
+    expect(hex(fixture.restore(payload([0, 1, 97], 1)))).toBe("61");
   });
 
   test("are rejected if the footer is valid but the body is malformed", () => {
-    const bench = new Bench();
-    const nonsense = [[], [0], [8, 1], [99, 1, 97], [0, 5, 97], [0, 0x80, 1], [0, 0x82], [0, 0xc4, 0], [0, 0xc2, 1, 2], [0, 0xc3, 4, 9]]; // prettier-ignore
-    for (const value of nonsense) expect(() => bench.restore(payload(value))).toThrow("ERR Bad data format");
-    expect(() => bench.restore(payload([0, 0x81, 0, 0, 0, 1, 0, 0, 0, 0, 97]))).toThrow(
+    const fixture = new Fixture();
+    const malformed = [[], [0], [8, 1], [99, 1, 97], [0, 5, 97], [0, 0x80, 1], [0, 0x82], [0, 0xc4, 0], [0, 0xc2, 1, 2], [0, 0xc3, 4, 9]]; // prettier-ignore
+    for (const value of malformed)
+      expect(() => fixture.restore(payload(value))).toThrow("ERR Bad data format");
+    expect(() => fixture.restore(payload([0, 0x81, 0, 0, 0, 1, 0, 0, 0, 0, 97]))).toThrow(
       "ERR Bad data format",
     );
     for (const type of [6, 7]) {
-      expect(() => bench.restore(payload([type, 1, 1, 97]))).toThrow("does not support modules");
+      expect(() => fixture.restore(payload([type, 1, 1, 97]))).toThrow("does not support modules");
     }
   });
 
   test("that are loaded incrementally are rejected if an element exceeds the maximum string length", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const [limit, beyond] = [rdbLength(LARGEST_STRING), rdbLength(LARGEST_STRING + 1)];
     const far = [0x81, 0, 0, 0, 1, 0, 0, 0, 0];
     const begin = (type: number, value: readonly number[]): number => {
-      const incoming = bench.rdb.incoming(Uint8Array.of(107), type, 0, true, (code) => {
+      const incoming = fixture.rdb.incoming(Uint8Array.of(107), type, 0, true, (code) => {
         throw new Error(`refused ${code}`);
       });
       incoming.feed(Uint8Array.from(value));
@@ -208,16 +209,16 @@ describe("DUMP payloads", () => {
   });
 
   test("with corrupt LZF data are handled safely", () => {
-    const bench = new Bench();
-    bench.restore(payload([0, 1, 97])); // includes the first key's allocations in the baseline
-    const used = bench.memory.usedBytes;
+    const fixture = new Fixture();
+    fixture.restore(payload([0, 1, 97])); // includes the first key's allocations in the baseline
+    const used = fixture.memory.usedBytes;
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.nat(3000), (packed, length) => {
         const value = [0, 0xc3, packed.length, 0x40 | (length >> 8), length & 255, ...packed];
         const expected = plainDecompress(packed, length);
         let found: Uint8Array | undefined;
         try {
-          found = bench.restore(payload(value));
+          found = fixture.restore(payload(value));
         } catch (error) {
           expect(String(error)).toContain("Bad data format");
         }
@@ -228,10 +229,10 @@ describe("DUMP payloads", () => {
       }),
       { numRuns: 3000 },
     );
-    expect(() => bench.restore(payload([0, 0xc3, 2, 0x80, 0xff, 0xff, 0xff, 0xff, 0, 97]))).toThrow(
+    expect(() => fixture.restore(payload([0, 0xc3, 2, 0x80, 0xff, 0xff, 0xff, 0xff, 0, 97]))).toThrow(
       "Bad data format",
     );
-    expect(bench.memory.usedBytes - used).toBeLessThan(200_000);
+    expect(fixture.memory.usedBytes - used).toBeLessThan(200_000);
   });
 });
 
@@ -248,14 +249,14 @@ describe("long strings", () => {
 
   test("survive DUMP and RESTORE with any step budget", async () => {
     await seeded((random) => {
-      const bench = new Bench();
+      const fixture = new Fixture();
       for (const length of [65_535, 65_536, 65_537, 65_540, 200_000]) {
         for (const text of texts(random, length))
           for (const compression of [true, false]) {
-            bench.rdb.compression = compression;
-            const dumped = bench.dump(text);
+            fixture.rdb.compression = compression;
+            const dumped = fixture.dump(text);
             for (const budget of [700, 16_384, 100_000, 2 ** 31])
-              expect(Buffer.from(bench.restore(dumped, budget)).equals(text)).toBe(true);
+              expect(Buffer.from(fixture.restore(dumped, budget)).equals(text)).toBe(true);
           }
       }
     });
@@ -263,10 +264,10 @@ describe("long strings", () => {
 
   test("that are corrupt give the same result whether restored at once or in steps", async () => {
     await seeded((random) => {
-      const bench = new Bench();
-      const crc = (start: bigint, part: Uint8Array): bigint => bench.rdb.crc64(start, part);
+      const fixture = new Fixture();
+      const crc = (start: bigint, part: Uint8Array): bigint => fixture.rdb.crc64(start, part);
       for (const text of texts(random, 80_000)) {
-        const value = bench.dump(text).subarray(0, -10);
+        const value = fixture.dump(text).subarray(0, -10);
         for (let i = 0; i < 300; i++) {
           const bad = Buffer.from(value);
           const at = random.below(random.pick([12, bad.length]));
@@ -276,7 +277,7 @@ describe("long strings", () => {
           const dumped = payload(cut, 10, crc);
           const outcomes = [2 ** 31, 5000].map((budget) => {
             try {
-              return hex(bench.restore(dumped, budget));
+              return hex(fixture.restore(dumped, budget));
             } catch (error) {
               if (!(error instanceof ReplyError)) throw error;
               return error.message;

@@ -9,7 +9,7 @@ import { Random, seeded } from "../../support/random.ts";
 
 const hash = (bytes: Uint8Array): string => `${bytes.length} ${Bun.hash(bytes).toString(16)}`;
 
-class Bench extends BigValues {
+class Fixture extends BigValues {
   slice(text: string): Slice {
     const bytes = bytesOf(text);
     const ptr = this.memory.alloc(Math.max(bytes.length, 1));
@@ -91,20 +91,20 @@ describe("an incremental DUMP", () => {
       let movedCount = 0;
       // Defragmentation moves little in some rounds, so add rounds until it has moved enough.
       for (let round = 0; round < 4 || (movedCount <= 1000 && round < 40); round++) {
-        const bench = new Bench(random);
+        const fixture = new Fixture(random);
         const keys = Array.from({ length: 12 }, (_, i) => `{t}${i}`);
         // Interleave each key with one that is then deleted. Memory becomes sparse, so defragmentation moves
         // the remaining keys.
         for (const key of keys) {
-          bench.fill(key);
-          bench.fill(`${key} gone`);
+          fixture.fill(key);
+          fixture.fill(`${key} gone`);
         }
-        for (const key of keys) bench.run("del", `${key} gone`);
-        while (bench.keys.release(1000)) continue;
+        for (const key of keys) fixture.run("del", `${key} gone`);
+        while (fixture.keys.release(1000)) continue;
         const run = (key: string) => {
-          bench.rdb.compression = random.chance(0.7);
-          const expected = bench.dumpAtOnce(key);
-          return { key, expected: hash(expected), dump: bench.begin(key)!, pieces: [] as Uint8Array[], budget: random.pick([1, 300, 8000, WHOLE, 200_000]) }; // prettier-ignore
+          fixture.rdb.compression = random.chance(0.7);
+          const expected = fixture.dumpAtOnce(key);
+          return { key, expected: hash(expected), dump: fixture.begin(key)!, pieces: [] as Uint8Array[], budget: random.pick([1, 300, 8000, WHOLE, 200_000]) }; // prettier-ignore
         };
         const all = keys.map(run);
         const kept = new Set(keys.filter(() => random.chance(0.7)));
@@ -113,14 +113,14 @@ describe("an incremental DUMP", () => {
         while (open.length > 0) {
           const at = random.below(open.length);
           const { dump, pieces, budget, key } = open[at]!;
-          bench.memory.database = random.below(16);
+          fixture.memory.database = random.below(16);
           // A small budget puts step boundaries at every position. It is slow, so use it only for the first
           // steps.
           pieces.push(dump.step(steps++ < 3000 ? budget : Math.max(budget, 20_000)));
-          bench.memory.database = DATABASE;
+          fixture.memory.database = DATABASE;
           if (dump.state !== "open") open.splice(at, 1);
           if (dump.state === "gone") expect(kept.has(key)).toBe(false);
-          if (random.chance(0.3)) bench.disturb(keys, kept);
+          if (random.chance(0.3)) fixture.disturb(keys, kept);
         }
         for (const { key, dump, pieces, expected } of all) {
           dump.close();
@@ -131,9 +131,9 @@ describe("an incremental DUMP", () => {
           expect(dump.length).toBe(payload.length);
         }
         expect(all.some(({ dump }) => dump.state === "complete")).toBe(true);
-        movedCount += bench.memory.takeMovedCount();
-        bench.keys.flushAll();
-        while (bench.keys.release(1000)) continue;
+        movedCount += fixture.memory.takeMovedCount();
+        fixture.keys.flushAll();
+        while (fixture.keys.release(1000)) continue;
       }
       expect(movedCount).toBeGreaterThan(1000);
     });
@@ -141,25 +141,25 @@ describe("an incremental DUMP", () => {
 
   test("is aborted when the key is removed or replaced, and leaks no memory", async () => {
     await seeded((random) => {
-      const bench = new Bench(random);
-      const { memory } = bench;
+      const fixture = new Fixture(random);
+      const { memory } = fixture;
       const put = (): void => {
         memory.nowMs = 1_000_000;
-        bench.put("key", textOf(random, 3 * WHOLE), 2_000_000);
+        fixture.put("key", textOf(random, 3 * WHOLE), 2_000_000);
       };
       const removals: (() => void)[] = [
-        () => bench.run("del", "key"),
-        () => bench.keys.flushAll(),
-        () => memory.wasm.flushSlot(memory.slotOf(bench.slice("key"))),
+        () => fixture.run("del", "key"),
+        () => fixture.keys.flushAll(),
+        () => memory.wasm.flushSlot(memory.slotOf(fixture.slice("key"))),
         () => (memory.nowMs = 2_000_001),
         () => memory.wasm.swapDatabases(DATABASE, 0),
-        () => bench.run("set", "key", "another"),
+        () => fixture.run("set", "key", "another"),
       ];
       for (const remove of removals) {
         for (let steps = 0; steps < 8; steps++) {
-          bench.keys.flushAll();
+          fixture.keys.flushAll();
           put();
-          const dump = bench.begin("key")!;
+          const dump = fixture.begin("key")!;
           for (let i = 0; i < steps; i++) if (dump.state === "open") dump.step(1);
           if (dump.state === "complete") break;
           remove();
@@ -169,14 +169,14 @@ describe("an incremental DUMP", () => {
         }
       }
       const used = (): number => {
-        bench.keys.flushAll();
-        while (bench.keys.release(1000)) continue;
+        fixture.keys.flushAll();
+        while (fixture.keys.release(1000)) continue;
         return memory.usedBytes;
       };
       const abortDumps = (): number => {
         for (let steps = 0; steps < 40; steps++) {
           put();
-          const dump = bench.begin("key")!;
+          const dump = fixture.begin("key")!;
           for (let i = 0; i < steps; i++) if (dump.state === "open") dump.step(1);
           dump.close();
         }
@@ -188,16 +188,16 @@ describe("an incremental DUMP", () => {
   });
 
   test("does not count a keyspace hit or update the key's access time", () => {
-    const bench = new Bench(new Random(1));
-    bench.put("key", "value");
-    const hits = bench.memory.getF64(abi.STATE_HITS);
-    bench.memory.setU32(abi.STATE_ACCESS_CLOCK, 77);
-    expect(bench.begin("none")).toBeUndefined();
-    const dump = bench.begin("key")!;
+    const fixture = new Fixture(new Random(1));
+    fixture.put("key", "value");
+    const hits = fixture.memory.getF64(abi.STATE_HITS);
+    fixture.memory.setU32(abi.STATE_ACCESS_CLOCK, 77);
+    expect(fixture.begin("none")).toBeUndefined();
+    const dump = fixture.begin("key")!;
     expect(Buffer.from(dump.step(1)).toString("latin1")).toContain("value");
     expect(dump.state).toBe("complete");
     dump.close();
-    expect(bench.memory.getF64(abi.STATE_HITS)).toBe(hits);
-    expect(bench.keys.accessClock(bytesOf("key"))).not.toBe(77);
+    expect(fixture.memory.getF64(abi.STATE_HITS)).toBe(hits);
+    expect(fixture.keys.accessClock(bytesOf("key"))).not.toBe(77);
   });
 });

@@ -107,13 +107,13 @@ test("no data is delivered after either side has closed the connection", async (
   expect([own.all().length, gone.all().length]).toEqual(lengths);
 });
 
-interface Written {
+interface Sender {
   readonly connection: Connection;
   readonly calls: string[];
   readonly capacity: { bytes: number };
 }
 
-function open(capacity = { bytes: Infinity }): Written {
+function open(capacity = { bytes: Infinity }): Sender {
   const { raw, calls } = fakeSocket(capacity);
   const connection = new Connection(raw);
   return { connection, calls, capacity };

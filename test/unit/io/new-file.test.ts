@@ -57,9 +57,9 @@ function fill(file: NewFile): Buffer {
     Uint8Array.from({ length }, (_, at) => (at * 31 + i) & 255),
   );
   for (const piece of pieces) {
-    const lent = piece.slice();
-    file.write(lent);
-    lent.fill(0); // the caller may reuse the buffer after write()
+    const reused = piece.slice();
+    file.write(reused);
+    reused.fill(0); // the caller may reuse the buffer after write()
   }
   return Buffer.concat(pieces);
 }

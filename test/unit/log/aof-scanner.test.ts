@@ -25,10 +25,10 @@ function scan(text: string, pieceLength = text.length, from = 0): Scanned {
 
 const request = (...words: string[]): string => encodeRequest(words).toString("latin1");
 const SET = request("SET", "k", "\r\n*1\r\n#");
-const REMARK = "#TS:1797841369\r\n";
+const ANNOTATION = "#TS:1797841369\r\n";
 
 describe("the scanner finds the end of the complete commands", () => {
-  const whole = REMARK + SET + request("DEL", "", "x".repeat(300)) + REMARK + request("PING");
+  const whole = ANNOTATION + SET + request("DEL", "", "x".repeat(300)) + ANNOTATION + request("PING");
   const multi = request("multi") + SET + SET;
   const cases: [string, string, number][] = [
     ["nothing", "", 0],
@@ -39,7 +39,7 @@ describe("the scanner finds the end of the complete commands", () => {
     ["a truncated annotation", `${whole}#TS:1`, whole.length],
     ["a transaction", `${whole}${multi}${request("exec")}`, (whole + multi + request("exec")).length],
     ["a transaction without EXEC", whole + multi, whole.length],
-    ["an unfinished transaction that ends with an annotation", whole + multi + REMARK, whole.length],
+    ["an unfinished transaction that ends with an annotation", whole + multi + ANNOTATION, whole.length],
     [
       "MULTI as an ordinary argument",
       whole + request("SET", "MULTI"),
@@ -101,12 +101,12 @@ test("a corrupt file gives the same end offset or error offset for every chunk s
       }
     };
     for (let round = 0; round < 2000; round++) {
-      const text = spoilt(random, REMARK + request("MULTI") + SET + request("EXEC") + SET);
+      const text = corrupt(random, ANNOTATION + request("MULTI") + SET + request("EXEC") + SET);
       expect(outcome(text, random.between(1, 20))).toEqual(outcome(text, text.length || 1));
     }
   }));
 
-function spoilt(random: Random, text: string): string {
+function corrupt(random: Random, text: string): string {
   const bytes = Buffer.from(text, "latin1");
   for (let i = random.between(1, 3); i > 0; i--)
     bytes[random.below(bytes.length)] = random.pick([random.below(256), 13, 10, 42, 36, 49, 35]);

@@ -36,17 +36,17 @@ test("SCAN returns every key of the remaining shards, however other shards are a
       const staying = Array.from({ length: random.between(1, 5) }, (_, i) =>
         shard(random, `stays-${round}-${i}`),
       );
-      let passing = Array.from({ length: random.below(4) }, (_, i) => shard(random, `goes-${round}-${i}`));
+      let temporary = Array.from({ length: random.below(4) }, (_, i) => shard(random, `goes-${round}-${i}`));
       const seen = new Set<string>();
       let cursor = 0n;
       let steps = 0;
       do {
-        cursor = step(random.shuffle([...staying, ...passing]), cursor, seen);
+        cursor = step(random.shuffle([...staying, ...temporary]), cursor, seen);
         expect(cursor).toBeLessThan(2n ** 64n);
-        if (random.chance(0.2)) passing = passing.filter(() => random.chance(0.5));
-        if (random.chance(0.2)) passing.push(shard(random, `comes-${round}-${steps}`));
-        const fallen = random.below(staying.length);
-        if (random.chance(0.1)) staying[fallen] = shard(random, staying[fallen]!.name);
+        if (random.chance(0.2)) temporary = temporary.filter(() => random.chance(0.5));
+        if (random.chance(0.2)) temporary.push(shard(random, `comes-${round}-${steps}`));
+        const failedOver = random.below(staying.length);
+        if (random.chance(0.1)) staying[failedOver] = shard(random, staying[failedOver]!.name);
       } while (cursor !== 0n && ++steps < 1000);
       expect(cursor).toBe(0n);
       for (const { name } of staying) for (const key of keysOf(name)) expect(seen).toContain(key);

@@ -15,11 +15,11 @@ import { type Random, seeded } from "../../support/random.ts";
 const BIG = Array.from({ length: 8 }, (_, i) => `{t}big${i}`);
 const SMALL = Array.from({ length: 3000 }, (_, i) => `{t}small${i}`);
 
-class Bench extends BigValues {
+class Fixture extends BigValues {
   snapshot: Snapshot | undefined;
   readonly pieces: Uint8Array[] = [];
   /** Maximum number of bytes written by one step. */
-  longest = 0;
+  maxStepBytes = 0;
   #written = 0;
 
   begin(): Snapshot {
@@ -42,7 +42,7 @@ class Bench extends BigValues {
   step(snapshot: Snapshot): void {
     const before = this.#written;
     snapshot.step(() => false);
-    this.longest = Math.max(this.longest, this.#written - before);
+    this.maxStepBytes = Math.max(this.maxStepBytes, this.#written - before);
   }
 
   /** Advances the snapshot until the key may be modified. */
@@ -104,11 +104,11 @@ function load(pieces: readonly Uint8Array[]): (key: string) => string {
   const memory = new Memory({ seed: [5, 6, 7, 8] });
   const [keys, rdb] = [new Keys(memory, () => 0.5), new Rdb(memory)];
   const parts = { memory, keys, rdb, loadedDatabases: 16 };
-  const met = new Set<string>();
+  const seen = new Set<string>();
   const shouldKeep = ({ key }: { readonly key: Uint8Array }): boolean => {
     const text = Buffer.from(key).toString();
-    if (met.has(text)) throw new Error(`duplicate key ${text}`);
-    met.add(text);
+    if (seen.has(text)) throw new Error(`duplicate key ${text}`);
+    seen.add(text);
     return true;
   };
   const sink = new KeyspaceSink(parts, { aux: () => {}, shouldKeep });
@@ -119,30 +119,30 @@ function load(pieces: readonly Uint8Array[]): (key: string) => string {
   return (key) => Buffer.from(rdb.digestOf(keys.copyIn(bytesOf(key)))).toString("hex");
 }
 
-function fill(bench: Bench, random: Random): void {
-  for (const key of BIG) if (random.chance(0.8)) bench.fill(key);
-  for (const key of SMALL) if (random.chance(0.7)) bench.run("set", key, `value of ${key}`);
+function fill(fixture: Fixture, random: Random): void {
+  for (const key of BIG) if (random.chance(0.8)) fixture.fill(key);
+  for (const key of SMALL) if (random.chance(0.7)) fixture.run("set", key, `value of ${key}`);
 }
 
 test("the file contains the state at the start of the snapshot", () =>
   seeded((random) => {
     for (let round = 0; round < 3; round++) {
-      const bench = new Bench(random);
-      fill(bench, random);
+      const fixture = new Fixture(random);
+      fill(fixture, random);
       const all = [...BIG, ...SMALL];
-      const atCut = new Map(all.map((key) => [key, bench.digest(key)]));
+      const atStart = new Map(all.map((key) => [key, fixture.digest(key)]));
       const gone = new Set<string>();
-      const snapshot = bench.begin();
+      const snapshot = fixture.begin();
       while (!snapshot.isDone) {
         for (let i = random.below(4); i > 0; i--) {
-          const key = bench.disturb();
+          const key = fixture.disturb();
           if (key !== undefined) gone.add(key);
         }
-        bench.step(snapshot);
+        fixture.step(snapshot);
       }
-      const digestOf = load(bench.pieces);
+      const digestOf = load(fixture.pieces);
       const nothing = "0".repeat(40);
-      for (const [key, digest] of atCut) {
+      for (const [key, digest] of atStart) {
         const found = digestOf(key);
         if (found !== digest && !(gone.has(key) && found === nothing))
           throw new Error(`${key} has digest ${found}, expected ${digest}`);
@@ -152,23 +152,23 @@ test("the file contains the state at the start of the snapshot", () =>
           throw new Error(`{t}new${i} was created after the snapshot started but is in the file`);
       // A step writes a 64 KiB chunk, and possibly one more string and the keys that were buffered in the
       // meantime.
-      expect(bench.longest).toBeLessThan(600_000);
+      expect(fixture.maxStepBytes).toBeLessThan(600_000);
     }
   }));
 
 test("aborting a snapshot in the middle of a large value leaks no memory", () =>
   seeded((random) => {
-    const bench = new Bench(random);
-    bench.run("set", "{t}small", "1");
-    const before = bench.memory.usedBytes;
-    for (const key of BIG) bench.fill(key);
-    const snapshot = bench.begin();
-    for (let steps = random.below(40); steps > 0 && !snapshot.isDone; steps--) bench.step(snapshot);
-    for (const key of BIG) bench.run("del", key);
+    const fixture = new Fixture(random);
+    fixture.run("set", "{t}small", "1");
+    const before = fixture.memory.usedBytes;
+    for (const key of BIG) fixture.fill(key);
+    const snapshot = fixture.begin();
+    for (let steps = random.below(40); steps > 0 && !snapshot.isDone; steps--) fixture.step(snapshot);
+    for (const key of BIG) fixture.run("del", key);
     snapshot.close();
-    while (bench.keys.release(1000)) continue;
+    while (fixture.keys.release(1000)) continue;
     // The buffer for propagated XREADGROUP effects may be large, and stays allocated until another stream
     // command replaces it.
-    bench.run("xadd", "{t}small stream", "*", "field", "value");
-    expect(bench.memory.usedBytes - before).toBeLessThan(1_200_000); // allows for the output buffer
+    fixture.run("xadd", "{t}small stream", "*", "field", "value");
+    expect(fixture.memory.usedBytes - before).toBeLessThan(1_200_000); // allows for the output buffer
   }));

@@ -11,7 +11,7 @@ const bytes = (value: string): Uint8Array => Buffer.from(value);
 const text = (value: Uint8Array): string => Buffer.from(value).toString();
 
 /** A keyspace that can be snapshotted into memory. */
-class Bench {
+class Fixture {
   readonly memory = new Memory({ seed: [1, 2, 3, 4] });
   readonly keys = new Keys(this.memory, () => 0.5);
   readonly rdb = new Rdb(this.memory);
@@ -71,18 +71,18 @@ class Bench {
 
 describe("a snapshot", () => {
   test("of an empty keyspace is a valid file without keys", () => {
-    const bench = new Bench();
-    bench.begin().complete();
-    expect(bench.read().size).toBe(0);
+    const fixture = new Fixture();
+    fixture.begin().complete();
+    expect(fixture.read().size).toBe(0);
   });
 
   test("contains every database, short and long values, integers and expiries", () => {
-    const bench = new Bench();
-    bench.set(0, "a", "1");
-    bench.set(0, "b", "x".repeat(100_000), 1_900_000_000_123);
-    bench.set(3, "1234567", "-77", 1);
-    bench.begin().complete();
-    expect([...bench.read()].toSorted()).toEqual([
+    const fixture = new Fixture();
+    fixture.set(0, "a", "1");
+    fixture.set(0, "b", "x".repeat(100_000), 1_900_000_000_123);
+    fixture.set(3, "1234567", "-77", 1);
+    fixture.begin().complete();
+    expect([...fixture.read()].toSorted()).toEqual([
       ["0/a", "1@undefined"],
       ["0/b", `${"x".repeat(100_000)}@1900000000123`],
       ["3/1234567", "-77@1"],
@@ -90,33 +90,33 @@ describe("a snapshot", () => {
   });
 
   test("saves only the modified key early when a write hits a slot that it has not reached", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const count = 1000;
-    for (let i = 0; i < count; i++) bench.set(0, `{slot}${i}`, "before");
-    const snapshot = bench.begin();
-    const { length } = bench.pieces;
-    bench.set(0, "{slot}7", "after");
-    bench.set(0, "{slot}new", "after");
-    bench.set(0, "{slot}7", "later");
-    expect([snapshot.keysDone, bench.pieces.length]).toEqual([0, length]);
+    for (let i = 0; i < count; i++) fixture.set(0, `{slot}${i}`, "before");
+    const snapshot = fixture.begin();
+    const { length } = fixture.pieces;
+    fixture.set(0, "{slot}7", "after");
+    fixture.set(0, "{slot}new", "after");
+    fixture.set(0, "{slot}7", "later");
+    expect([snapshot.keysDone, fixture.pieces.length]).toEqual([0, length]);
     snapshot.complete();
-    const written = Buffer.concat(bench.pieces).toString("latin1");
+    const written = Buffer.concat(fixture.pieces).toString("latin1");
     expect(written.match(/\{slot\}\w+.before/g)!.at(-1)).toBe("{slot}7\x06before"); // written after the other keys
     expect(snapshot.keysDone).toBe(count);
-    const found = bench.read();
+    const found = fixture.read();
     expect([found.size, found.get("0/{slot}7")]).toEqual([count, "before@undefined"]);
   });
 
   test("flushes the keys that it saved early once their buffer is full", () => {
-    const bench = new Bench();
+    const fixture = new Fixture();
     const count = 5000;
-    for (let i = 0; i < count; i++) bench.set(0, `key:${i}`, `before ${i}`);
-    bench.begin();
-    const { length } = bench.pieces;
-    for (let i = 0; i < count; i++) bench.set(0, `key:${i}`, "after");
-    expect(Buffer.concat(bench.pieces.slice(length)).length).toBeGreaterThan(65_536);
-    bench.snapshot!.complete();
-    expect(bench.read().get("0/key:4999")).toBe("before 4999@undefined");
+    for (let i = 0; i < count; i++) fixture.set(0, `key:${i}`, `before ${i}`);
+    fixture.begin();
+    const { length } = fixture.pieces;
+    for (let i = 0; i < count; i++) fixture.set(0, `key:${i}`, "after");
+    expect(Buffer.concat(fixture.pieces.slice(length)).length).toBeGreaterThan(65_536);
+    fixture.snapshot!.complete();
+    expect(fixture.read().get("0/key:4999")).toBe("before 4999@undefined");
   });
 
   test("contains the state at its start, despite concurrent writes, flushes and SWAPDB", () => {
@@ -127,26 +127,26 @@ describe("a snapshot", () => {
       return Math.floor((state / 2 ** 32) * below);
     };
     for (let round = 0; round < 5; round++) {
-      const bench = new Bench();
+      const fixture = new Fixture();
       const model = new Map<string, string>();
       const change = (count: number): void => {
         for (let i = 0; i < count; i++) {
           const database = random(3);
           const key = `key:${random(3000)}`;
           if (random(4) === 0) {
-            bench.delete(database, key);
+            fixture.delete(database, key);
             model.delete(`${database}/${key}`);
           } else {
             const expireAtMs = random(3) === 0 ? 2_000_000_000_000 + i : undefined;
             const value = random(2) === 0 ? String(i) : `value ${i} `.repeat(random(10) + 1);
-            bench.set(database, key, value, expireAtMs);
+            fixture.set(database, key, value, expireAtMs);
             model.set(`${database}/${key}`, `${value}@${expireAtMs}`);
           }
         }
       };
       const swap = (a: number, b: number): void => {
-        bench.keys.swap(a, b);
-        bench.snapshot?.onSwapped(a, b);
+        fixture.keys.swap(a, b);
+        fixture.snapshot?.onSwapped(a, b);
         const swapped = new Map([[a, b], [b, a]]); // prettier-ignore
         const entries = Array.from(model, ([name, value]) => {
           const [database, key] = name.split("/");
@@ -156,22 +156,22 @@ describe("a snapshot", () => {
         for (const [name, value] of entries) model.set(name, value);
       };
       change(8000);
-      const atCut = new Map(model);
-      const snapshot = bench.begin();
+      const atStart = new Map(model);
+      const snapshot = fixture.begin();
       while (!snapshot.isDone) {
         let slots = 50;
         snapshot.step(() => --slots > 0);
         change(30);
         if (random(40) === 0) {
           expect(snapshot.writeDatabase(1, () => true)).toBe(true);
-          bench.keys.flush(1);
+          fixture.keys.flush(1);
           for (const key of model.keys()) if (key.startsWith("1/")) model.delete(key);
         }
         if (random(10) === 0) swap(random(3), random(3));
       }
-      const found = bench.read();
-      expect(found.size).toBe(atCut.size);
-      for (const [key, value] of atCut) {
+      const found = fixture.read();
+      expect(found.size).toBe(atStart.size);
+      for (const [key, value] of atStart) {
         if (found.get(key) !== value)
           throw new Error(`seed ${seed}: ${key} is ${found.get(key)}, expected ${value}`);
       }

@@ -35,7 +35,7 @@ class Master {
    * Updates the set of in-sync replicas. Returns the first character of each member's ID, or undefined if the
    * set is unchanged.
    */
-  choose(requiredAcks: number, replicas: readonly ConnectedReplica[]): string | undefined {
+  updateSet(requiredAcks: number, replicas: readonly ConnectedReplica[]): string | undefined {
     const inSyncReplicas = this.writes.nextSet(requiredAcks, replicas);
     if (inSyncReplicas === undefined) return undefined;
     this.end += 10;
@@ -76,8 +76,8 @@ describe("a write", () => {
   test("is committed once requiredAcks in-sync replicas have it", () => {
     const master = new Master();
     const [a, b, c] = [replica("a"), replica("b"), replica("c")];
-    expect(master.choose(2, [a, b, c])).toBe("abc");
-    expect(master.choose(2, [a, b, c])).toBeUndefined();
+    expect(master.updateSet(2, [a, b, c])).toBe("abc");
+    expect(master.updateSet(2, [a, b, c])).toBeUndefined();
     a.ackOffset = 50;
     expect(master.committedOffset([a, b, c])).toBe(0);
     c.ackOffset = 40;
@@ -88,19 +88,19 @@ describe("a write", () => {
   test("is not committed while there are too few in-sync replicas", () => {
     const master = new Master();
     const a = replica("a", 50);
-    expect(master.choose(2, [a])).toBe("a");
+    expect(master.updateSet(2, [a])).toBe("a");
     expect(master.committedOffset([a])).toBe(0);
     const b = replica("b", 30);
-    expect(master.choose(2, [a, b])).toBe("ab");
+    expect(master.updateSet(2, [a, b])).toBe("ab");
     expect(master.committedOffset([a, b])).toBe(30);
   });
 
   test("after a set change is committed only once requiredAcks members of the previous set have the announcement", () => {
     const master = new Master();
     const [a, b, c] = [replica("a", 10), replica("b", 10), replica("c")];
-    master.choose(1, [a, b]);
+    master.updateSet(1, [a, b]);
     master.committedOffset([a, b]);
-    expect(master.choose(1, [a, b, c])).toBe("abc"); // the announcement ends at offset 20
+    expect(master.updateSet(1, [a, b, c])).toBe("abc"); // the announcement ends at offset 20
     c.ackOffset = 100; // a or b could still be elected under the previous set
     expect(master.committedOffset([a, b, c])).toBe(10);
     b.ackOffset = 20;
@@ -110,10 +110,10 @@ describe("a write", () => {
   test("waits for a disconnected member of the previous set until the cluster forgets that node", () => {
     const master = new Master();
     const [a, b] = [replica("a", 10), replica("b", 100)];
-    master.choose(1, [a]);
+    master.updateSet(1, [a]);
     master.committedOffset([a]);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
-    expect(master.choose(1, [b])).toBe("b");
+    expect(master.updateSet(1, [b])).toBe("b");
     expect(master.committedOffset([b])).toBe(10);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
     expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // a will receive the announcement that lists b
@@ -125,9 +125,9 @@ describe("a write", () => {
   test("waits for a disconnected former member even if requiredAcks was 0 in between", () => {
     const master = new Master();
     const [a, b] = [replica("a", 10), replica("b", 100)];
-    master.choose(1, [a]);
-    master.choose(0, [b]);
-    expect(master.choose(1, [b])).toBe("b");
+    master.updateSet(1, [a]);
+    master.updateSet(0, [b]);
+    expect(master.updateSet(1, [b])).toBe("b");
     expect(master.committedOffset([b])).toBe(0); // a still considers itself in sync
     a.ackOffset = 20;
     expect(master.committedOffset([a, b])).toBe(100);
@@ -135,10 +135,10 @@ describe("a write", () => {
 
   test("does not count a restarted replica until the stream lists its new session", () => {
     const master = new Master();
-    master.choose(1, [replica("a", 10)]);
+    master.updateSet(1, [replica("a", 10)]);
     const again = replica("a", 500, "11111111");
     expect(master.committedOffset([again])).toBe(0);
-    expect(master.choose(1, [again])).toBe("a");
+    expect(master.updateSet(1, [again])).toBe("a");
     expect(master.committedOffset([again])).toBe(500);
   });
 
@@ -148,7 +148,7 @@ describe("a write", () => {
     master.writes.onPromoted({ requiredAcks: 2, epoch: 7, sessions: new Map(names) }, 100);
     master.end = 100;
     const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master and a new node
-    expect(master.choose(2, [d, e])).toBe("de");
+    expect(master.updateSet(2, [d, e])).toBe("de");
     expect(master.committedOffset([d, e])).toBe(0); // b and c may not know about the promotion
     const b = replica("b", 110);
     expect(master.committedOffset([d, e, b])).toBe(200);
@@ -158,7 +158,7 @@ describe("a write", () => {
 test("PINGs in the stream need no acknowledgement", () => {
   const master = new Master();
   const a = replica("a", 50);
-  master.choose(1, [a]);
+  master.updateSet(1, [a]);
   master.committedOffset([a]);
   master.writes.skipNonWrites(60, 70);
   expect(master.writes.committedOffset).toBe(50);

@@ -13,8 +13,8 @@ const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
  * A replica state machine with a simulated environment and clock. The methods return its effects as short
  * strings.
  */
-class Bench {
-  around = {
+class Harness {
+  environment = {
     isLoading: false,
     replId: undefined as string | undefined,
     offset: 0,
@@ -29,7 +29,7 @@ class Bench {
     password: undefined as string | undefined,
     timeoutMs: 60_000,
   };
-  readonly machine = new ReplicaMachine(this.around, BUFFER_LIMIT);
+  readonly machine = new ReplicaMachine(this.environment, BUFFER_LIMIT);
   nowMs = 1000;
 
   replicate(): string[] {
@@ -61,8 +61,8 @@ class Bench {
   online(): void {
     this.handshake();
     this.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
-    this.around.replId = ID;
-    this.around.offset = 10;
+    this.environment.replId = ID;
+    this.environment.offset = 10;
     this.loaded();
     expect(this.machine.state).toBe("connected");
   }
@@ -95,74 +95,74 @@ function words(effects: readonly ReplicaEffect[]): string[] {
 
 describe("a replica", () => {
   test("completes the handshake, loads an RDB of known size and then applies the buffered stream", () => {
-    const bench = new Bench();
-    expect(bench.replicate()).toEqual(["connect 10.0.0.1:7000"]);
-    expect(bench.connected()).toEqual(["send PING"]);
-    expect(bench.receive("+PO")).toEqual([]);
-    expect(bench.receive("NG\r\n")).toEqual([
+    const harness = new Harness();
+    expect(harness.replicate()).toEqual(["connect 10.0.0.1:7000"]);
+    expect(harness.connected()).toEqual(["send PING"]);
+    expect(harness.receive("+PO")).toEqual([]);
+    expect(harness.receive("NG\r\n")).toEqual([
       "send REPLCONF listening-port 7001",
       "send REPLCONF capa eof capa psync2",
     ]);
-    expect(bench.receive("+OK\r\n")).toEqual([]);
-    expect(bench.receive("+OK\r\n")).toEqual(["send PSYNC ? -1"]);
-    expect(bench.receive(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
-    expect(bench.machine.state).toBe("sync");
-    expect(bench.receive("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
-    expect(bench.machine.transferProgress).toEqual({ received: 4, total: 8 });
-    expect(bench.receive("S010*1\r\n")).toEqual(["rdbData S010", "rdbEnd"]);
-    expect(bench.receive("more")).toEqual([]);
-    bench.around.offset = 77;
-    expect(bench.loaded()).toEqual(["send REPLCONF ACK 77", "stream *1\r\n", "stream more"]);
-    expect(bench.receive("*1\r\n")).toEqual(["stream *1\r\n"]);
+    expect(harness.receive("+OK\r\n")).toEqual([]);
+    expect(harness.receive("+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(harness.receive(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
+    expect(harness.machine.state).toBe("sync");
+    expect(harness.receive("\n\n$8\r\nREDI")).toEqual([`rdbStart ${ID} 77 8`, "rdbData REDI"]);
+    expect(harness.machine.transferProgress).toEqual({ received: 4, total: 8 });
+    expect(harness.receive("S010*1\r\n")).toEqual(["rdbData S010", "rdbEnd"]);
+    expect(harness.receive("more")).toEqual([]);
+    harness.environment.offset = 77;
+    expect(harness.loaded()).toEqual(["send REPLCONF ACK 77", "stream *1\r\n", "stream more"]);
+    expect(harness.receive("*1\r\n")).toEqual(["stream *1\r\n"]);
   });
 
   test("loads an RDB with an EOF marker and acknowledges at once", () => {
-    const bench = new Bench();
-    bench.handshake();
-    const effects = bench.receive(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
+    const harness = new Harness();
+    harness.handshake();
+    const effects = harness.receive(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
     expect(effects).toEqual([`rdbStart ${ID} 0 undefined`, "rdbData body", "rdbEnd"]);
-    expect(bench.loaded()).toEqual(["send REPLCONF ACK 0"]);
+    expect(harness.loaded()).toEqual(["send REPLCONF ACK 0"]);
   });
 
   test("authenticates with and without a user name, and retries later if rejected", () => {
-    const bench = new Bench();
-    bench.around.password = "secret";
-    bench.around.announceIp = "192.168.1.9";
-    bench.replicate();
-    bench.connected();
-    expect(bench.receive("-NOAUTH Authentication required.\r\n")).toEqual([
+    const harness = new Harness();
+    harness.environment.password = "secret";
+    harness.environment.announceIp = "192.168.1.9";
+    harness.replicate();
+    harness.connected();
+    expect(harness.receive("-NOAUTH Authentication required.\r\n")).toEqual([
       "send AUTH secret",
       "send REPLCONF listening-port 7001",
       "send REPLCONF ip-address 192.168.1.9",
       "send REPLCONF capa eof capa psync2",
     ]);
-    expect(bench.receive("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);
-    expect(bench.machine.state).toBe("connect");
-    bench.around.user = "copier";
-    expect(bench.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
-    bench.connected();
-    expect(bench.receive("+PONG\r\n")[0]).toBe("send AUTH copier secret");
+    expect(harness.receive("-WRONGPASS invalid username-password pair\r\n")).toEqual(["disconnect"]);
+    expect(harness.machine.state).toBe("connect");
+    harness.environment.user = "copier";
+    expect(harness.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
+    harness.connected();
+    expect(harness.receive("+PONG\r\n")[0]).toBe("send AUTH copier secret");
     // The handshake continues if an old master rejects a REPLCONF option.
-    expect(bench.receive("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
+    expect(harness.receive("+OK\r\n-ERR unknown\r\n+OK\r\n+OK\r\n")).toEqual(["send PSYNC ? -1"]);
   });
 
   test("requests a partial resync and adopts the master's new replication ID", () => {
-    const bench = new Bench();
-    bench.around.replId = ID;
-    bench.around.offset = 500;
-    expect(bench.handshake()).toEqual([`send PSYNC ${ID} 501`]);
+    const harness = new Harness();
+    harness.environment.replId = ID;
+    harness.environment.offset = 500;
+    expect(harness.handshake()).toEqual([`send PSYNC ${ID} 501`]);
     const next = "d".repeat(40);
-    expect(bench.receive(`+CONTINUE ${next}\r\n*1\r\n`)).toEqual([
+    expect(harness.receive(`+CONTINUE ${next}\r\n*1\r\n`)).toEqual([
       `partialResync ${next}`,
       "send REPLCONF ACK 500",
       "stream *1\r\n",
     ]);
-    bench.closed();
-    bench.tickAfter(100);
-    bench.connected();
-    bench.receive("+PONG\r\n");
-    bench.receive("+OK\r\n+OK\r\n");
-    expect(bench.receive("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
+    harness.closed();
+    harness.tickAfter(100);
+    harness.connected();
+    harness.receive("+PONG\r\n");
+    harness.receive("+OK\r\n+OK\r\n");
+    expect(harness.receive("+CONTINUE\r\n")).toEqual(["partialResync undefined", "send REPLCONF ACK 500"]);
   });
 
   test.each([
@@ -170,11 +170,11 @@ describe("a replica", () => {
     "-LOADING Redis is loading",
     "-NOAUTH x",
   ])("retries later after %s", (line) => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
-    expect(bench.tickAfter(99)).toEqual([]);
-    expect(bench.tickAfter(1)).toEqual(["connect 10.0.0.1:7000"]);
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.receive(`${line}\r\n`)).toEqual(["disconnect"]);
+    expect(harness.tickAfter(99)).toEqual([]);
+    expect(harness.tickAfter(1)).toEqual(["connect 10.0.0.1:7000"]);
   });
 
   test.each([
@@ -191,155 +191,157 @@ describe("a replica", () => {
     "*3",
     "$5",
   ])("disconnects from a master that replies %s", (line) => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
-    expect(bench.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.receive(`${line}\r\n`)).toEqual(["disconnect"]);
+    expect(harness.tickAfter(100)).toEqual(["connect 10.0.0.1:7000"]);
   });
 
   test.each([`+CONTINUE ${"z".repeat(40)}`, "+CONTINUE 5", `+CONTINUE ${ID}${ID}`])(
     "disconnects if CONTINUE has an invalid replication ID: %s",
     (line) => {
-      const bench = new Bench();
-      bench.around.replId = ID;
-      bench.handshake();
-      expect(bench.receive(`${line}\r\n`)).toEqual(["disconnect"]);
+      const harness = new Harness();
+      harness.environment.replId = ID;
+      harness.handshake();
+      expect(harness.receive(`${line}\r\n`)).toEqual(["disconnect"]);
     },
   );
 
   test("falls back to SYNC when PSYNC is unknown", () => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.receive("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
-    expect(bench.receive("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.receive("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
+    expect(harness.receive("$2\r\nxy")).toEqual(["rdbStart undefined 0 2", "rdbData xy", "rdbEnd"]);
   });
 
   test("sends an ACK every second and on request", () => {
-    const bench = new Bench();
-    bench.online();
-    expect(bench.tickAfter(900)).toEqual([]);
-    bench.around.offset = 42;
-    expect(bench.tickAfter(100)).toEqual(["send REPLCONF ACK 42"]);
-    expect(words(bench.machine.step({ type: "acknowledge" }, bench.nowMs))).toEqual(["send REPLCONF ACK 42"]);
-    expect(bench.tickAfter(999)).toEqual([]);
-    bench.around.syncedOffset = 41; // the replica has an AOF
-    expect(bench.tickAfter(1)).toEqual(["send REPLCONF ACK 42 FACK 41"]);
+    const harness = new Harness();
+    harness.online();
+    expect(harness.tickAfter(900)).toEqual([]);
+    harness.environment.offset = 42;
+    expect(harness.tickAfter(100)).toEqual(["send REPLCONF ACK 42"]);
+    expect(words(harness.machine.step({ type: "acknowledge" }, harness.nowMs))).toEqual([
+      "send REPLCONF ACK 42",
+    ]);
+    expect(harness.tickAfter(999)).toEqual([]);
+    harness.environment.syncedOffset = 41; // the replica has an AOF
+    expect(harness.tickAfter(1)).toEqual(["send REPLCONF ACK 42 FACK 41"]);
   });
 
   test("times out an unresponsive master in every phase", () => {
-    const phases: ((bench: Bench) => void)[] = [
-      (bench) => bench.replicate(),
-      (bench) => [bench.replicate(), bench.connected()],
-      (bench) => [bench.replicate(), bench.connected(), bench.receive("+PONG\r\n")],
-      (bench) => bench.handshake(),
-      (bench) => [bench.handshake(), bench.receive(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
-      (bench) => bench.online(),
+    const phases: ((harness: Harness) => void)[] = [
+      (harness) => harness.replicate(),
+      (harness) => [harness.replicate(), harness.connected()],
+      (harness) => [harness.replicate(), harness.connected(), harness.receive("+PONG\r\n")],
+      (harness) => harness.handshake(),
+      (harness) => [harness.handshake(), harness.receive(`+FULLRESYNC ${ID} 0\r\n$10\r\nx`)],
+      (harness) => harness.online(),
     ];
     for (const reach of phases) {
-      const bench = new Bench();
-      reach(bench);
-      expect(bench.tickAfter(60_000).filter((word) => word === "disconnect")).toEqual([]);
-      expect(bench.tickAfter(1)).toEqual(["disconnect"]);
-      expect(bench.machine.state).toBe("connect");
+      const harness = new Harness();
+      reach(harness);
+      expect(harness.tickAfter(60_000).filter((word) => word === "disconnect")).toEqual([]);
+      expect(harness.tickAfter(1)).toEqual(["disconnect"]);
+      expect(harness.machine.state).toBe("connect");
     }
   });
 
   test("sends keepalives while loading, however long that takes", () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nx`);
-    expect(bench.tickAfter(100_000)).toEqual(["send "]);
-    expect(bench.machine.state).toBe("sync");
+    const harness = new Harness();
+    harness.handshake();
+    harness.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nx`);
+    expect(harness.tickAfter(100_000)).toEqual(["send "]);
+    expect(harness.machine.state).toBe("sync");
   });
 
   test("reconnects with exponential backoff, up to one second", () => {
-    const bench = new Bench();
-    bench.replicate();
+    const harness = new Harness();
+    harness.replicate();
     const waits: number[] = [];
     for (let i = 0; i < 6; i++) {
-      bench.closed();
+      harness.closed();
       let waited = 0;
-      while (bench.tickAfter(50).length === 0) waited += 50;
+      while (harness.tickAfter(50).length === 0) waited += 50;
       waits.push(waited + 50);
     }
     expect(waits).toEqual([100, 200, 400, 800, 1000, 1000]);
   });
 
   test("records when the link went down, and drops the buffered stream if loading fails", () => {
-    const bench = new Bench();
-    bench.online();
-    expect(bench.machine.wentDownAtMs).toBe(0);
-    bench.nowMs = 5000;
-    expect(bench.closed()).toEqual(["disconnect"]);
-    expect(bench.machine.wentDownAtMs).toBe(5000);
-    bench.tickAfter(100);
-    bench.connected();
-    bench.receive("+PONG\r\n");
-    bench.receive("+OK\r\n+OK\r\n");
-    bench.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nxstream`);
-    expect(words(bench.machine.step({ type: "loadFailed", reason: "wrong checksum" }, bench.nowMs))).toEqual([
-      "disconnect",
-    ]);
-    expect(bench.loaded()).toEqual([]);
+    const harness = new Harness();
+    harness.online();
+    expect(harness.machine.wentDownAtMs).toBe(0);
+    harness.nowMs = 5000;
+    expect(harness.closed()).toEqual(["disconnect"]);
+    expect(harness.machine.wentDownAtMs).toBe(5000);
+    harness.tickAfter(100);
+    harness.connected();
+    harness.receive("+PONG\r\n");
+    harness.receive("+OK\r\n+OK\r\n");
+    harness.receive(`+FULLRESYNC ${ID} 0\r\n$1\r\nxstream`);
+    expect(
+      words(harness.machine.step({ type: "loadFailed", reason: "wrong checksum" }, harness.nowMs)),
+    ).toEqual(["disconnect"]);
+    expect(harness.loaded()).toEqual([]);
   });
 
   test("switches to another master or stops at once", () => {
-    const bench = new Bench();
-    bench.online();
-    expect(words(bench.machine.step({ type: "replicate", host: "b", port: 2 }, bench.nowMs))).toEqual([
+    const harness = new Harness();
+    harness.online();
+    expect(words(harness.machine.step({ type: "replicate", host: "b", port: 2 }, harness.nowMs))).toEqual([
       "disconnect",
       "connect b:2",
     ]);
-    expect(words(bench.machine.step({ type: "stop" }, bench.nowMs))).toEqual(["disconnect"]);
-    expect(bench.machine.state).toBe("none");
-    expect(bench.tickAfter(10_000)).toEqual([]);
-    expect(bench.closed()).toEqual([]);
+    expect(words(harness.machine.step({ type: "stop" }, harness.nowMs))).toEqual(["disconnect"]);
+    expect(harness.machine.state).toBe("none");
+    expect(harness.tickAfter(10_000)).toEqual([]);
+    expect(harness.closed()).toEqual([]);
   });
 });
 
 describe("if the master dies while the replica loads the RDB", () => {
   test("the replica keeps the RDB and applies the buffered stream", () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!SET`);
-    expect(bench.closed()).toEqual([]);
-    expect(bench.machine.state).toBe("sync");
-    bench.nowMs += 5000;
-    expect(bench.loaded()).toEqual(["send REPLCONF ACK 0", "stream SET", "disconnect"]);
-    expect(bench.machine.state).toBe("connect");
-    expect(bench.machine.wentDownAtMs).toBe(bench.nowMs);
-    expect(bench.tickAfter(1000)).toEqual(["connect 10.0.0.1:7000"]);
+    const harness = new Harness();
+    harness.handshake();
+    harness.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!SET`);
+    expect(harness.closed()).toEqual([]);
+    expect(harness.machine.state).toBe("sync");
+    harness.nowMs += 5000;
+    expect(harness.loaded()).toEqual(["send REPLCONF ACK 0", "stream SET", "disconnect"]);
+    expect(harness.machine.state).toBe("connect");
+    expect(harness.machine.wentDownAtMs).toBe(harness.nowMs);
+    expect(harness.tickAfter(1000)).toEqual(["connect 10.0.0.1:7000"]);
   });
 
   test("a new REPLICAOF takes effect without waiting for the load", () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
-    bench.closed();
-    expect(bench.replicate()).toEqual(["disconnect", "connect 10.0.0.1:7000"]);
-    expect(bench.loaded()).toEqual([]);
+    const harness = new Harness();
+    harness.handshake();
+    harness.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!`);
+    harness.closed();
+    expect(harness.replicate()).toEqual(["disconnect", "connect 10.0.0.1:7000"]);
+    expect(harness.loaded()).toEqual([]);
   });
 });
 
 test("a complete RDB is loaded, without an ACK, before the replica switches to the promoted master", () => {
-  const bench = new Bench();
-  bench.handshake();
-  bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
+  const harness = new Harness();
+  harness.handshake();
+  harness.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
   const replicate = { type: "replicate", host: "b", port: 2, sharesHistory: true } as const;
-  expect(bench.machine.step(replicate, bench.nowMs)).toEqual([]);
-  expect(bench.loaded()).toEqual(["disconnect", "connect b:2"]);
+  expect(harness.machine.step(replicate, harness.nowMs)).toEqual([]);
+  expect(harness.loaded()).toEqual(["disconnect", "connect b:2"]);
 });
 
 test("if the stream buffer overflows during loading, the replica applies the buffered part and reconnects for the rest", () => {
-  const bench = new Bench();
-  bench.handshake();
+  const harness = new Harness();
+  harness.handshake();
   const piece = "x".repeat(BUFFER_LIMIT / 8);
-  bench.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
-  for (let i = 0; i < 9; i++) expect(bench.receive(piece)).toEqual([]);
-  expect(bench.receive("last")).toEqual([]);
-  const effects = bench.machine.step({ type: "loaded" }, bench.nowMs);
+  harness.receive(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
+  for (let i = 0; i < 9; i++) expect(harness.receive(piece)).toEqual([]);
+  expect(harness.receive("last")).toEqual([]);
+  const effects = harness.machine.step({ type: "loaded" }, harness.nowMs);
   const streamed = effects.filter((effect) => effect.type === "stream").map(({ bytes: sent }) => sent.length);
   expect(streamed).toEqual([5, ...Array.from({ length: 7 }, () => BUFFER_LIMIT / 8)]);
   expect(effects.at(-1)?.type).toBe("disconnect");
-  expect(bench.machine.state).toBe("connect");
+  expect(harness.machine.state).toBe("connect");
 });

@@ -22,7 +22,7 @@ test("byteText converts a range of a subarray", () => {
 });
 
 test("a master's error is decoded as UTF-8 for the log", () => {
-  const around = {
+  const environment = {
     replId: undefined,
     isLoading: false,
     offset: 0,
@@ -36,7 +36,7 @@ test("a master's error is decoded as UTF-8 for the log", () => {
     user: undefined,
     password: undefined,
   };
-  const machine = new ReplicaMachine({ ...around, timeoutMs: 1000 });
+  const machine = new ReplicaMachine({ ...environment, timeoutMs: 1000 });
   machine.step({ type: "replicate", host: "10.0.0.1", port: 7000 }, 1);
   machine.step({ type: "connected" }, 1);
   const bytes = Uint8Array.of(45, 0xe2, 0x82, 0xac, 13, 10);

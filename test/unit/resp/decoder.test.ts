@@ -33,7 +33,7 @@ class PlainMemory implements RequestMemory {
   }
 
   /** Overwrites the shared argv table, as another client's request would. */
-  spoilArgv(): void {
+  overwriteArgv(): void {
     this.u32.fill(0xeeeeeeee);
   }
 }
@@ -67,7 +67,7 @@ function decode(chunks: readonly Uint8Array[], { trusted = true, bulkLimit }: Se
   for (const chunk of chunks) {
     bytes.fill(0xdd, base, base + kept.length + chunk.length);
     base = base === 64 ? HIGH - 5 : 64;
-    memory.spoilArgv();
+    memory.overwriteArgv();
     bytes.set(kept, base);
     bytes.set(chunk, base + kept.length);
     const end = base + kept.length + chunk.length;
@@ -93,7 +93,7 @@ function argumentsOf(decoder: Decoder, memory: PlainMemory): string[] {
 }
 
 /** Splits bytes into chunks of the given lengths. Any remainder becomes the last chunk. */
-function cut(bytes: Uint8Array, lengths: readonly number[]): Uint8Array[] {
+function split(bytes: Uint8Array, lengths: readonly number[]): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   let at = 0;
   for (const length of lengths) {
@@ -209,7 +209,7 @@ for (const [input, requests, error] of cases) {
     expect(decode([bytes])).toEqual(expected);
     expect(decode(Array.from(bytes, (byte) => Uint8Array.of(byte)))).toEqual(expected);
     fc.assert(
-      fc.property(splits, (lengths) => expect(decode(cut(bytes, lengths))).toEqual(expected)),
+      fc.property(splits, (lengths) => expect(decode(split(bytes, lengths))).toEqual(expected)),
       {
         numRuns: 40,
       },
@@ -226,7 +226,7 @@ test("any pipeline of multibulk requests decodes correctly, however it is split"
   fc.assert(
     fc.property(requests, splits, (sent, lengths) => {
       const bytes = bytesOf(sent.map((args) => multibulk(...args)).join(""));
-      expect(decode(cut(bytes, lengths))).toEqual({ requests: sent });
+      expect(decode(split(bytes, lengths))).toEqual({ requests: sent });
     }),
   );
 });
@@ -240,7 +240,7 @@ test("any inline request with double-quoted arguments decodes correctly, however
   fc.assert(
     fc.property(requests, splits, (sent, lengths) => {
       const bytes = bytesOf(sent.map((args) => `${args.map(quoted).join(" ")}\r\n`).join(""));
-      expect(decode(cut(bytes, lengths))).toEqual({ requests: sent });
+      expect(decode(split(bytes, lengths))).toEqual({ requests: sent });
     }),
   );
 });
@@ -254,7 +254,7 @@ test("random bytes give the same requests or error, however they are split", () 
   fc.assert(
     fc.property(fc.array(byte, { maxLength: 40 }), splits, (parts, lengths) => {
       const bytes = bytesOf(parts.join(""));
-      expect(decode(cut(bytes, lengths))).toEqual(decode([bytes]));
+      expect(decode(split(bytes, lengths))).toEqual(decode([bytes]));
     }),
     { numRuns: 2000 },
   );
@@ -266,7 +266,7 @@ test("the argv table grows for a request with many arguments, also when the requ
   expect(decode([bytes])).toEqual({ requests: [args] });
   expect(
     decode(
-      cut(
+      split(
         bytes,
         Array.from({ length: 200 }, () => 997),
       ),
@@ -277,7 +277,7 @@ test("the argv table grows for a request with many arguments, also when the requ
 
 test("an unterminated line is rejected once it exceeds 64 KiB", () => {
   const fill = (head: string, length: number): Uint8Array[] =>
-    cut(
+    split(
       bytesOf(head + "1".repeat(length)),
       Array.from({ length: 40 }, () => 4096),
     );

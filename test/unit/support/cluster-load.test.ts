@@ -27,15 +27,15 @@ test("slots and tags agree with redis-server", async () => {
 test("the router reuses the node that last served a slot", async () => {
   const servers = [await startRedis(scope, { "cluster-enabled": "yes" }), await startRedis(scope)];
   await ownAllSlots(servers[0]!);
-  const tally = new LoadStats();
+  const stats = new LoadStats();
   const ports = servers.map(({ port }) => port);
-  const router = new Router({ ports, nodesMayDie: false }, tally);
+  const router = new Router({ ports, nodesMayDie: false }, stats);
   scope.defer(() => router.close());
   // Round-robin would pick the second node next, which is not in cluster mode and would accept the request.
   for (let i = 0; i < 2; i++) await router.request(slotOf("key"), ["INCR", "key"], false);
   const outcome = await router.request(slotOf("key"), ["GET", "key"], true);
   expect(outcome.type === "reply" && plain(outcome.reply)).toBe("2");
-  expect(tally.moved).toBe(0);
+  expect(stats.moved).toBe(0);
 });
 
 test("percentiles are accurate to 1/64, and the maximum is exact", () => {

@@ -51,11 +51,11 @@ describe("retryOnGossipRace", () => {
   /**
    * Runs a case whose first `raceCount` attempts hit the race. Returns the slots used and the final result.
    */
-  async function run(overtaken: number): Promise<[number[], readonly { hadGossipRace: boolean }[]]> {
+  async function run(raceCount: number): Promise<[number[], readonly { hadGossipRace: boolean }[]]> {
     const slots: number[] = [];
     const ended = await retryOnGossipRace(tags, ({ slot }) => {
       slots.push(slot);
-      return Promise.resolve([{ hadGossipRace: false }, { hadGossipRace: slots.length <= overtaken }]);
+      return Promise.resolve([{ hadGossipRace: false }, { hadGossipRace: slots.length <= raceCount }]);
     });
     return [slots, ended];
   }

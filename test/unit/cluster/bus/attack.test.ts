@@ -19,7 +19,7 @@ const SENDER_AT = 40;
 const HANDSHAKE = 32;
 
 /** Returns a node that knows all senders of the recorded packets. */
-function acquainted(): OneNode {
+function nodeWithKnownSenders(): OneNode {
   const ids = [...new Set(packets.map((packet) => packet.toString("latin1", SENDER_AT, SENDER_AT + 40)))];
   const line = (id: string, i: number): string =>
     `${id} 10.0.0.${i + 2}:${7002 + i}@${17_002 + i} master - 0 0 ${i + 2} connected ${i * 3000}-${i * 3000 + 2999}\n`;
@@ -57,7 +57,7 @@ const first = pickSeed();
 
 test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) => {
   const random = new Random(seed);
-  const node = acquainted();
+  const node = nodeWithKnownSenders();
   node.linkAll();
   const before = { currentEpoch: node.state.currentEpoch };
   let inbound = 0;

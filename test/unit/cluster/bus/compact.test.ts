@@ -59,9 +59,9 @@ class LinkPair {
   readonly caller: LinkCodec;
   readonly called: LinkCodec;
 
-  constructor(callerSpeaks = true, calledSpeaks = true) {
-    this.caller = new LinkCodec(new SharedCodec(callerSpeaks), true);
-    this.called = new LinkCodec(new SharedCodec(calledSpeaks), false);
+  constructor(callerSupportsCompact = true, calledSupportsCompact = true) {
+    this.caller = new LinkCodec(new SharedCodec(callerSupportsCompact), true);
+    this.called = new LinkCodec(new SharedCodec(calledSupportsCompact), false);
   }
 
   /**
@@ -156,8 +156,8 @@ describe("format negotiation", () => {
     [false, false],
   ])(
     "Redis's format is used if the caller's support is %p and the peer's is %p",
-    (callerSpeaks, calledSpeaks) => {
-      const ends = new LinkPair(callerSpeaks, calledSpeaks);
+    (callerSupportsCompact, calledSupportsCompact) => {
+      const ends = new LinkPair(callerSupportsCompact, calledSupportsCompact);
       for (let n = 0; n < 3; n++) {
         expect(isCompact(ends.send(ends.caller, heartbeat("ping")))).toBe(false);
         expect(isCompact(ends.send(ends.called, heartbeat("pong")))).toBe(false);

@@ -68,7 +68,7 @@ type Middle = (bytes: Buffer, from: End) => readonly Uint8Array[];
 const honest: Middle = (bytes) => [bytes];
 
 /** Delivers bytes in both directions, through `middle`, until neither end has more to send. */
-function carry(ends: readonly [End, End], middle = honest): void {
+function exchange(ends: readonly [End, End], middle = honest): void {
   for (let isSilent = false; !isSilent;) {
     isSilent = true;
     for (const [from, to] of [ends, ends.toReversed() as [End, End]] as const) {
@@ -85,9 +85,9 @@ function pair(ours: readonly string[] = ["secret"], theirs = ours): [End, End] {
 }
 
 /** Returns two ends that have completed authentication. */
-function acquainted(): [End, End] {
+function authenticatedPair(): [End, End] {
   const ends = pair();
-  carry(ends);
+  exchange(ends);
   return ends;
 }
 
@@ -97,16 +97,16 @@ test("data arrives in both directions however it is split, and data sent before 
   const long = "long ".repeat(50_000);
   a.sendText("early");
   b.sendText("too");
-  carry(ends, (bytes) => Array.from(bytes, (byte) => Uint8Array.of(byte)));
+  exchange(ends, (bytes) => Array.from(bytes, (byte) => Uint8Array.of(byte)));
   expect([a.receivedText, b.receivedText]).toEqual(["too", "early"]);
   a.sendText(long);
-  carry(ends);
+  exchange(ends);
   expect(b.receivedText).toBe(`early${long}`);
   expect([a.reason, b.reason]).toEqual([undefined, undefined]);
 });
 
 test("a partial record is copied out of the chunk that delivered it", () => {
-  const [a, b] = acquainted();
+  const [a, b] = authenticatedPair();
   a.sendText("in two parts");
   const bytes = a.take();
   const chunk = Uint8Array.from(bytes.subarray(0, 20));
@@ -123,7 +123,7 @@ test("a connection finished before authentication closes only after its queued d
     from.sendText("last words");
     from.signed.finish();
     expect(from.isClosed).toBeFalse();
-    carry(ends);
+    exchange(ends);
     expect([to.receivedText, from.isClosed]).toEqual(["last words", true]);
   }
 });
@@ -154,7 +154,7 @@ test.each([
     };
     for (const word of ["first", "second"]) {
       for (const end of ends) end.sendText(word);
-      carry(ends, alter);
+      exchange(ends, alter);
     }
     return ends;
   };
@@ -175,7 +175,7 @@ test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8
   ["reordered", ([one, two]) => [two, one], ""],
   ["sent after a dropped one", ([, two]) => [two], ""],
 ])("a record that is %s is rejected", (_, order, receivedText) => {
-  const [a, b] = acquainted();
+  const [a, b] = authenticatedPair();
   a.sendText("1");
   const one = a.take();
   a.sendText("2");
@@ -186,7 +186,7 @@ test.each<[string, (pieces: readonly [Uint8Array, Uint8Array]) => readonly Uint8
 });
 
 test("data reflected back to its sender is rejected", () => {
-  const [a] = acquainted();
+  const [a] = authenticatedPair();
   a.sendText("1");
   a.signed.received(a.take());
   expect([a.receivedText, a.isClosed]).toEqual(["", true]);
@@ -203,20 +203,20 @@ test("data reflected back to its sender is rejected", () => {
 
 test("recorded traffic cannot be replayed or injected into another connection", () => {
   const [a, b] = pair();
-  const tape: Buffer[] = [];
+  const recording: Buffer[] = [];
   a.sendText("1");
-  carry([a, b], (bytes, from) => {
-    if (from === a) tape.push(bytes);
+  exchange([a, b], (bytes, from) => {
+    if (from === a) recording.push(bytes);
     return [bytes];
   });
   expect(b.receivedText).toBe("1");
   const again = new End(false, "secret");
-  for (const bytes of tape) again.signed.received(bytes);
+  for (const bytes of recording) again.signed.received(bytes);
   expect([again.receivedText, again.reason]).toEqual([
     "",
     "the peer does not know this node's cluster-bus-secret",
   ]);
-  const [, other] = acquainted();
+  const [, other] = authenticatedPair();
   a.sendText("2");
   other.signed.received(a.take());
   expect([other.receivedText, other.isClosed]).toEqual(["", true]);
@@ -225,7 +225,7 @@ test("recorded traffic cannot be replayed or injected into another connection", 
 test("a peer with a different secret or without signatures receives no data", () => {
   const ends = pair(["secret"], ["another"]);
   for (const end of ends) end.sendText("1");
-  carry(ends);
+  exchange(ends);
   expect(ends.map(({ receivedText }) => receivedText)).toEqual(["", ""]);
   expect(ends[1].reason).toBe("the peer does not know this node's cluster-bus-secret");
   ends[0].signed.closed();
@@ -248,7 +248,7 @@ test("the secret can be rotated node by node, through a stage with both secrets"
     for (const [j, theirs] of stages.entries()) {
       const ends = pair(ours, theirs);
       ends[0].sendText("1");
-      carry(ends);
+      exchange(ends);
       expect(ends[1].receivedText).toBe(Math.abs(i - j) < 2 ? "1" : "");
     }
   }

@@ -26,12 +26,12 @@ function lineOf(index: number, myself: string): string {
  * Returns a node of this rank that has just seen the quorum.
  * @param silent other nodes that have timed out
  */
-function agreedAt(rank: number, silent: readonly string[] = []): ScriptedNode {
+function nodeWithQuorum(rank: number, silent: readonly string[] = []): ScriptedNode {
   const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, idAtRank(rank)));
   const node = new ScriptedNode(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`);
-  node.live(1800, [DEAD, ...silent]);
+  node.runWithPongs(1800, [DEAD, ...silent]);
   for (const master of [SECOND, THIRD]) node.receive(master, report(DEAD, FLAG_MASTER | FLAG_PFAIL));
-  expect(node.saw(DEAD)).toBe("fail");
+  expect(node.healthOf(DEAD)).toBe("fail");
   return node;
 }
 
@@ -46,7 +46,7 @@ const takeFailRecipients = (node: ScriptedNode): (string | undefined)[] =>
 function broadcastDelayMs(node: ScriptedNode): number | undefined {
   for (let waitedMs = 0; waitedMs <= 1000; waitedMs += 100) {
     if (takeFailRecipients(node).includes(THIRD)) return waitedMs;
-    node.live(100, [DEAD]);
+    node.runWithPongs(100, [DEAD]);
   }
   return undefined;
 }
@@ -60,46 +60,46 @@ test.each([
   [32, 200], // this node's ID is lower than the failed node's: ranks wrap around
   [33, 300],
 ])("the node of rank %d broadcasts after %d ms", (rank, waitMs) => {
-  expect(broadcastDelayMs(agreedAt(rank))).toBe(waitMs);
+  expect(broadcastDelayMs(nodeWithQuorum(rank))).toBe(waitMs);
 });
 
 test("unresponsive nodes are not counted in the ranking", () => {
-  expect(broadcastDelayMs(agreedAt(9, [idAtRank(5)]))).toBe(0);
+  expect(broadcastDelayMs(nodeWithQuorum(9, [idAtRank(5)]))).toBe(0);
 });
 
 test("a node broadcasts FAIL to all peers once when its delay ends", () => {
-  const node = agreedAt(9);
+  const node = nodeWithQuorum(9);
   node.effects = [];
-  node.live(1000, [DEAD]);
+  node.runWithPongs(1000, [DEAD]);
   expect(takeFailRecipients(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed node may be up
 });
 
 describe("a node with a delayed broadcast", () => {
   test("sends FAIL to the failed master's replica at once", () => {
-    expect(takeFailRecipients(agreedAt(17))).toEqual([REPLICA]);
+    expect(takeFailRecipients(nodeWithQuorum(17))).toEqual([REPLICA]);
   });
 
   test("cancels the broadcast when it receives the FAIL", () => {
-    const node = agreedAt(17);
+    const node = nodeWithQuorum(17);
     node.receive(SECOND, { type: "fail", node: DEAD });
     expect(broadcastDelayMs(node)).toBeUndefined();
   });
 
   test("still broadcasts if the FAIL came from the failed master's replica, which may have sent it only to voters", () => {
-    const node = agreedAt(17);
+    const node = nodeWithQuorum(17);
     node.receive(REPLICA, { type: "fail", node: DEAD });
     expect(broadcastDelayMs(node)).toBe(200);
   });
 
   test("cancels the broadcast when the failed node responds again", () => {
-    const node = agreedAt(17);
-    node.live(100, [DEAD]);
+    const node = nodeWithQuorum(17);
+    node.runWithPongs(100, [DEAD]);
     node.receive(DEAD, pong([]));
     expect(broadcastDelayMs(node)).toBeUndefined();
   });
 
   test("cancels the broadcast if the process was paused during the delay", () => {
-    const node = agreedAt(17);
+    const node = nodeWithQuorum(17);
     node.nowMs += 5000;
     expect(broadcastDelayMs(node)).toBeUndefined();
   });

@@ -10,11 +10,11 @@ import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];
 /** Long enough for a restarted master to finish its startup delay. */
-const BACK_MS = 2500;
+const STARTUP_DELAY_MS = 2500;
 
 function start(text = THREE_MASTERS): OneNode {
   const node = new OneNode(text);
-  node.wait(BACK_MS);
+  node.wait(STARTUP_DELAY_MS);
   return node;
 }
 
@@ -84,7 +84,7 @@ test("a target reports whether it took the slots, and gives no outcome for slots
 test("a source stops claiming frozen slots once its own epoch reaches the epoch reserved for the target", () => {
   const node = new OneNode(THREE_MASTERS);
   node.linkAll();
-  node.wait(BACK_MS);
+  node.wait(STARTUP_DELAY_MS);
   /** Bumps the epoch, and returns true if the node's next message claims the slots. */
   const claims = (): boolean => {
     node.ask({ type: "bumpEpoch" });

@@ -9,7 +9,7 @@ import { A, B, C, D, THREE_MASTERS } from "../one-node.ts";
 const SLOTS = [6000, 6001];
 const WAITING = { error: "ERR The masters have not voted yet" };
 
-const wanted = (from: string, slots: readonly number[]): string => from + byteText(bitmapOf(slots));
+const reservationText = (from: string, slots: readonly number[]): string => from + byteText(bitmapOf(slots));
 
 /** Returns node A. Its peers are slotmesh nodes, except that those in `foreign` are redis-servers. */
 function start(text = THREE_MASTERS, foreign: readonly string[] = []): ScriptedNode {
@@ -18,7 +18,7 @@ function start(text = THREE_MASTERS, foreign: readonly string[] = []): ScriptedN
     const extensions = foreign.includes(id) ? {} : ({ readsCompact: true } as const);
     node.receive(id, { type: "ping", gossip: [], extensions });
   }
-  node.live(2500, []);
+  node.runWithPongs(2500, []);
   node.effects = [];
   return node;
 }
@@ -33,7 +33,7 @@ describe("a node that takes slots", () => {
     expect(reserve(node)).toEqual(WAITING);
     expect(node.effects[0]).toEqual({ type: "persist", sync: true });
     expect(node.state.lastVoteEpoch).toBe(4);
-    const asked = [B, C].map((to) => ({ to, text: wanted(B, SLOTS) }));
+    const asked = [B, C].map((to) => ({ to, text: reservationText(B, SLOTS) }));
     expect(node.takeExtensions("reserve")).toEqual(asked);
     expect(take(node, 4)).toEqual({ error: "EPOCH" });
     node.receiveExtension(D, "grant", "4"); // a replica's vote does not count
@@ -50,7 +50,7 @@ describe("a node that takes slots", () => {
   test("requests a new epoch if the vote timed out, or if its own epoch has since become higher", () => {
     const node = start();
     reserve(node);
-    node.live(600, []);
+    node.runWithPongs(600, []);
     expect(reserve(node)).toEqual(WAITING);
     node.receiveExtension(C, "grant", "4");
     expect(reserve(node)).toEqual(WAITING);
@@ -73,7 +73,7 @@ describe("a node that takes slots", () => {
     const node = start(THREE_MASTERS, [C]);
     node.receive(C, { type: "fail", node: B });
     expect(reserve(node)).toEqual(WAITING); // the failed master's replica has priority
-    node.live(2000, [B]);
+    node.runWithPongs(2000, [B]);
     expect(reserve(node)).toEqual({ status: "4" });
   });
 });
@@ -82,7 +82,7 @@ test("a node that takes slots back from a failed master yields to that master's 
   const node = start();
   const reserve = () => node.ask({ type: "reserveEpoch", slots: SLOTS, from: B });
   node.receive(C, { type: "fail", node: B });
-  node.live(2000, [B]);
+  node.runWithPongs(2000, [B]);
   expect(reserve()).toEqual(WAITING);
   expect(node.takeExtensions("reserve").length).toBe(1);
   node.receive(D, { type: "authRequest" }, { currentEpoch: 5 });
@@ -90,7 +90,7 @@ test("a node that takes slots back from a failed master yields to that master's 
   expect(node.state.lastVoteEpoch).toBe(5);
   expect(reserve()).toEqual(WAITING);
   expect(node.takeExtensions("reserve")).toEqual([]);
-  node.live(2000, [B]); // the replica has not won its election
+  node.runWithPongs(2000, [B]); // the replica has not won its election
   expect(reserve()).toEqual(WAITING);
   expect(node.takeExtensions("reserve").length).toBe(1);
 });
@@ -99,7 +99,7 @@ describe("a master that is asked to vote for a reservation", () => {
   /** Delivers B's reservation request for these slots of `from`. Returns true if A grants its vote. */
   function voteFor(node: ScriptedNode, from: string, slots: readonly number[], epoch = 4): boolean {
     node.effects = [];
-    node.receiveExtension(B, "reserve", wanted(from, slots), { currentEpoch: epoch });
+    node.receiveExtension(B, "reserve", reservationText(from, slots), { currentEpoch: epoch });
     const isFirst = node.effects[0]?.type === "persist";
     const granted = node.takeExtensions("grant");
     if (granted.length === 0) return false;
@@ -125,7 +125,7 @@ describe("a master that is asked to vote for a reservation", () => {
       const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${replaced}`));
       node.receive(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 4 });
       expect(voteFor(node, C, [11_000], 5)).toBe(false);
-      node.live(2100, []); // the election ends without a winner
+      node.runWithPongs(2100, []); // the election ends without a winner
       expect(voteFor(node, C, [11_000], 6)).toBe(true);
     }
   });
@@ -137,7 +137,7 @@ describe("a master that is asked to vote for a reservation", () => {
       [900, 0],
       [200, 1],
     ] as const) {
-      node.live(waitMs, []);
+      node.runWithPongs(waitMs, []);
       node.take("send");
       node.receive(D, { type: "authRequest" }, { forceAck: true, currentEpoch: 5 });
       expect(node.take("send").filter(({ message }) => message.body.type === "authAck").length).toBe(count);
@@ -147,7 +147,7 @@ describe("a master that is asked to vote for a reservation", () => {
   test("refuses those failover votes until every reservation for that master's slots has ended", () => {
     const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${C}`));
     const ask = (from: string, epoch: number): void => {
-      node.receiveExtension(from, "reserve", wanted(C, [from === A ? 11_000 : 11_001]), {
+      node.receiveExtension(from, "reserve", reservationText(C, [from === A ? 11_000 : 11_001]), {
         currentEpoch: epoch,
       });
     };

@@ -70,7 +70,7 @@ class MockMigrations implements SlotMigrations {
   }
 }
 
-interface Stage {
+interface Setup {
   readonly node?: OneNode;
   readonly migrations?: SlotMigrations;
   readonly protocol?: 2 | 3;
@@ -78,7 +78,7 @@ interface Stage {
 }
 
 /** Runs `CLUSTER <line>` and returns the immediate reply as raw RESP. Returns "" if the reply is deferred. */
-function ask(line: string, setup: Stage = {}): string {
+function ask(line: string, setup: Setup = {}): string {
   const { node = new OneNode(THREE_MASTERS), migrations = new MockMigrations(), cannotBlock = false } = setup;
   const args = new TextArgs(["CLUSTER", ...line.split(" ")]);
   const arena = new TextArena();
@@ -347,9 +347,9 @@ describe("Redis's commands", () => {
   });
 });
 
-const MOVES = [`migrateslots slotsrange 0 0 node ${B}`, "migration import 7000 7000"];
+const MIGRATION_COMMANDS = [`migrateslots slotsrange 0 0 node ${B}`, "migration import 7000 7000"];
 
-test.each(MOVES)("%s is rejected inside a transaction, where a client cannot block", (line) => {
+test.each(MIGRATION_COMMANDS)("%s is rejected inside a transaction, where a client cannot block", (line) => {
   const migrations = new MockMigrations();
   expect(ask(line, { migrations, cannotBlock: true })).toMatch(
     /^-ERR CLUSTER [A-Z ]+ waits for another server/,

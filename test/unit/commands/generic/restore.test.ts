@@ -18,7 +18,7 @@ import { type Argument, plain } from "../../../support/resp.ts";
 
 const NOW = 1_700_000_000_000;
 /** Maximum payload size for the fast path, in bytes. */
-const LONGEST = 65_536;
+const MAX_FAST_PATH_BYTES = 65_536;
 
 class Both {
   readonly engine: InProcess;
@@ -40,7 +40,7 @@ class Both {
       const { reply, records } = side.run(...request);
       return JSON.stringify({ reply: plain(reply.value), records, ...this.#state(side) });
     });
-    this.#expectAsSent(request);
+    this.#expectUnmodified(request);
     if (found !== expected) {
       const shown = request.map((part) =>
         typeof part === "object" ? Buffer.from(part).toString("hex") : part,
@@ -64,7 +64,7 @@ class Both {
   /**
    * Checks that the request's bytes were not modified, because the handler and propagation read them again.
    */
-  #expectAsSent(request: readonly Argument[]): void {
+  #expectUnmodified(request: readonly Argument[]): void {
     const [engine, handler] = [this.engine, this.handler].map((side) => side.isAsSent(request));
     if (!engine || !handler) expect({ engine, handler }).toEqual({ engine: true, handler: true });
   }
@@ -180,11 +180,13 @@ describe("RESTORE's fast path and handler agree", () => {
   test("on payloads around the size limit of the fast path", () => {
     const both = new Both();
     const head = stringPayload("x".repeat(20_000)).length - 20_000;
-    for (const size of [LONGEST - 1, LONGEST]) {
+    for (const size of [MAX_FAST_PATH_BYTES - 1, MAX_FAST_PATH_BYTES]) {
       both.restore(stringPayload("x".repeat(size - head)));
       both.run("DEL", "k");
     }
-    expect(both.run("RESTORE", "k", "0", stringPayload("x".repeat(LONGEST + 1 - head)))).toContain('"OK"');
+    expect(
+      both.run("RESTORE", "k", "0", stringPayload("x".repeat(MAX_FAST_PATH_BYTES + 1 - head))),
+    ).toContain('"OK"');
     expect(both.engine.fallbackCount).toBe(1);
   });
 
@@ -262,7 +264,7 @@ describe("RESTORE's fast path and handler agree", () => {
       const sent = payload(value, 10, (crc, bytes) => rdb.crc64(crc, bytes));
       const restored = both.run("RESTORE", "k", "5000", sent);
       expect(restored).toContain('"OK"');
-      expect(both.engine.fallbackCount).toBe(sent.length > LONGEST ? 1 : 0);
+      expect(both.engine.fallbackCount).toBe(sent.length > MAX_FAST_PATH_BYTES ? 1 : 0);
       // A replica that applies the propagated command must get the same value.
       const replica = new InProcess({ nowMs: NOW, shortcuts: true });
       const [record] = (JSON.parse(restored) as { records: string[][] }).records;

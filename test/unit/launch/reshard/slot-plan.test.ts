@@ -13,7 +13,7 @@ import {
 } from "../../../../src/launch/reshard/slot-plan.ts";
 import { pickSeed, Random } from "../../../support/random.ts";
 
-const ALIKE = new Float64Array(SLOT_COUNT).fill(1);
+const UNIFORM_LOADS = new Float64Array(SLOT_COUNT).fill(1);
 
 const master = (id: string, slots: readonly SlotRange[], rest: Partial<Master> = {}): Master => ({
   id,
@@ -65,31 +65,31 @@ describe("balancing by slot count", () => {
       ...three.map((each) => master(each.id, each.slots, { role: "give" })),
       master("d", [], { role: "take" }),
     ];
-    const moves = planMoves(joined, ALIKE);
+    const moves = planMoves(joined, UNIFORM_LOADS);
     expect(shown(moves)).toEqual(["a>d 4096-5460", "b>d 9557-10922", "c>d 15019-16383"]);
     const four = after(joined, moves);
     expect(counts(four)).toEqual([4096, 4096, 4096, 4096]);
 
     const leaving = without("d", four);
-    const back = after(leaving, planMoves(leaving, ALIKE));
+    const back = after(leaving, planMoves(leaving, UNIFORM_LOADS));
     expect(counts(back).toSorted()).toEqual([0, 5461, 5461, 5462]);
     expect(back.flatMap(({ slots }) => slots).length).toBeLessThanOrEqual(5);
   });
 
   test("a balanced cluster needs no moves, nor does an imbalance within the tolerance", () => {
-    expect(planMoves(three, ALIKE)).toEqual([]);
-    expect(planMoves([master("a", [range(0, 16383)])], ALIKE)).toEqual([]);
-    expect(planMoves([], ALIKE)).toEqual([]);
+    expect(planMoves(three, UNIFORM_LOADS)).toEqual([]);
+    expect(planMoves([master("a", [range(0, 16383)])], UNIFORM_LOADS)).toEqual([]);
+    expect(planMoves([], UNIFORM_LOADS)).toEqual([]);
     const nearly = [master("a", [range(0, 8250)]), master("b", [range(8251, 16_383)])];
-    expect(planMoves(nearly, ALIKE, 0.01)).toEqual([]);
-    expect(shown(planMoves(nearly, ALIKE))).toEqual(["a>b 8192-8250"]);
+    expect(planMoves(nearly, UNIFORM_LOADS, 0.01)).toEqual([]);
+    expect(shown(planMoves(nearly, UNIFORM_LOADS))).toEqual(["a>b 8192-8250"]);
   });
 
   test("slots are distributed by weight, and weight 0 gets no slots", () => {
     const weighted = three.map((each, i) => ({ ...each, weight: [2, 1, 1][i]! }));
-    expect(counts(after(weighted, planMoves(weighted, ALIKE)))).toEqual([8192, 4096, 4096]);
+    expect(counts(after(weighted, planMoves(weighted, UNIFORM_LOADS)))).toEqual([8192, 4096, 4096]);
     const emptied = three.map((each, i) => ({ ...each, weight: [1, 0, 1][i]! }));
-    expect(counts(after(emptied, planMoves(emptied, ALIKE)))).toEqual([8192, 0, 8192]);
+    expect(counts(after(emptied, planMoves(emptied, UNIFORM_LOADS)))).toEqual([8192, 0, 8192]);
   });
 
   test("a new master takes from the largest masters, and a drained master gives to the smallest", () => {
@@ -103,14 +103,14 @@ describe("balancing by slot count", () => {
       master("d", [], { role: "take" }),
     ];
     // a, b and d end up with about 5333 slots each. c has fewer and is not touched.
-    expect(counts(after(joined, planMoves(joined, ALIKE)))).toEqual([5333, 5334, 384, 5333]);
+    expect(counts(after(joined, planMoves(joined, UNIFORM_LOADS)))).toEqual([5333, 5334, 384, 5333]);
     const leaving = without("b", uneven);
-    expect(counts(after(leaving, planMoves(leaving, ALIKE)))).toEqual([10_000, 0, 6384]);
+    expect(counts(after(leaving, planMoves(leaving, UNIFORM_LOADS)))).toEqual([10_000, 0, 6384]);
   });
 });
 
 test("a slot with most of the keys stays in place, and the other slots are balanced around it", () => {
-  const loads = ALIKE.slice();
+  const loads = UNIFORM_LOADS.slice();
   loads[100] = 100_000;
   const all = after(three, planMoves(three, loads));
   expect(all[0]!.slots).toEqual([range(100, 100)]);
@@ -131,13 +131,13 @@ function draw(random: Random): { masters: Master[]; loads: Float64Array } {
   }
   const kind = random.pick(["rebalance", "add", "drain"]);
   const masters = dealt.map((slots, i) => {
-    const isIt = i === 0;
+    const isSubject = i === 0;
     if (kind === "rebalance") return master(`m${i}`, slots, { weight: random.pick([1, 1, 1, 2, 0.5]) });
-    if (kind === "add") return master(`m${i}`, slots, { role: isIt ? "take" : "give" });
-    return master(`m${i}`, slots, isIt ? { role: "give", weight: 0 } : { role: "take" });
+    if (kind === "add") return master(`m${i}`, slots, { role: isSubject ? "take" : "give" });
+    return master(`m${i}`, slots, isSubject ? { role: "give", weight: 0 } : { role: "take" });
   });
   const spread = random.pick([0, 5, 1000]);
-  const loads = ALIKE.map(() => 1 + random.below(spread + 1));
+  const loads = UNIFORM_LOADS.map(() => 1 + random.below(spread + 1));
   if (random.below(3) === 0) loads[random.below(SLOT_COUNT)] = GIANT;
   return { masters, loads };
 }

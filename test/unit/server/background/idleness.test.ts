@@ -8,7 +8,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 const scope = fileScope();
 
 /** A node and a client, with the node's cron driven by a virtual clock. */
-class Ticked {
+class ClockedNode {
   readonly node: Node;
   readonly peer: Peer;
   readonly #run;
@@ -21,7 +21,7 @@ class Ticked {
   }
 
   /** Advances the clock by `ms` and returns the number of cron runs in that time. */
-  pass(ms: number): number {
+  advance(ms: number): number {
     const periodMs = 1000 / this.node.config.number("hz");
     this.#run.mockClear();
     for (let leftMs = ms; leftMs > 0; leftMs -= periodMs) this.node.cron.tick((this.#nowMs += periodMs));
@@ -30,27 +30,27 @@ class Ticked {
 
   /** Cron runs per second, measured after 3 seconds without activity. */
   get rate(): number {
-    this.pass(3000);
-    return this.pass(1000);
+    this.advance(3000);
+    return this.advance(1000);
   }
 }
 
-function idleNode(): Ticked {
-  const ticked = new Ticked();
-  expect(ticked.rate).toBe(1);
-  return ticked;
+function idleNode(): ClockedNode {
+  const clocked = new ClockedNode();
+  expect(clocked.rate).toBe(1);
+  return clocked;
 }
 
 test.each([1, 10, 100, 500])(
   "at hz %d, the cron runs at the full rate for two seconds and then once per second",
   (hz) => {
-    const ticked = new Ticked({ hz: String(hz) });
-    expect([ticked.pass(2000), ticked.pass(5000)]).toEqual([2 * hz, 5]);
+    const clocked = new ClockedNode({ hz: String(hz) });
+    expect([clocked.advance(2000), clocked.advance(5000)]).toEqual([2 * hz, 5]);
   },
 );
 
 describe("the cron returns to the full rate", () => {
-  test.each<[string, (ticked: Ticked) => unknown]>([
+  test.each<[string, (clocked: ClockedNode) => unknown]>([
     ["a command", ({ peer }) => peer.ask("GET", "k")],
     ["a burst of PINGs", ({ peer }) => peer.chunk("PING\r\n".repeat(50))],
     ["part of a long request", ({ peer }) => peer.chunk(`*2\r\n$4\r\nECHO\r\n$9000\r\n${"x".repeat(1000)}`)],
@@ -58,23 +58,23 @@ describe("the cron returns to the full rate", () => {
     ["full sync data sent to a replica", ({ node }) => (node.stats.totals.replicationOutputBytes += 1000)],
     ["a background task is scheduled", ({ node }) => node.cron.wake()],
   ])("after %s", (_, work) => {
-    const ticked = idleNode();
-    work(ticked);
-    expect(ticked.pass(2000)).toBe(20);
+    const clocked = idleNode();
+    work(clocked);
+    expect(clocked.advance(2000)).toBe(20);
   });
 
   test("after a Pub/Sub message that did not come from a local client", () => {
-    const ticked = new Ticked();
-    ticked.peer.ask("SUBSCRIBE", "news");
-    expect(ticked.rate).toBe(1);
-    ticked.node.pubsub.publish("channel", Buffer.from("news"), Buffer.alloc(1000));
-    expect(ticked.pass(2000)).toBe(20);
+    const clocked = new ClockedNode();
+    clocked.peer.ask("SUBSCRIBE", "news");
+    expect(clocked.rate).toBe(1);
+    clocked.node.pubsub.publish("channel", Buffer.from("news"), Buffer.alloc(1000));
+    expect(clocked.advance(2000)).toBe(20);
   });
 
   test("but not after keepalive traffic", () => {
-    const ticked = idleNode();
-    ticked.peer.chunk("PING\r\nREPLCONF ACK 0\r\n");
-    expect(ticked.pass(2000)).toBe(2);
+    const clocked = idleNode();
+    clocked.peer.chunk("PING\r\nREPLCONF ACK 0\r\n");
+    expect(clocked.advance(2000)).toBe(2);
   });
 });
 
@@ -84,42 +84,42 @@ describe("a node is never idle", () => {
     { "min-replicas-to-write": "1" },
     { "cluster-enabled": "yes", "cluster-write-acks": "1" },
   ])("with %j", (directives) => {
-    expect(new Ticked(directives).rate).toBe(10);
+    expect(new ClockedNode(directives).rate).toBe(10);
   });
 
   test("while any database has a key with a TTL", () => {
-    const ticked = idleNode();
-    ticked.peer.ask("SELECT", "15");
-    ticked.peer.ask("SET", "k", "v", "EX", "1000");
-    expect(ticked.rate).toBe(10);
-    ticked.peer.ask("PERSIST", "k");
-    expect(ticked.rate).toBe(1);
+    const clocked = idleNode();
+    clocked.peer.ask("SELECT", "15");
+    clocked.peer.ask("SET", "k", "v", "EX", "1000");
+    expect(clocked.rate).toBe(10);
+    clocked.peer.ask("PERSIST", "k");
+    expect(clocked.rate).toBe(1);
   });
 
   test("while it has free pages to return to the operating system", () => {
-    const ticked = idleNode();
-    ticked.peer.ask("SETRANGE", "k", String(200 * 2 ** 20), "x");
-    ticked.peer.ask("DEL", "k");
-    expect(ticked.rate).toBe(10);
+    const clocked = idleNode();
+    clocked.peer.ask("SETRANGE", "k", String(200 * 2 ** 20), "x");
+    clocked.peer.ask("DEL", "k");
+    expect(clocked.rate).toBe(10);
   });
 
   test("while it defragments", () => {
-    const ticked = new Ticked({ activedefrag: "no" }); // Disabled, so that the defragmentation pass never finishes.
-    ticked.node.cron.defrag.percent = 1;
-    expect(ticked.rate).toBe(10);
+    const clocked = new ClockedNode({ activedefrag: "no" }); // Disabled, so that the defragmentation pass never finishes.
+    clocked.node.cron.defrag.percent = 1;
+    expect(clocked.rate).toBe(10);
   });
 });
 
 test("instantaneous rates are still sampled every 100 ms on an idle node", () => {
-  const ticked = idleNode();
-  ticked.peer.chunk("GET k\r\n".repeat(1600));
-  ticked.pass(100);
-  expect(ticked.node.stats.rate("commands")).toBe(1000);
+  const clocked = idleNode();
+  clocked.peer.chunk("GET k\r\n".repeat(1600));
+  clocked.advance(100);
+  expect(clocked.node.stats.rate("commands")).toBe(1000);
   for (let i = 0; i < 50; i++) {
-    ticked.peer.chunk("PING\r\n".repeat(10));
-    ticked.pass(100);
+    clocked.peer.chunk("PING\r\n".repeat(10));
+    clocked.advance(100);
   }
-  expect([ticked.node.stats.rate("commands"), ticked.node.cron.isIdle]).toEqual([100, true]);
-  ticked.pass(1600);
-  expect(ticked.node.stats.rate("commands")).toBe(0);
+  expect([clocked.node.stats.rate("commands"), clocked.node.cron.isIdle]).toEqual([100, true]);
+  clocked.advance(1600);
+  expect(clocked.node.stats.rate("commands")).toBe(0);
 });

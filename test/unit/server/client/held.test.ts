@@ -9,7 +9,8 @@ import { encodeRequest } from "../../../support/resp.ts";
 const scope = fileScope();
 
 /** Waits two event-loop iterations, so that resumed clients can run their requests. */
-const released = (): Promise<void> => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
+const waitForResume = (): Promise<void> =>
+  new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 
 test("fragmented RESP and inline requests run after the pause ends", async () => {
   const node = bareNode(scope);
@@ -25,7 +26,7 @@ test("fragmented RESP and inline requests run after the pause ends", async () =>
   for (let at = 0; at < sent.length; at += 7) expect(peer.chunk(sent.subarray(at, at + 7))).toBe("");
   expect(operator.chunk("CLIENT UNPAUSE\r\n")).toBe(""); // CLIENT UNPAUSE is paused too: only the timeout ends a pause of all commands.
   node.pauses.end("operator");
-  await released();
+  await waitForResume();
   expect(peer.takeOutput()).toBe("+OK\r\n+OK\r\n:9\r\n$9\r\none\r\ntwo!\r\n$4\r\nxA\\y\r\n:1\r\n");
 });
 
@@ -42,7 +43,7 @@ test("CLIENT PAUSE WRITE postpones a write and the requests behind it, but not t
   expect(writer.chunk(batch)).toBe("$1\r\n1\r\n");
   expect(reader.ask("GET", "n")).toBe("$1\r\n1\r\n");
   expect(operator.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
-  await released();
+  await waitForResume();
   expect(writer.takeOutput()).toBe(":2\r\n$1\r\n2\r\n");
 });
 
@@ -53,7 +54,7 @@ test("a pause with a timeout of many years does not end early", async () => {
   await new Promise((resolve) => setTimeout(resolve, 20));
   expect(writer.ask("SET", "a", "b")).toBe("");
   operator.ask("CLIENT", "UNPAUSE");
-  await released();
+  await waitForResume();
   expect(writer.takeOutput()).toBe("+OK\r\n");
 });
 
@@ -66,7 +67,7 @@ test("the requests of a paused client are dropped when it disconnects or is kill
   expect(operator.ask("CLIENT", "KILL", "ADDR", `127.0.0.1:${killed.remotePort}`)).toBe(":1\r\n");
   expect(killed.isClosed).toBe(true);
   operator.ask("CLIENT", "UNPAUSE");
-  await released();
+  await waitForResume();
   expect(operator.ask("GET", "a")).toBe("$-1\r\n");
 });
 
@@ -76,7 +77,7 @@ test("killing another client in the middle of a pipeline leaves the pipeline int
   victim.chunk("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$10\r\nhalf");
   const batch = [
     ["SET", "a", "1"],
-    ["CLIENT", "KILL", "ID", Number(victimId(node, victim))],
+    ["CLIENT", "KILL", "ID", Number(clientIdOf(node, victim))],
     ["SET", "b", "2"],
     ["MGET", "a", "b"],
   ] as const;
@@ -86,7 +87,7 @@ test("killing another client in the middle of a pipeline leaves the pipeline int
   expect(victim.chunk("value!\r\n")).toBe("");
 });
 
-function victimId(node: ReturnType<typeof bareNode>, { remotePort }: Peer): number {
+function clientIdOf(node: ReturnType<typeof bareNode>, { remotePort }: Peer): number {
   for (const client of node.clients.all()) if (client.address.endsWith(`:${remotePort}`)) return client.id;
   throw new Error("no such client");
 }
@@ -97,12 +98,12 @@ test("WAIT stays blocked when a pause ends", async () => {
   expect(waiter.ask("WAIT", 1, 0)).toBe("");
   operator.ask("CLIENT", "PAUSE", 100_000, "WRITE");
   operator.ask("CLIENT", "UNPAUSE");
-  await released();
+  await waitForResume();
   expect(waiter.ask("PING")).toBe("");
-  const client = node.clients.get(victimId(node, waiter));
+  const client = node.clients.get(clientIdOf(node, waiter));
   if (client === undefined) throw new Error("the client blocked in WAIT has disconnected");
   expect(node.blockedClients.unblock(client, "timeout")).toBe(true);
-  await released();
+  await waitForResume();
   expect(waiter.takeOutput()).toBe(":0\r\n+PONG\r\n");
 });
 
@@ -127,20 +128,20 @@ test("a MONITOR client receives the reply to its request before the monitor line
 
 test("a pipeline of blocking commands does not dispatch all remaining input again after each unblock", async () => {
   const node = bareNode(scope);
-  const [giver, consumer] = [new Peer(node), new Peer(node)];
-  let handed = 0;
+  const [producer, consumer] = [new Peer(node), new Peer(node)];
+  let receiveCount = 0;
   const { dispatcher } = node;
   const receive = dispatcher.receive.bind(dispatcher);
   dispatcher.receive = (client, chunk) => {
-    handed++;
+    receiveCount++;
     receive(client, chunk);
   };
   const count = 200;
   for (let i = 0; i < count; i++) consumer.chunk(`BLPOP k 0\r\nECHO ${i}\r\n`);
   let received = "";
   for (let i = 0; i < count; i++) {
-    giver.ask("RPUSH", "k", i);
-    await released();
+    producer.ask("RPUSH", "k", i);
+    await waitForResume();
     received += consumer.takeOutput();
   }
   const expected = Array.from({ length: count }, (_, i) => {
@@ -148,7 +149,7 @@ test("a pipeline of blocking commands does not dispatch all remaining input agai
     return `*2\r\n$1\r\nk\r\n${bulk}${bulk}`;
   });
   expect(received).toBe(expected.join(""));
-  expect(handed).toBeLessThan(count * 5);
+  expect(receiveCount).toBeLessThan(count * 5);
 });
 
 test("BufferedChunks does not grow when chunks are added and taken alternately", () => {

@@ -10,7 +10,7 @@ const scope = fileScope();
 
 const CROSSSLOT = "-CROSSSLOT Keys in request don't hash to the same slot\r\n";
 
-function aloneNode(directives: Readonly<Record<string, string>> = {}): Node {
+function soloNode(directives: Readonly<Record<string, string>> = {}): Node {
   const node = bareNode(scope, { "cluster-enabled": "yes", ...directives });
   node.cluster!.start(false);
   return node;
@@ -33,12 +33,12 @@ const REPLIES: readonly (readonly [request: readonly string[], reply: string])[]
 ];
 
 test("a solo node accepts cross-slot requests, transactions and scripts", () => {
-  const peer = new Peer(aloneNode());
+  const peer = new Peer(soloNode());
   for (const [request, reply] of REPLIES) expect(peer.ask(...request)).toBe(reply);
 });
 
 test("a node that has slots enforces the cluster restrictions, with or without cluster-solo", () => {
-  const [strict, joined] = [aloneNode({ "cluster-solo": "no" }), aloneNode()];
+  const [strict, joined] = [soloNode({ "cluster-solo": "no" }), soloNode()];
   for (const node of [strict, joined]) {
     const peer = new Peer(node);
     expect(peer.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)).toBe("+OK\r\n");
@@ -50,19 +50,19 @@ test("a node that has slots enforces the cluster restrictions, with or without c
 });
 
 test("a cross-slot transaction queued on a solo node fails if the node gets slots before EXEC", () => {
-  const node = aloneNode();
-  const [across, within] = [new Peer(node), new Peer(node)];
-  for (const peer of [across, within]) peer.ask("MULTI");
-  expect(across.ask("MSET", "a", "1", "b", "2")).toBe("+QUEUED\r\n");
-  expect(within.ask("MSET", "{a}1", "1", "{a}2", "2")).toBe("+QUEUED\r\n");
+  const node = soloNode();
+  const [crossSlot, sameSlot] = [new Peer(node), new Peer(node)];
+  for (const peer of [crossSlot, sameSlot]) peer.ask("MULTI");
+  expect(crossSlot.ask("MSET", "a", "1", "b", "2")).toBe("+QUEUED\r\n");
+  expect(sameSlot.ask("MSET", "{a}1", "1", "{a}2", "2")).toBe("+QUEUED\r\n");
   new Peer(node).ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
-  expect(across.ask("EXEC")).toBe(CROSSSLOT);
-  expect(within.ask("EXEC")).toBe("*1\r\n+OK\r\n");
-  expect(across.ask("EXISTS", "a")).toBe(":0\r\n");
+  expect(crossSlot.ask("EXEC")).toBe(CROSSSLOT);
+  expect(sameSlot.ask("EXEC")).toBe("*1\r\n+OK\r\n");
+  expect(crossSlot.ask("EXISTS", "a")).toBe(":0\r\n");
 });
 
 test("a client blocked on keys of several slots gets CROSSSLOT when the node gets slots", () => {
-  const node = aloneNode();
+  const node = soloNode();
   const waits = [
     ["BLPOP", "a", "b", "0"],
     ["BLMOVE", "a", "b", "LEFT", "LEFT", "0"],

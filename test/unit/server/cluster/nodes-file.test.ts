@@ -24,7 +24,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 /** Reads the saved state as a new process would after kill -9. */
-const readAnew = (): { text: string; isBehind: boolean } => {
+const readAfterCrash = (): { text: string; isBehind: boolean } => {
   const file = new NodesFile(path, false);
   return { text: file.read(), isBehind: file.isBehind };
 };
@@ -36,9 +36,9 @@ test("a new process reads the latest journal record until the file is replaced",
   file.writeJournal("two\n");
   file.writeJournal("three\n");
   expect(readFileSync(path, "utf8")).toBe("one\n");
-  expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
+  expect(readAfterCrash()).toEqual({ text: "three\n", isBehind: true });
   file.replace("four\n");
-  expect(readAnew()).toEqual({ text: "four\n", isBehind: false });
+  expect(readAfterCrash()).toEqual({ text: "four\n", isBehind: false });
   file.close();
   expect(existsSync(journalOf(path))).toBe(false);
 });
@@ -48,7 +48,7 @@ test("replacing the file with its previous content invalidates the journal", () 
   file.replace("one\n");
   file.writeJournal("two\n");
   file.replace("one\n");
-  expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
+  expect(readAfterCrash()).toEqual({ text: "one\n", isBehind: false });
   file.close();
 });
 
@@ -63,7 +63,7 @@ test("a cleared journal is synced, so that a power failure cannot bring its reco
   await withFs(calls, () => file.replace("one\n"));
   file.close();
   writeFileSync(journalOf(path), journalOnDisk);
-  expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
+  expect(readAfterCrash()).toEqual({ text: "one\n", isBehind: false });
 });
 
 test("replacing the file invalidates a journal left by another process", () => {
@@ -74,7 +74,7 @@ test("replacing the file invalidates a journal left by another process", () => {
   expect(file.read()).toBe("two\n");
   file.replace("two\n");
   file.replace("one\n");
-  expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
+  expect(readAfterCrash()).toEqual({ text: "one\n", isBehind: false });
   file.close();
   before.close();
 });
@@ -85,9 +85,9 @@ test("the journal is ignored if an operator has edited or removed the file", () 
   file.writeJournal("two\n");
   file.close();
   writeFileSync(path, "by hand\n");
-  expect(readAnew().text).toBe("by hand\n");
+  expect(readAfterCrash().text).toBe("by hand\n");
   rmSync(path);
-  expect(readAnew().text).toBe("");
+  expect(readAfterCrash().text).toBe("");
 });
 
 test("the file is replaced if the journal cannot be written", () => {
@@ -97,9 +97,9 @@ test("the file is replaced if the journal cannot be written", () => {
   file.writeJournal("two\n");
   expect(file.isBehind).toBe(false);
   expect(readFileSync(path, "utf8")).toBe("two\n");
-  expect(readAnew()).toEqual({ text: "two\n", isBehind: false });
+  expect(readAfterCrash()).toEqual({ text: "two\n", isBehind: false });
   file.writeJournal("three\n");
-  expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
+  expect(readAfterCrash()).toEqual({ text: "three\n", isBehind: true });
   file.close();
 });
 
@@ -122,15 +122,15 @@ test("text that could not be saved is written by the next attempt", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   symlinkSync("/dev/full", journalOf(path));
-  const inTheWay = `${path}.tmp-${process.pid}`;
-  mkdirSync(inTheWay);
+  const blockingPath = `${path}.tmp-${process.pid}`;
+  mkdirSync(blockingPath);
   expect(() => file.writeJournal("two\n")).toThrow(DiskError);
   expect(() => file.writeJournal("two\n")).toThrow(DiskError);
   expect(() => file.replace("two\n")).toThrow(DiskError);
   expect(readFileSync(path, "utf8")).toBe("one\n");
-  rmSync(inTheWay, { recursive: true });
+  rmSync(blockingPath, { recursive: true });
   file.writeJournal("two\n");
-  expect(readAnew().text).toBe("two\n");
+  expect(readAfterCrash().text).toBe("two\n");
   file.close();
 });
 
@@ -165,7 +165,7 @@ test("the previous journal record stays valid if neither the journal nor the fil
   // Limit files to 4 KiB: the first record fits, and the second is truncated.
   const output = inChild(code, ["bash", "-c", 'trap "" XFSZ; ulimit -f 4; exec "$@"', "bash"]);
   expect(output).toBe("DiskError");
-  expect(readAnew()).toEqual({ text: journaled, isBehind: true });
+  expect(readAfterCrash()).toEqual({ text: journaled, isBehind: true });
 });
 
 test("a journal record is read back after a replacement failed because the directory could not be synced", () => {
@@ -177,11 +177,11 @@ test("a journal record is read back after a replacement failed because the direc
     chmodSync(directory, 0o700);
     file.writeJournal("three\\n");`;
   // Root can open the directory regardless of its mode, unless these capabilities are dropped.
-  const powerless = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"];
-  const output = inChild(code, process.getuid!() === 0 ? powerless : [], true);
+  const dropCapabilities = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"];
+  const output = inChild(code, process.getuid!() === 0 ? dropCapabilities : [], true);
   expect(output).toBe("DiskError");
   expect(readFileSync(path, "utf8")).toBe("one\n");
-  expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
+  expect(readAfterCrash()).toEqual({ text: "three\n", isBehind: true });
 });
 
 test("replacing the file is due one second after the first journal write, regardless of the last replacement", () => {
@@ -206,9 +206,9 @@ test("preparing the journal leaves the saved text unchanged, even if it fails", 
   const file = new NodesFile(path, false);
   file.replace("one\n");
   file.prepare();
-  expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
+  expect(readAfterCrash()).toEqual({ text: "one\n", isBehind: false });
   file.writeJournal("two\n");
-  expect(readAnew()).toEqual({ text: "two\n", isBehind: true });
+  expect(readAfterCrash()).toEqual({ text: "two\n", isBehind: true });
   file.replace("three\n");
   file.close();
   expect(existsSync(journalOf(path))).toBe(false);

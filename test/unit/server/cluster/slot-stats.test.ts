@@ -12,11 +12,11 @@ const scope = fileScope();
 const KEY_SLOT = 12539; // Hash slot of `key`.
 const NET = ["network-bytes-in", "network-bytes-out"];
 
-function clusterNode(kept: string, directives: Readonly<Record<string, string>> = {}): Node {
+function clusterNode(enabledStats: string, directives: Readonly<Record<string, string>> = {}): Node {
   const node = bareNode(scope, {
     "cluster-enabled": "yes",
     "cluster-solo": "no",
-    "cluster-slot-stats-enabled": kept,
+    "cluster-slot-stats-enabled": enabledStats,
     ...directives,
   });
   node.cluster!.start(false);
@@ -38,7 +38,7 @@ type Row = readonly [slot: number, pairs: readonly (string | number)[]];
  * Returns the named metrics by slot, omitting slots where all are 0. Default: the key count and the network
  * metrics.
  */
-function figures(node: Node, names = ["key-count", ...NET]): Record<number, number[]> {
+function metricsBySlot(node: Node, names = ["key-count", ...NET]): Record<number, number[]> {
   const rows = parse(new Peer(node).ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)) as unknown as Row[];
   expect(rows.length).toBe(16384);
   const found: Record<number, number[]> = {};
@@ -57,12 +57,12 @@ describe("requests and replies", () => {
     const node = clusterNode("yes");
     const peer = new Peer(node);
     peer.ask("SET", "key", "value");
-    expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
+    expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
     peer.chunk("GET key\r\n");
-    expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
+    expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
     peer.ask("INFO");
     peer.ask("PING");
-    expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
+    expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 42, 16] });
   });
 
   test("are counted individually in a pipeline, regardless of chunk boundaries", () => {
@@ -78,7 +78,7 @@ describe("requests and replies", () => {
     }
     const peer = new Peer(node);
     for (let at = 0; at < batch.length; at += 7777) peer.chunk(batch.subarray(at, at + 7777));
-    expect(figures(node)).toEqual(expected);
+    expect(metricsBySlot(node)).toEqual(expected);
   });
 
   test("are counted exactly around the point where a batch of about a thousand calls is summed", () => {
@@ -96,7 +96,7 @@ describe("requests and replies", () => {
       const requests = [...Array.from({ length: count }, () => ["LLEN", "key"]), ...others, ["DEL", "key"]];
       const batch = Buffer.concat(requests.map((words) => encodeRequest(words)));
       const replies = peer.chunk(batch).replace(/\+OK\r\n(\+QUEUED\r\n)+/, "");
-      expect(figures(node)).toEqual({ [KEY_SLOT]: [0, batch.length, replies.length] });
+      expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [0, batch.length, replies.length] });
       peer.ask("CONFIG", "RESETSTAT");
     }
   });
@@ -106,10 +106,10 @@ describe("requests and replies", () => {
     const peer = new Peer(node);
     peer.ask("MULTI");
     peer.ask("SET", "key", "value");
-    expect(figures(node)).toEqual({});
+    expect(metricsBySlot(node)).toEqual({});
     peer.ask("GET", "key");
     peer.ask("EXEC");
-    expect(figures(node)).toEqual({
+    expect(metricsBySlot(node)).toEqual({
       [KEY_SLOT]: [1, 33 + 22 + 15 + 14, "*2\r\n+OK\r\n$5\r\nvalue\r\n".length],
     });
   });
@@ -120,17 +120,17 @@ describe("requests and replies", () => {
     peer.ask("MULTI");
     peer.ask("SET", "key", "value");
     peer.ask("DISCARD");
-    expect(figures(node)).toEqual({});
+    expect(metricsBySlot(node)).toEqual({});
   });
 
   test("of a blocking command are counted when the client is unblocked", () => {
     const node = clusterNode("yes");
     const [waiting, pushing] = [new Peer(node), new Peer(node)];
     waiting.ask("BLPOP", "key", 0);
-    expect(figures(node, ["cpu-usec", ...NET])).toEqual({});
+    expect(metricsBySlot(node, ["cpu-usec", ...NET])).toEqual({});
     pushing.ask("LPUSH", "key", "value");
     expect(waiting.takeOutput()).toBe("*2\r\n$3\r\nkey\r\n$5\r\nvalue\r\n");
-    expect(figures(node)).toEqual({ [KEY_SLOT]: [0, 31 + 35, 4 + 24] });
+    expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [0, 31 + 35, 4 + 24] });
   });
 
   test("add no output bytes when CLIENT REPLY is OFF", () => {
@@ -138,7 +138,7 @@ describe("requests and replies", () => {
     const peer = new Peer(node);
     peer.ask("CLIENT", "REPLY", "OFF");
     peer.ask("SET", "key", "value");
-    expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 33, 0] });
+    expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 0] });
   });
 
   test("postponed by CLIENT PAUSE are counted once", async () => {
@@ -149,7 +149,7 @@ describe("requests and replies", () => {
     paused.ask("SET", "key", "value");
     peer.ask("CLIENT", "UNPAUSE");
     await eventually(() => paused.takeOutput() === "+OK\r\n", 10_000, "the reply");
-    expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
+    expect(metricsBySlot(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
   });
 });
 
@@ -158,15 +158,15 @@ test("sharded Pub/Sub messages are counted per subscriber, and regular messages 
   const slot = slotOf(node, "channel");
   const [subscriber, publisher] = [new Peer(node), new Peer(node)];
   subscriber.ask("SSUBSCRIBE", "channel");
-  expect(figures(node)).toEqual({ [slot]: [0, 34, 38] });
+  expect(metricsBySlot(node)).toEqual({ [slot]: [0, 34, 38] });
   new Peer(node).ask("SSUBSCRIBE", "channel");
   publisher.ask("CONFIG", "RESETSTAT");
   publisher.ask("SPUBLISH", "channel", "hello");
-  expect(figures(node)).toEqual({ [slot]: [0, 42, 4 + 2 * 42] });
+  expect(metricsBySlot(node)).toEqual({ [slot]: [0, 42, 4 + 2 * 42] });
   publisher.ask("CONFIG", "RESETSTAT");
   subscriber.ask("SUBSCRIBE", "other");
   publisher.ask("PUBLISH", "other", "hello");
-  expect(figures(node)).toEqual({});
+  expect(metricsBySlot(node)).toEqual({});
 });
 
 test("a message delivered to its own publisher is counted once", () => {
@@ -177,7 +177,7 @@ test("a message delivered to its own publisher is counted once", () => {
   peer.ask("SSUBSCRIBE", "channel");
   peer.ask("CONFIG", "RESETSTAT");
   expect(peer.ask("SPUBLISH", "channel", "hello").length).toBe(46);
-  expect(figures(node)).toEqual({ [slot]: [0, 42, 46] });
+  expect(metricsBySlot(node)).toEqual({ [slot]: [0, 42, 46] });
 });
 
 describe("cpu-usec", () => {
@@ -197,7 +197,7 @@ describe("cpu-usec", () => {
     const used = [...text.matchAll(/cmdstat_(?:lpush|sadd|scard):calls=\d+,usec=(\d+)/g)].map(([, us]) =>
       Number(us),
     );
-    const reported = Object.values(figures(node, ["cpu-usec"])).flat();
+    const reported = Object.values(metricsBySlot(node, ["cpu-usec"])).flat();
     const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
     expect(used.length).toBe(3);
     expect(reported.length).toBeGreaterThan(10);
@@ -212,9 +212,9 @@ describe("statistics", () => {
     for (const key of ["key", "other"]) peer.ask("SET", key, "value");
     peer.ask("CLUSTER", "DELSLOTS", KEY_SLOT);
     peer.ask("CLUSTER", "ADDSLOTS", KEY_SLOT);
-    expect(figures(node, NET)).toEqual({ [slotOf(node, "other")]: [35, 5] });
+    expect(metricsBySlot(node, NET)).toEqual({ [slotOf(node, "other")]: [35, 5] });
     peer.ask("CONFIG", "RESETSTAT");
-    expect(figures(node, NET)).toEqual({});
+    expect(metricsBySlot(node, NET)).toEqual({});
   });
 
   test("follow cluster-slot-stats-enabled, which can be changed at run time", () => {
@@ -226,14 +226,14 @@ describe("statistics", () => {
     };
     expect(names()).toEqual(["key-count"]);
     peer.ask("SET", "key", "value");
-    for (const [kept, shown, expected] of [
+    for (const [enabledStats, shown, expected] of [
       ["yes", "yes", ["key-count", "memory-bytes", "cpu-usec", ...NET]],
       ["NET cpu", "cpu net", ["key-count", "cpu-usec", ...NET]],
       ["mem", "mem", ["key-count", "memory-bytes"]],
       ["cpu mem net", "yes", ["key-count", "memory-bytes", "cpu-usec", ...NET]],
       ["no", "no", ["key-count"]],
     ] as const) {
-      expect(peer.ask("CONFIG", "SET", "cluster-slot-stats-enabled", kept)).toBe("+OK\r\n");
+      expect(peer.ask("CONFIG", "SET", "cluster-slot-stats-enabled", enabledStats)).toBe("+OK\r\n");
       expect(names()).toEqual(expected);
       expect(parse(peer.ask("CONFIG", "GET", "cluster-slot-stats-enabled"))).toEqual([
         "cluster-slot-stats-enabled",
@@ -247,12 +247,12 @@ describe("statistics", () => {
 });
 
 describe("memory-bytes", () => {
-  const bytesOf = (node: Node, slot: number): number => figures(node, ["memory-bytes"])[slot]?.[0] ?? 0;
+  const bytesOf = (node: Node, slot: number): number => metricsBySlot(node, ["memory-bytes"])[slot]?.[0] ?? 0;
 
   test("reports the memory of a slot's keys and returns to 0 when they are deleted", () => {
     const node = clusterNode("mem");
     const peer = new Peer(node);
-    expect(figures(node, ["memory-bytes"])).toEqual({});
+    expect(metricsBySlot(node, ["memory-bytes"])).toEqual({});
     const ask = (...words: readonly Argument[]): void => expect(peer.ask(...words)).not.toStartWith("-");
     for (let i = 0; i < 2000; i++) ask("SET", `{key}${i}`, "x".repeat(i % 300));
     ask("SADD", "{key}set", ...Array.from({ length: 3000 }, (_, i) => `member:${i + 1000}`));
@@ -373,6 +373,6 @@ describe("CLUSTER SLOT-STATS", () => {
     const solo = bareNode(scope, { "cluster-enabled": "yes" });
     solo.cluster!.start(false);
     new Peer(solo).ask("SET", "key", "value");
-    expect(figures(solo, ["key-count"])).toEqual({ [KEY_SLOT]: [1] });
+    expect(metricsBySlot(solo, ["key-count"])).toEqual({ [KEY_SLOT]: [1] });
   });
 });

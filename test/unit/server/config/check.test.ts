@@ -54,8 +54,8 @@ test("the report lists all errors, including those in included files", async () 
       "dir DIR/none\nprot 7000\nunixsocket 'a\ninclude DIR/b.conf\nrename-command GTE get\nport 60000\n",
     "b.conf": "\nhz often\ninclude DIR/a.conf\ninclude DIR/none.conf\n",
   };
-  const [report, isFit] = await check(files);
-  expect(isFit).toBe(false);
+  const [report, isValid] = await check(files);
+  expect(isValid).toBe(false);
   expect(report.slice(report.indexOf("Errors:"))).toBe(`Errors:
   a.conf:2: prot 7000
       Bad directive or wrong number of arguments: did you mean 'port'?
@@ -86,8 +86,8 @@ test("the state saved by a sentinel overrides the sentinel lines of an included 
 
 test("--sentinel checks the file as a sentinel configuration", async () => {
   const text = "sentinel monitor m 127.0.0.1 6379 2\nsentinel down-after-millisecond m 5\n";
-  const [report, isFit] = await check({ "a.conf": text }, "--sentinel");
-  expect(isFit).toBe(false);
+  const [report, isValid] = await check({ "a.conf": text }, "--sentinel");
+  expect(isValid).toBe(false);
   expect(report).toEndWith(`Errors:
   a.conf:2: sentinel down-after-millisecond m 5
       Unrecognized sentinel configuration statement. Did you mean 'sentinel down-after-milliseconds'?
@@ -102,8 +102,8 @@ test("a file with sentinel lines is checked as a sentinel configuration", async 
     expect.stringContaining("The sentinel configuration is valid."),
     true,
   ]);
-  const [report, isFit] = await check({ "a.conf": `${text}sentinel parallel-syncs other 1\n` });
-  expect([report, isFit]).toEqual([
+  const [report, isValid] = await check({ "a.conf": `${text}sentinel parallel-syncs other 1\n` });
+  expect([report, isValid]).toEqual([
     expect.stringContaining("The sentinel configuration is invalid: 1 error."),
     false,
   ]);
@@ -126,8 +126,8 @@ test("a YAML file is checked as a proxy configuration", async () => {
 });
 
 test("the report does not show the password of a user line", async () => {
-  const [report, isFit] = await check({
+  const [report, isValid] = await check({
     "a.conf": "requirepass s3cret\nuser default on >s3cret ~* &* +@all\n",
   });
-  expect([report.includes("s3cret"), isFit]).toEqual([false, true]);
+  expect([report.includes("s3cret"), isValid]).toEqual([false, true]);
 });

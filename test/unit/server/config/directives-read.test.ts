@@ -6,7 +6,7 @@ import { DIRECTIVES } from "../../../../src/server/config/directives.ts";
 import { ROOT } from "../../../support/servers.ts";
 
 /** Directives that are exempt from the check. */
-const SERVED_ANYHOW = new Set([
+const EXEMPT = new Set([
   "replica-lazy-flush", // Has no effect: large values are always freed incrementally.
   "repl-diskless-sync-delay",
 ]);
@@ -25,6 +25,6 @@ test("every supported cluster, replication and persistence directive is read by 
   const unread = Object.entries(DIRECTIVES)
     .filter(([name, { supported }]) => CHECKED_NAMES.test(name) && supported === true && !reads.has(name))
     .map(([name]) => name)
-    .filter((name) => !SERVED_ANYHOW.has(name));
+    .filter((name) => !EXEMPT.has(name));
   expect(unread).toEqual([]);
 });

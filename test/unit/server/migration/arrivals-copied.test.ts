@@ -78,7 +78,7 @@ class SimulatedFullSync {
     this.snapshot.complete();
     node.snapshots.remove(this.snapshot);
     const rdb = Buffer.concat(this.#pieces);
-    expectOnce(node, rdb);
+    expectNoDuplicateKeys(node, rdb);
     const copy = bareNode(scope);
     const reader = new RdbReader(new KeyspaceSink(copy, { aux: none }), codecOf(copy.rdb));
     reader.feed(rdb);
@@ -95,7 +95,7 @@ class SimulatedFullSync {
 }
 
 /** Checks that no key occurs twice in the RDB data. redis-server exits if it loads a duplicate key. */
-function expectOnce(node: Node, rdb: Uint8Array): void {
+function expectNoDuplicateKeys(node: Node, rdb: Uint8Array): void {
   const seen = new Set<string>();
   const checker = new KeyspaceSink(node, {
     aux: none,
@@ -121,14 +121,14 @@ function dataSummary(node: Node): unknown {
 }
 
 /** Moves one slot at random between another node ("theirs") and the node under test ("ours"). */
-class Moving {
+class MigratingSlot {
   readonly slot: number;
   state: "theirs" | "arriving" | "ours" = "theirs";
-  adoptions = 0;
+  commitCount = 0;
   #loader: ImportSnapshotLoader | undefined;
   #rdb: Buffer = Buffer.alloc(0);
   /** Writes on the source since its snapshot, not yet applied to the target. */
-  #behind: Buffer[] = [];
+  #pendingWrites: Buffer[] = [];
   #source: Node | undefined;
 
   constructor(
@@ -165,13 +165,13 @@ class Moving {
     const peer = new Peer(source);
     for (let i = 0; i < KEYS * 2; i++) peer.ask(...randomWrite(random, this.tag));
     this.#rdb = rdbOf(source);
-    this.#behind = [];
+    this.#pendingWrites = [];
     for (let i = 0; i < KEYS; i++) {
       const requests = random.chance(0.2)
         ? [["MULTI"], randomWrite(random, this.tag), randomWrite(random, this.tag), ["EXEC"]]
         : [randomWrite(random, this.tag)];
       for (const request of requests) peer.ask(...request);
-      this.#behind.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
+      this.#pendingWrites.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
     }
     this.#source = source;
     importStaging.clearNow([this.slot]);
@@ -193,13 +193,13 @@ class Moving {
       this.#rdb = this.#rdb.subarray(size);
       return;
     }
-    const next = this.#behind.shift();
+    const next = this.#pendingWrites.shift();
     if (next !== undefined) return importStaging.run(() => dispatcher.receive(this.stream, next));
     const keyCount = this.#source!.keys.countInSlot(this.slot);
     expect(this.node.keys.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(keyCount);
     importStaging.commit([this.slot]);
     expect(this.node.keys.countInSlot(this.slot, 0)).toBe(keyCount);
-    this.adoptions++;
+    this.commitCount++;
     this.#end("ours");
   }
 
@@ -270,7 +270,7 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
     const stream = streamTo(node);
     const replica = new SimulatedReplica(node);
     const client = new Peer(node);
-    const slots = TAGS.map((tag) => new Moving(node, stream, client, tag));
+    const slots = TAGS.map((tag) => new MigratingSlot(node, stream, client, tag));
     let fullSyncs: SimulatedFullSync[] = [];
     let checked = 0;
     for (let step = 0; step < STEPS; step++) {
@@ -288,6 +288,6 @@ test("a snapshot started at any moment, plus the stream after it, reproduces the
     replica.applyStream();
     expect(dataSummary(replica.node)).toEqual(dataSummary(node));
     expect(checked).toBeGreaterThan(0);
-    expect(slots.some(({ adoptions }) => adoptions > 0)).toBe(true);
+    expect(slots.some(({ commitCount }) => commitCount > 0)).toBe(true);
   });
 }, 120_000);

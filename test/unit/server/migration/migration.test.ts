@@ -16,7 +16,7 @@ const scope = fileScope();
 const OK = "+OK\r\n";
 const LONG_MS = 60_000;
 
-interface Stage {
+interface Fixture {
   readonly node: Node;
   readonly target: FakeTarget;
   /** The client that sends MIGRATE. */
@@ -24,7 +24,7 @@ interface Stage {
   readonly other: Peer;
 }
 
-async function createFixture(): Promise<Stage> {
+async function createFixture(): Promise<Fixture> {
   const node = bareNode(scope);
   return { node, target: await FakeTarget.start(scope), mover: new Peer(node), other: new Peer(node) };
 }
@@ -33,7 +33,7 @@ async function createFixture(): Promise<Stage> {
  * Starts a MIGRATE of `keys` and returns when the target has received their RESTORE commands but has not
  * replied.
  */
-async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Stage> {
+async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Fixture> {
   const fixture = await createFixture();
   const { target, mover, other } = fixture;
   for (const key of keys) other.ask("SET", key, `old ${key}`);
@@ -328,8 +328,8 @@ describe.each(SEVERAL_STEPS)("MIGRATE of %s deletes nothing if the target", (_ab
   });
 
   test("sends an unterminated line on connect", async () => {
-    const pour = (socket: Socket): void => void socket.write("+".repeat(100_000));
-    expect(await answers(await FakeTarget.start(scope, undefined, pour))).toBe(IOERR);
+    const sendEndlessLine = (socket: Socket): void => void socket.write("+".repeat(100_000));
+    expect(await answers(await FakeTarget.start(scope, undefined, sendEndlessLine))).toBe(IOERR);
   });
 
   test("disconnects immediately", async () => {

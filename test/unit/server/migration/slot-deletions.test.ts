@@ -30,7 +30,7 @@ function filled(directives: Readonly<Record<string, string>> = {}) {
 const exportedKeyCount = (node: Node): number => node.keys.size(EXPORTED_DATABASE);
 
 /** Checks that every command that lists or counts keys sees only the key "stays". */
-function expectOnlyWhatStays(peer: Peer, slot: number): void {
+function expectLostKeysInvisible(peer: Peer, slot: number): void {
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   expect(peer.ask("SCAN", "0", "COUNT", "100000")).toBe("*2\r\n$1\r\n0\r\n*1\r\n$5\r\nstays\r\n");
   expect(peer.ask("KEYS", "*")).toBe("*1\r\n$5\r\nstays\r\n");
@@ -55,8 +55,8 @@ test("the keys of a lost slot become invisible immediately, on the master and on
   node.exportTracker.onSlotsLost([slot]);
   follow();
   expect([exportedKeyCount(node), exportedKeyCount(replica)]).toEqual([MANY, MANY]);
-  expectOnlyWhatStays(peer, slot);
-  expectOnlyWhatStays(reader, slot);
+  expectLostKeysInvisible(peer, slot);
+  expectLostKeysInvisible(reader, slot);
   node.frame.run(() => node.slotDeletions.step());
   follow();
   expect(exportedKeyCount(node)).toBeLessThan(MANY);

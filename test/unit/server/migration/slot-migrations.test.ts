@@ -45,7 +45,7 @@ test("keys left by an aborted import are deleted before the node serves their sl
 });
 
 /** Creates one node of a two-master cluster. The other master owns slot 0. */
-function besideOwner(): Node {
+function nodeInTwoMasterCluster(): Node {
   const dir = tempDir(scope);
   const lines = [
     `${ID} 127.0.0.1:7001@17001 myself,master - 0 0 1 connected 1-16383`,
@@ -61,7 +61,7 @@ function besideOwner(): Node {
 }
 
 test("CLUSTER SETSLOT IMPORTING aborts an atomic import of the same slot", async () => {
-  const node = besideOwner();
+  const node = nodeInTwoMasterCluster();
   const [from, peer] = [new Peer(node), new Peer(node)];
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node replies");
@@ -76,7 +76,7 @@ test("CLUSTER SETSLOT IMPORTING aborts an atomic import of the same slot", async
 });
 
 test("a target incrementally deletes leftover keys of the slots before it accepts an import", async () => {
-  const node = besideOwner();
+  const node = nodeInTwoMasterCluster();
   node.backlog.open("replica"); // Without a replica, the keys would be deleted in one step.
   const [tag = ""] = tagsFor([0]);
   const source = bareNode(scope);

@@ -36,7 +36,7 @@ class Socket {
   }
 }
 
-interface Stage {
+interface Fixture {
   readonly socket: Socket;
   readonly outcomes: Outcome[];
   /** Runs the event loop until `byteCount` bytes are sent, and returns the bytes sent in each iteration. */
@@ -44,7 +44,7 @@ interface Stage {
 }
 
 /** Starts a transfer of `blocks` over an established connection. */
-function startTransfer(blocks: Uint8Array[], socket = new Socket()): Stage {
+function startTransfer(blocks: Uint8Array[], socket = new Socket()): Fixture {
   const link: TargetLink = {
     target: "host:1",
     connection: socket as unknown as Connection,

@@ -17,7 +17,7 @@ import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 
-interface Crashing {
+interface CrashFixture {
   readonly node: Node;
   readonly client: Client;
   /** Waits for the node to crash and returns its log. */
@@ -25,7 +25,7 @@ interface Crashing {
 }
 
 /** Starts a node in this process and connects a client to it. */
-async function serving(directives: Readonly<Record<string, string>> = {}): Promise<Crashing> {
+async function startNode(directives: Readonly<Record<string, string>> = {}): Promise<CrashFixture> {
   const port = await freePort();
   const dir = tempDir(scope);
   const settings = { "cluster-enabled": "no", save: "", hz: "100", ...directives, dir, logfile: "node.log" };
@@ -54,50 +54,50 @@ async function serving(directives: Readonly<Record<string, string>> = {}): Promi
   return { node, client, report };
 }
 
-const BY_ITSELF = "Request: none, no client command was running";
+const NO_REQUEST = "Request: none, no client command was running";
 
 describe("an engine trap crashes the node", () => {
   const trap = ({ memory }: Node): never => memory.fault(FAULT_UNREACHABLE);
 
   test("during active expiry", async () => {
-    const { node, report } = await serving();
+    const { node, report } = await startNode();
     node.keys.expireCycle = () => trap(node);
-    expect(await report()).toContain(BY_ITSELF);
+    expect(await report()).toContain(NO_REQUEST);
   });
 
   test("during incremental freeing", async () => {
-    const { node, report } = await serving();
+    const { node, report } = await startNode();
     node.keys.release = () => trap(node);
-    expect(await report()).toContain(BY_ITSELF);
+    expect(await report()).toContain(NO_REQUEST);
   });
 
   test("while memory is returned to the operating system", async () => {
-    const { node, report } = await serving();
+    const { node, report } = await startNode();
     node.cron.idleMemory.step = () => trap(node);
     expect(await report()).toContain("at assembly/keyspace/fault/fault");
   });
 
   test("during BGSAVE, without leaving an RDB file", async () => {
-    const { node, client, report } = await serving();
+    const { node, client, report } = await startNode();
     await client.ok("SET", "k", "v");
     node.rdb.beginSlot = () => trap(node);
     client.ask("BGSAVE").catch(() => {});
-    expect(await report()).toContain(BY_ITSELF);
+    expect(await report()).toContain(NO_REQUEST);
     expect(readdirSync(node.directory)).toEqual(["node.log"]);
     await eventually(() => filesOpenIn(node.directory) === 0, 5000, "a background thread closes the file");
   });
 
   test("during a full sync to a replica", async () => {
-    const { node, client, report } = await serving();
+    const { node, client, report } = await startNode();
     await client.ok("SET", "k", "v");
     node.rdb.beginSlot = () => trap(node);
     client.ask("PSYNC", "?", -1).catch(() => {});
-    expect(await report()).toContain(BY_ITSELF);
+    expect(await report()).toContain(NO_REQUEST);
   });
 
   test("while it applies the replication stream", async () => {
-    const master = await serving();
-    const { node, report } = await serving({ replicaof: `127.0.0.1 ${master.node.port}` });
+    const master = await startNode();
+    const { node, report } = await startNode({ replicaof: `127.0.0.1 ${master.node.port}` });
     await eventually(
       () => node.replication.isReplicating && !node.replication.isMasterLinkDown,
       5000,
@@ -111,26 +111,26 @@ describe("an engine trap crashes the node", () => {
   });
 
   test("when a blocked client times out", async () => {
-    const { node, client, report } = await serving();
+    const { node, client, report } = await startNode();
     node.blockedClients.unblockWithReply = () => trap(node);
     client.ask("BLPOP", "none", 0.01).catch(() => {});
-    expect(await report()).toContain(BY_ITSELF);
+    expect(await report()).toContain(NO_REQUEST);
   });
 
   test("when a connection is accepted or closed", async () => {
-    const one = await serving();
+    const one = await startNode();
     one.node.clients.accept = () => trap(one.node);
     (await Client.open(one.node.port)).close();
-    expect(await one.report()).toContain(BY_ITSELF);
-    const other = await serving();
+    expect(await one.report()).toContain(NO_REQUEST);
+    const other = await startNode();
     other.node.transactions.onClientClosed = () => trap(other.node);
     other.client.close();
-    expect(await other.report()).toContain(BY_ITSELF);
+    expect(await other.report()).toContain(NO_REQUEST);
   });
 });
 
 test("the crash report marks a section as unavailable if collecting it throws", async () => {
-  const { node } = await serving();
+  const { node } = await startNode();
   node.clients.all = () => {
     throw new Error("damaged");
   };

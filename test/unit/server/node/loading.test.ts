@@ -33,7 +33,7 @@ function dumpOf(entries: readonly number[]): Uint8Array {
 
 const ONE_KEY = [0, ...text("key"), ...text("value")];
 
-interface Starting {
+interface LoadingNode {
   readonly node: Node;
   readonly port: number;
   /** The promise returned by `node.start()`. */
@@ -48,10 +48,10 @@ interface Starting {
  * Starts a node and suspends loading after the first chunk of `file`. For a small file, that chunk is the
  * whole file.
  */
-async function starting(
+async function startLoading(
   file: Uint8Array,
   directives: Readonly<Record<string, string>> = {},
-): Promise<Starting> {
+): Promise<LoadingNode> {
   const port = await freePort();
   const dir = tempDir(scope);
   const path = `${dir}/${directives["appendonly"] === "yes" ? "appendonly.aof" : "dump.rdb"}`;
@@ -77,7 +77,7 @@ async function starting(
 }
 
 test("commands that need no data work, and all others get LOADING", async () => {
-  const { client, started, resumeLoading } = await starting(dumpOf(ONE_KEY), {
+  const { client, started, resumeLoading } = await startLoading(dumpOf(ONE_KEY), {
     "enable-protected-configs": "yes",
   });
   const needData = ["PING", "GET key", "SET key new", "CLUSTER NODES", "SAVE", "PSYNC ? -1", "REPLICAOF a 1"];
@@ -102,7 +102,7 @@ test("commands that need no data work, and all others get LOADING", async () => 
 });
 
 test("commands also get LOADING while an AOF is loaded", async () => {
-  const { client, started, resumeLoading } = await starting(encodeRequest(["SET", "key", "value"]), {
+  const { client, started, resumeLoading } = await startLoading(encodeRequest(["SET", "key", "value"]), {
     appendonly: "yes",
   });
   expect(await client.ask("GET", "key")).toStartWith(LOADING);
@@ -115,7 +115,7 @@ test("commands also get LOADING while an AOF is loaded", async () => {
 test("expiry, eviction and automatic saves do not run during loading", async () => {
   const dueAtMs = Date.now() + 100_000; // The key has not expired yet when it is loaded.
   const expires = [252, ...new Uint8Array(new BigInt64Array([BigInt(dueAtMs)]).buffer)];
-  const { node, started, resumeLoading, path } = await starting(dumpOf([...expires, ...ONE_KEY]), {
+  const { node, started, resumeLoading, path } = await startLoading(dumpOf([...expires, ...ONE_KEY]), {
     maxmemory: "1",
   });
   const before = readFileSync(path);
@@ -131,7 +131,7 @@ test("expiry, eviction and automatic saves do not run during loading", async () 
 });
 
 test("DEBUG subcommands that save or replace the data get LOADING", async () => {
-  const { client, started, resumeLoading, path } = await starting(dumpOf(ONE_KEY), {
+  const { client, started, resumeLoading, path } = await startLoading(dumpOf(ONE_KEY), {
     "enable-debug-command": "yes",
   });
   for (const request of ["RELOAD", "RELOAD NOSAVE", "LOADAOF", "POPULATE 1"])
@@ -144,7 +144,7 @@ test("DEBUG subcommands that save or replace the data get LOADING", async () => 
 });
 
 test("SHUTDOWN during loading leaves the file unchanged and fails the startup", async () => {
-  const { client, started, path } = await starting(dumpOf(ONE_KEY));
+  const { client, started, path } = await startLoading(dumpOf(ONE_KEY));
   client.write("SHUTDOWN SAVE\r\n");
   await expect(started).rejects.toThrow(StartError);
   await client.closed;
@@ -152,7 +152,7 @@ test("SHUTDOWN during loading leaves the file unchanged and fails the startup", 
 });
 
 test("a truncated file fails the startup and closes client connections", async () => {
-  const { client, started, resumeLoading } = await starting(dumpOf(ONE_KEY).subarray(0, -9));
+  const { client, started, resumeLoading } = await startLoading(dumpOf(ONE_KEY).subarray(0, -9));
   expect(await client.ask("GET", "key")).toStartWith(LOADING);
   resumeLoading();
   await expect(started).rejects.toThrow(
@@ -162,17 +162,17 @@ test("a truncated file fails the startup and closes client connections", async (
 });
 
 test("a crash during loading fails the startup", async () => {
-  const { node, client, started } = await starting(dumpOf(ONE_KEY));
+  const { node, client, started } = await startLoading(dumpOf(ONE_KEY));
   node.cron.idleMemory.step = () => node.memory.fault(FAULT_UNREACHABLE);
   await expect(started).rejects.toThrow("crashed");
   await client.closed;
 });
 
 test("a replica connects to its master only after it has loaded its own data", async () => {
-  const master = await starting(dumpOf(ONE_KEY));
+  const master = await startLoading(dumpOf(ONE_KEY));
   master.resumeLoading();
   await master.started;
-  const { client, started, resumeLoading } = await starting(dumpOf([]), {
+  const { client, started, resumeLoading } = await startLoading(dumpOf([]), {
     replicaof: `127.0.0.1 ${master.port}`,
   });
   const role = async (): Promise<unknown> => await client.ask("ROLE");

@@ -42,7 +42,7 @@ test("lines can be written as logfmt or JSON", () => {
  * Expected local times by time zone: just before and after daylight saving changes, and in Nepal, whose
  * offset is not a whole number of hours.
  */
-const MOMENTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const LOCAL_TIMES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Europe/Berlin": {
     "2026-03-29T00:59:59Z": "29 Mar 2026 01:59:59",
     "2026-03-29T01:00:00Z": "29 Mar 2026 03:00:00",
@@ -59,7 +59,7 @@ const MOMENTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-test.each(Object.entries(MOMENTS))("local time in %s", async (TZ, moments) => {
+test.each(Object.entries(LOCAL_TIMES))("local time in %s", async (TZ, moments) => {
   const script = `
     const { Log } = await import("${ROOT}src/server/node/log.ts");
     let now = 0;

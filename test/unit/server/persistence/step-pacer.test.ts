@@ -7,7 +7,7 @@ import { Stats } from "../../../../src/server/node/stats.ts";
 import { StepPacer } from "../../../../src/server/persistence/step-pacer.ts";
 
 /** Waits for the next step, and returns true if the pacer paused before it. */
-async function rests(pacer: StepPacer, meanwhile: () => void = () => {}): Promise<boolean> {
+async function pausesBeforeStep(pacer: StepPacer, meanwhile: () => void = () => {}): Promise<boolean> {
   const next = Promise.withResolvers<void>();
   let hasBegun = false;
   setImmediate(meanwhile);
@@ -16,16 +16,21 @@ async function rests(pacer: StepPacer, meanwhile: () => void = () => {}): Promis
     next.resolve();
   });
   await untilSoon();
-  const hasRested = !hasBegun;
+  const hasPaused = !hasBegun;
   await next.promise;
-  return hasRested;
+  return hasPaused;
 }
 
 test("the pacer pauses when clients have sent data", async () => {
   const stats = new Stats(0);
   const pacer = new StepPacer(stats, 0);
   const ask = (): void => void stats.totals.inputBytes++;
-  const found = [await rests(pacer), await rests(pacer, ask), await rests(pacer), await rests(pacer, ask)];
+  const found = [
+    await pausesBeforeStep(pacer),
+    await pausesBeforeStep(pacer, ask),
+    await pausesBeforeStep(pacer),
+    await pausesBeforeStep(pacer, ask),
+  ];
   expect(found).toEqual([false, true, false, true]);
 });
 
@@ -33,11 +38,11 @@ test("the pacer runs for a minimum time between pauses, even if clients are alwa
   const stats = new Stats(0);
   const pacer = new StepPacer(stats, Infinity);
   const ask = (): void => void stats.totals.inputBytes++;
-  expect([await rests(pacer, ask), await rests(pacer, ask), await rests(pacer, ask)]).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  expect([
+    await pausesBeforeStep(pacer, ask),
+    await pausesBeforeStep(pacer, ask),
+    await pausesBeforeStep(pacer, ask),
+  ]).toEqual([true, false, false]);
 });
 
 test("pending replies are sent before the next step", async () => {

@@ -29,7 +29,7 @@ const REPLIES = [
  * Starts a fake shard that answers each request with a random reply, and occasionally sends random bytes or
  * disconnects.
  */
-function startMadShard(port: number, random: Random): void {
+function startRandomShard(port: number, random: Random): void {
   const server = Bun.listen({
     hostname: "127.0.0.1",
     port,
@@ -62,7 +62,7 @@ const COMMANDS = [
   "eval",
   "blpop",
 ];
-const MORE = [
+const MORE_COMMANDS = [
   "subscribe",
   "psubscribe",
   "unsubscribe",
@@ -82,7 +82,7 @@ function stream(random: Random): Buffer {
     const words = Array.from({ length: random.below(5) }, () =>
       random.pick(["a", "b", "", "1", "3", "0", "{", "id", "x".repeat(50)]),
     );
-    return encodeRequest([random.pick([...COMMANDS, ...MORE]), ...words]);
+    return encodeRequest([random.pick([...COMMANDS, ...MORE_COMMANDS]), ...words]);
   });
   const bytes = Buffer.concat(requests);
   if (random.chance(0.3)) for (let i = 0; i < 3; i++) bytes[random.below(bytes.length)] = random.below(256);
@@ -92,7 +92,7 @@ function stream(random: Random): Buffer {
 test("the proxy survives random input from clients and shards", async () => {
   await seeded(async (random) => {
     const [port = 0, ...shards] = await freePorts(4);
-    for (const shard of shards) startMadShard(shard, random);
+    for (const shard of shards) startRandomShard(shard, random);
     const servers = shards.map((shard) => `127.0.0.1:${shard}:1`).join(", ");
     const text = `a:\n  listen: 127.0.0.1:${port}\n  fan_out: true\n  timeout: 200\n  servers: [${servers}]\n`;
     const proxy = new Proxy(new Log(`${tempDir(scope)}/log`, Date.now));

@@ -20,13 +20,13 @@ test("the link does not subscribe to a master that was replaced while the link w
   const [first, second] = ports.map((port) => ({ host: "127.0.0.1", port }));
   const [settings] = readSettings("a:\n  listen: 127.0.0.1:1\n  servers: [127.0.0.1:1:1]\n", "proxy.yml");
   const shard = new Shard({ name: "one", weight: 1, address: first }, settings!, Date.now, () => {});
-  const feed = new SubscriberLink(
+  const link = new SubscriberLink(
     shard,
     () => {},
     () => {},
   );
-  scope.defer(() => feed.close());
-  feed.subscribe("channel", "news");
+  scope.defer(() => link.close());
+  link.subscribe("channel", "news");
   shard.switchMaster(second!);
   await eventually(() => received[1]!.includes("news"), 5000, "the new master receives the subscription");
   expect(received[0]).toBe("");

@@ -45,17 +45,17 @@ const FILE = ((): Buffer => {
   return Buffer.concat([file.subarray(0, -8), Buffer.alloc(8)]);
 })();
 
-const HONEST = latin(`REDIS0010\xfe\0\0\x03old\x01o\xff\0\0\0\0\0\0\0\0`);
+const VALID_RDB = latin(`REDIS0010\xfe\0\0\x03old\x01o\xff\0\0\0\0\0\0\0\0`);
 
 type Step = "greeting" | "psync";
-interface Lie {
+interface FaultyReply {
   readonly step: Step;
   /** The bytes that the fake master sends instead of the expected reply, or after it. */
   readonly pieces: readonly Uint8Array[];
 }
 
 /** Returns bytes that are not a valid handshake or PSYNC reply. */
-function rubbish(random: Random): Uint8Array {
+function invalidReply(random: Random): Uint8Array {
   return random.pick<() => Uint8Array>([
     () => random.bytes(random.between(1, 300)),
     () => latin("-ERR no\r\n"),
@@ -100,7 +100,7 @@ function randomPsyncReply(random: Random): Uint8Array {
 }
 
 /** Returns a valid or invalid header line for the RDB transfer. */
-function head(random: Random, size: number): string {
+function rdbHeader(random: Random, size: number): string {
   return random.weighted<string>([
     [6, () => `$${size}\r\n`],
     [4, () => `$EOF:${MARK}\r\n`],
@@ -115,7 +115,7 @@ function head(random: Random, size: number): string {
 /** Corrupts RDB data by changing or removing bytes, inserting extreme values, or truncating it. */
 function corrupt(random: Random, whole: Uint8Array): Uint8Array {
   let bytes = Buffer.from(whole);
-  const absurd = [
+  const extremeValues = [
     [0x81, 0, 8, 0, 0, 0, 0, 0, 0],
     [0x80, 0xff, 0xff, 0xff, 0xff],
     [0x81, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff],
@@ -133,7 +133,7 @@ function corrupt(random: Random, whole: Uint8Array): Uint8Array {
         () =>
           void (bytes = Buffer.concat([
             bytes.subarray(0, at),
-            Buffer.from(random.pick(absurd)),
+            Buffer.from(random.pick(extremeValues)),
             bytes.subarray(at),
           ])),
       ],
@@ -229,16 +229,16 @@ function command(random: Random): Uint8Array {
   ]);
 }
 
-function randomFaultyReply(random: Random): Lie {
+function randomFaultyReply(random: Random): FaultyReply {
   const fullSync = (bytes: Uint8Array): Uint8Array[] => {
     const full = latin(`+FULLRESYNC ${ID} 100\r\n`);
-    const first = head(random, bytes.length);
+    const first = rdbHeader(random, bytes.length);
     const mark = first.includes("EOF") && random.chance(0.8) ? [latin(MARK)] : [];
     return [full, latin(first), bytes, ...mark];
   };
-  return random.weighted<Lie>([
-    [2, () => ({ step: "greeting", pieces: [rubbish(random)] })],
-    [2, () => ({ step: "psync", pieces: [rubbish(random)] })],
+  return random.weighted<FaultyReply>([
+    [2, () => ({ step: "greeting", pieces: [invalidReply(random)] })],
+    [2, () => ({ step: "psync", pieces: [invalidReply(random)] })],
     [
       3,
       () => ({
@@ -262,8 +262,8 @@ function randomFaultyReply(random: Random): Lie {
 }
 
 /** Sends the invalid data in chunks of a random size, then closes the connection. */
-function sendInChunks(socket: Socket, lie: Lie, random: Random): void {
-  const all = Buffer.concat(lie.pieces);
+function sendInChunks(socket: Socket, faultyReply: FaultyReply, random: Random): void {
+  const all = Buffer.concat(faultyReply.pieces);
   const size = random.pick([1, 7, 1000, all.length + 1]);
   let at = 0;
   const next = (): void => {
@@ -279,25 +279,29 @@ function sendInChunks(socket: Socket, lie: Lie, random: Random): void {
 }
 
 async function runFaultyMaster(random: Random): Promise<void> {
-  const lie = randomFaultyReply(random);
-  let liar: Socket | undefined;
-  const lies = (socket: Socket): void => {
-    liar = socket;
-    sendInChunks(socket, lie, random);
+  const faultyReply = randomFaultyReply(random);
+  let faultySocket: Socket | undefined;
+  const sendFaultyReply = (socket: Socket): void => {
+    faultySocket = socket;
+    sendInChunks(socket, faultyReply, random);
   };
   const master = await startFakeMaster(
     scope,
     (socket) => {
-      if (liar === undefined) return lies(socket);
-      if (socket === liar) return; // The faulty connection sends nothing more.
-      socket.write(Buffer.concat([latin(`+FULLRESYNC ${ID} 100\r\n$${HONEST.length}\r\n`), HONEST]));
+      if (faultySocket === undefined) return sendFaultyReply(socket);
+      if (socket === faultySocket) return; // The faulty connection sends nothing more.
+      socket.write(Buffer.concat([latin(`+FULLRESYNC ${ID} 100\r\n$${VALID_RDB.length}\r\n`), VALID_RDB]));
       socket.write(encodeRequest(["SET", "new", "n"]));
     },
     (socket, words) => {
-      if (socket === liar) return true;
-      if (liar !== undefined || lie.step !== "greeting" || !random.chance(words[0] === "PING" ? 0.5 : 0.8))
+      if (socket === faultySocket) return true;
+      if (
+        faultySocket !== undefined ||
+        faultyReply.step !== "greeting" ||
+        !random.chance(words[0] === "PING" ? 0.5 : 0.8)
+      )
         return false;
-      lies(socket);
+      sendFaultyReply(socket);
       return true;
     },
   );
@@ -309,8 +313,12 @@ async function runFaultyMaster(random: Random): Promise<void> {
   if (random.chance(0.5)) peer.ask("SET", "mine", "before");
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
-  const what = `the replica syncs from the correct master after invalid data in ${lie.step}: ${JSON.stringify(Buffer.concat(lie.pieces).subarray(0, 300).toString("latin1"))}`;
-  await eventually(() => liar !== undefined && peer.ask("GET", "new") === "$1\r\nn\r\n", 15_000, what);
+  const what = `the replica syncs from the correct master after invalid data in ${faultyReply.step}: ${JSON.stringify(Buffer.concat(faultyReply.pieces).subarray(0, 300).toString("latin1"))}`;
+  await eventually(
+    () => faultySocket !== undefined && peer.ask("GET", "new") === "$1\r\nn\r\n",
+    15_000,
+    what,
+  );
   expect(keysOf(node)).toEqual(["new", "old"]);
   expect(new Set([...node.clients.all()].map(({ kind }) => kind))).toEqual(new Set(["normal", "master"]));
   expect(peer.ask("REPLICAOF", "NO", "ONE")).toBe("+OK\r\n");

@@ -22,9 +22,9 @@ const value = new Random(1).bytes(VALUE_BYTES);
 
 /** Bytes serialised by each node's snapshots. `serializedValueCount` converts them to a number of values. */
 const written = new WeakMap<Node, number>();
-const piecesOf = (node: Node): number => Math.floor((written.get(node) ?? 0) / VALUE_BYTES);
+const serializedValueCount = (node: Node): number => Math.floor((written.get(node) ?? 0) / VALUE_BYTES);
 
-function counting(directives: Readonly<Record<string, string>> = {}): Node {
+function instrumentedNode(directives: Readonly<Record<string, string>> = {}): Node {
   const node = bareNode(scope, { rdbcompression: "no", ...directives });
   const begin = node.rdb.beginSlot.bind(node.rdb);
   node.rdb.beginSlot = (database, slot) => {
@@ -41,7 +41,7 @@ function counting(directives: Readonly<Record<string, string>> = {}): Node {
 }
 
 function filled(megabytes: number, directives: Readonly<Record<string, string>> = {}): Node {
-  const node = counting(directives);
+  const node = instrumentedNode(directives);
   const peer = new Peer(node);
   for (let i = 0; i < megabytes * 10; i++) peer.ask("SET", `key:${i}`, value);
   return node;
@@ -73,16 +73,16 @@ const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate
  * Runs the event loop until the transfers stop making progress. Returns the most bytes sent to `peers` in one
  * iteration.
  */
-async function quiet(node: Node, peers: readonly Peer[]): Promise<number> {
+async function runUntilIdle(node: Node, peers: readonly Peer[]): Promise<number> {
   const sent = (): number => peers.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
-  let [before, madeBefore, maxBytes, calm] = [sent(), piecesOf(node), 0, 0];
+  let [before, madeBefore, maxBytes, idleIterations] = [sent(), serializedValueCount(node), 0, 0];
   const other = new Peer(node);
-  while (calm < 5) {
+  while (idleIterations < 5) {
     await nextIteration();
     expect(other.ask("PING")).toBe("+PONG\r\n");
-    const [now, made] = [sent(), piecesOf(node)];
+    const [now, made] = [sent(), serializedValueCount(node)];
     maxBytes = Math.max(maxBytes, now - before);
-    calm = now === before && made === madeBefore ? calm + 1 : 0;
+    idleIterations = now === before && made === madeBefore ? idleIterations + 1 : 0;
     before = now;
     madeBefore = made;
   }
@@ -120,12 +120,12 @@ test("twenty replicas that do not read cost one buffer window, and output per it
   const node = filled(60);
   const asked: ReplicaOptions[] = [{ request: ["SYNC"] }, {}, { capabilities: ["eof"] }];
   const peers = Array.from({ length: 20 }, (_, i) => replica(node, { ...asked[i % 3], reads: false }));
-  const maxBytes = await quiet(node, peers);
+  const maxBytes = await runUntilIdle(node, peers);
   expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (2 << 20));
   for (const { queuedBytes } of peers) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   // The master has serialised one window, once: about a quarter of the values.
-  expect(piecesOf(node)).toBeLessThan(300);
+  expect(serializedValueCount(node)).toBeLessThan(300);
   // A replica that makes no progress for a minute is disconnected.
   advanceClock(node, 1);
   advanceClock(node, 62_000);
@@ -138,12 +138,12 @@ test("stalled replicas do not hold up the other replicas, which all receive the 
   const node = filled(24);
   const stuck = Array.from({ length: 5 }, () => replica(node, { reads: false }));
   const readers = Array.from({ length: 3 }, () => replica(node));
-  await quiet(node, [...stuck, ...readers]);
+  await runUntilIdle(node, [...stuck, ...readers]);
   advanceClock(node, 0); // This tick notices the stalled replicas.
   advanceClock(node, 2000);
-  const maxBytes = await quiet(node, readers);
+  const maxBytes = await runUntilIdle(node, readers);
   expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
-  expect(piecesOf(node)).toBe(240);
+  expect(serializedValueCount(node)).toBe(240);
   const sent = readers.map((reader) => reader.takeOutput());
   expect(read(node, sent[0] as string).keys).toBe(240);
   expect(read(node, sent[0] as string).line).toMatch(/^\+FULLRESYNC [0-9a-f]{40} \d+$/);
@@ -155,10 +155,10 @@ test("a replica that lags beyond its output buffer limit is disconnected, and it
   const node = filled(24, { "client-output-buffer-limit": "replica 20mb 0 0" });
   const stuck = replica(node, { reads: false });
   const reader = replica(node);
-  await quiet(node, [stuck, reader]);
+  await runUntilIdle(node, [stuck, reader]);
   advanceClock(node, 0);
   advanceClock(node, 2000);
-  await quiet(node, [stuck, reader]);
+  await runUntilIdle(node, [stuck, reader]);
   expect(read(node, reader.takeOutput()).keys).toBe(240);
   advanceClock(node, 100);
   expect([stuck.isClosed, reader.isClosed]).toEqual([true, false]);
@@ -168,31 +168,31 @@ test("a replica that lags beyond its output buffer limit is disconnected, and it
 test("a replica that is too late to join a full sync gets the next one, which includes later writes", async () => {
   const node = filled(24);
   const first = replica(node, { reads: false });
-  await quiet(node, [first]);
+  await runUntilIdle(node, [first]);
   first.reads = true;
   const late = replica(node); // The buffer window is full.
   new Peer(node).ask("SET", "meanwhile", "1");
-  await quiet(node, [first, late]);
+  await runUntilIdle(node, [first, late]);
   expect(late.sentBytes).toBe(OKS);
-  expect(piecesOf(node)).toBeLessThan(240);
+  expect(serializedValueCount(node)).toBeLessThan(240);
   for (let i = 0; i < 100; i++) first.drain();
-  await quiet(node, [first, late]);
+  await runUntilIdle(node, [first, late]);
   expect(read(node, first.takeOutput()).keys).toBe(240);
   expect(read(node, late.takeOutput()).keys).toBe(241);
-  expect(piecesOf(node)).toBe(480); // The small value is not counted.
+  expect(serializedValueCount(node)).toBe(480); // The small value is not counted.
 }, 60_000);
 
 test("a waiting replica gets a parallel full sync, so that a slow but steady replica stays within its buffer limit", async () => {
   const node = filled(40, { "client-output-buffer-limit": "replica 20mb 0 0" });
   const steady = replica(node, { reads: false });
-  await quiet(node, [steady]);
+  await runUntilIdle(node, [steady]);
   const late = replica(node); // The buffer window is full.
   for (let i = 0; i < 70; i++) {
     for (let n = 0; n < 4; n++) steady.drain();
     advanceClock(node, 100);
     await nextIteration();
   }
-  await quiet(node, [late]);
+  await runUntilIdle(node, [late]);
   expect(steady.isClosed).toBe(false);
   expect(read(node, late.takeOutput()).keys).toBe(400);
 }, 60_000);
@@ -204,14 +204,14 @@ test("a full sync does not start inside a transaction, whose writes are not yet 
   first.ask("REPLCONF", "capa", "eof");
   first.reads = false;
   first.submit("PSYNC", "?", -1);
-  await quiet(node, [first]);
+  await runUntilIdle(node, [first]);
   const late = replica(node); // Waits for the first full sync to end.
   const writer = new Peer(node);
   for (const words of [["MULTI"], ["INCR", "a"], ["CLIENT", "KILL", "ID", id], ["INCR", "b"]])
     writer.ask(...words);
   writer.ask("EXEC");
   const { end } = node.backlog;
-  await quiet(node, [late]);
+  await runUntilIdle(node, [late]);
   const { line, keys } = read(node, late.takeOutput());
   expect(Number(line.split(" ")[2])).toBe(end);
   expect(keys).toBe(242);
@@ -220,15 +220,15 @@ test("a full sync does not start inside a transaction, whose writes are not yet 
 test("with a small dataset, new replicas join a full sync as long as one replica has not finished reading it", async () => {
   const node = filled(2);
   const stuck = replica(node, { reads: false });
-  await quiet(node, [stuck]);
+  await runUntilIdle(node, [stuck]);
   const writer = new Peer(node);
   writer.ask("SET", "meanwhile", "1");
   const others = Array.from({ length: 50 }, () => replica(node, { reads: false }));
-  await quiet(node, others);
-  expect(piecesOf(node)).toBe(20);
+  await runUntilIdle(node, others);
+  expect(serializedValueCount(node)).toBe(20);
   const late = replica(node);
-  await quiet(node, [late]);
-  expect(piecesOf(node)).toBe(20);
+  await runUntilIdle(node, [late]);
+  expect(serializedValueCount(node)).toBe(20);
   const { keys, line } = read(node, late.takeOutput());
   expect(keys).toBe(20);
   late.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
@@ -243,9 +243,9 @@ test("replicas that need the RDB size in advance share one file", async () => {
   const all = Array.from({ length: 12 }, (_, i) =>
     replica(node, { reads: i % 2 === 0, capabilities: [], request: i < 6 ? ["SYNC"] : ["PSYNC", "?", -1] }),
   );
-  const maxBytes = await quiet(node, all);
+  const maxBytes = await runUntilIdle(node, all);
   expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 12 * 65536);
-  expect(piecesOf(node)).toBe(200);
+  expect(serializedValueCount(node)).toBe(200);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(3 << 20);
   for (const [i, peer] of all.entries()) {
     if (i % 2 === 0) expect(read(node, peer.takeOutput()).keys).toBe(200);
@@ -264,7 +264,7 @@ test("a replica whose RDB file cannot be written is disconnected and retains no 
     await nextIteration();
     maxBytes = Math.max(maxBytes, node.replication.master.fullSyncBytes);
   }
-  await quiet(node, [reader]);
+  await runUntilIdle(node, [reader]);
   expect(refused.isClosed).toBe(true);
   expect(read(node, reader.takeOutput()).keys).toBe(400);
   expect(maxBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
@@ -274,13 +274,13 @@ test("writes during a full sync are not in the snapshot and follow it in the str
   const node = filled(30);
   const writer = new Peer(node);
   const one = replica(node, { reads: false });
-  await quiet(node, [one]);
+  await runUntilIdle(node, [one]);
   for (let i = 0; i < 300; i++) writer.ask("SET", `key:${i}`, "new");
   writer.ask("SET", "fresh", "x");
   const fast = replica(node);
   one.reads = true;
   for (let i = 0; i < 2000; i++) one.drain();
-  await quiet(node, [one, fast]);
+  await runUntilIdle(node, [one, fast]);
   const { keys, line } = read(node, one.takeOutput());
   expect(keys).toBe(300);
   one.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
@@ -298,20 +298,20 @@ test("a full sync waits for repl-diskless-sync-delay, or until repl-diskless-syn
   expect([first.takeOutput(), second.takeOutput()]).toEqual(["\n", "\n"]);
   expect(new Peer(node).ask("INFO", "replication")).toContain("state=wait_bgsave");
   advanceClock(node, 2500);
-  await quiet(node, [first, second]);
+  await runUntilIdle(node, [first, second]);
   for (const peer of [first, second]) expect(read(node, peer.takeOutput()).line).toStartWith("+FULLRESYNC");
-  expect(piecesOf(node)).toBe(10);
+  expect(serializedValueCount(node)).toBe(10);
   // Three replicas reach the maximum, so there is no delay.
   const three = Array.from({ length: 3 }, () => replica(node));
-  await quiet(node, three);
+  await runUntilIdle(node, three);
   for (const peer of three) expect(read(node, peer.takeOutput()).keys).toBe(10);
-  expect(piecesOf(node)).toBe(20);
+  expect(serializedValueCount(node)).toBe(20);
 });
 
 test("many replicas in a partial resync from an old offset share the backlog", async () => {
-  const node = counting({ "repl-backlog-size": "64mb" });
+  const node = instrumentedNode({ "repl-backlog-size": "64mb" });
   const first = replica(node);
-  await quiet(node, [first]);
+  await runUntilIdle(node, [first]);
   const { line } = read(node, first.takeOutput());
   const [, id, offset] = line.split(" ") as [string, string, string];
   const writer = new Peer(node);
@@ -320,7 +320,7 @@ test("many replicas in a partial resync from an old offset share the backlog", a
   const request = ["PSYNC", id, Number(offset) + 1];
   const stuck = Array.from({ length: 50 }, () => replica(node, { reads: false, request }));
   const readers = Array.from({ length: 2 }, () => replica(node, { request }));
-  const maxBytes = await quiet(node, [...stuck, ...readers]);
+  const maxBytes = await runUntilIdle(node, [...stuck, ...readers]);
   expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   for (const { queuedBytes } of stuck) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   const sets = readers.map(
@@ -332,12 +332,12 @@ test("many replicas in a partial resync from an old offset share the backlog", a
 test("a full sync stops when all its replicas disconnect, and a waiting replica gets the next one", async () => {
   const node = filled(24);
   const [taking, waiting] = [replica(node, { reads: false }), replica(node, { reads: false })];
-  await quiet(node, [taking]);
+  await runUntilIdle(node, [taking]);
   const late = replica(node);
   expect(late.sentBytes).toBe(OKS);
   taking.close();
   waiting.close();
-  await quiet(node, [late]);
+  await runUntilIdle(node, [late]);
   expect(read(node, late.takeOutput()).keys).toBe(240);
   late.close();
   expect(node.replication.master.fullSyncBytes).toBe(0);

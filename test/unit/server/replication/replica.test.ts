@@ -16,7 +16,7 @@ const copy = (entries: string): Buffer =>
 const GOOD = copy("\0\x03old\x01o");
 /** RDB data with one 2 MiB value. */
 const LARGE = copy(`\0\x03old\x80\0\x20\0\0${"o".repeat(2 << 20)}`);
-const headed = (rdb: Buffer): Buffer =>
+const fullResyncReply = (rdb: Buffer): Buffer =>
   Buffer.concat([Buffer.from(`+FULLRESYNC ${ID} 100\r\n$${rdb.length}\r\n`), rdb]);
 
 const isOnline = (node: Node): boolean => node.replication.replica.machine.isOnline;
@@ -27,7 +27,7 @@ test.each([
 ])("an interrupted %s full sync leaves the election offset at 0", async (_size, whole) => {
   const turns: (() => void)[] = [];
   const master = await startFakeMaster(scope, (socket, turn) => {
-    if (turn === 0) socket.write(headed(whole).subarray(0, -10)); // The connection stays open, so the transfer never ends.
+    if (turn === 0) socket.write(fullResyncReply(whole).subarray(0, -10)); // The connection stays open, so the transfer never ends.
     turns.push(() => socket.destroy());
   });
   const node = bareNode(scope);
@@ -46,7 +46,7 @@ test.each([
 });
 
 test("the election offset is reset when the replica switches to a master with a different history", async () => {
-  const first = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
+  const first = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const second = await startFakeMaster(scope, () => {});
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const follow = { type: "replicateFrom", node: ID, ip: "127.0.0.1", sharesHistory: false } as const;
@@ -63,7 +63,7 @@ test("the election offset is reset when the replica switches to a master with a 
 });
 
 test("a full sync aborted during loading does not overwrite the previous RDB file", async () => {
-  const master = await startFakeMaster(scope, (socket) => void socket.write(headed(LARGE)));
+  const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(LARGE)));
   const node = bareNode(scope, { save: "3600 1" });
   const peer = new Peer(node);
   peer.ask("SET", "own", "x");
@@ -83,7 +83,7 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
 });
 
 test("a promoted replica keeps its replication ID and backlog for partial resyncs", async () => {
-  const master = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
+  const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const node = bareNode(scope);
   const { replication } = node;
   replication.replicateFrom("127.0.0.1", master.port);
@@ -99,9 +99,9 @@ test("PSYNC, SYNC and MONITOR in the master's stream register no replica or moni
   const master = await startFakeMaster(scope, (socket, turn) => {
     if (turn === 0) {
       const requests = [["PSYNC", "?", "-1"], ["SYNC"], ["MONITOR"], ["REPLCONF", "listening-port", "1"]];
-      socket.write(Buffer.concat([headed(GOOD), ...requests.map(encodeRequest)]));
+      socket.write(Buffer.concat([fullResyncReply(GOOD), ...requests.map(encodeRequest)]));
       setTimeout(() => socket.destroy(), 100);
-    } else socket.write(headed(GOOD));
+    } else socket.write(fullResyncReply(GOOD));
   });
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
@@ -114,7 +114,7 @@ test("PSYNC, SYNC and MONITOR in the master's stream register no replica or moni
 test("a replica closes the link and resets its election offset if a write does not fit in memory", async () => {
   const full: { socket(bytes: Uint8Array): void } = { socket: () => {} };
   const master = await startFakeMaster(scope, (socket) => {
-    socket.write(headed(GOOD));
+    socket.write(fullResyncReply(GOOD));
     full.socket = (bytes) => socket.write(bytes);
   });
   const node = bareNode(scope);
@@ -143,7 +143,7 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
     const master = await startFakeMaster(scope, (socket, turn) => {
       turns.push(turn);
       socket.write(
-        headed(
+        fullResyncReply(
           turn === 0 ? rdbWithAuxField("repl-stream-db", database) : rdbWithAuxField("repl-stream-db", "3"),
         ),
       );
@@ -174,7 +174,7 @@ test.each([
 ])("%s in the replication stream closes the link and causes a full sync", async (_what, request) => {
   let kept: string | undefined;
   const master = await startFakeMaster(scope, (socket, turn) => {
-    socket.write(headed(GOOD));
+    socket.write(fullResyncReply(GOOD));
     if (turn === 0) {
       socket.write(Buffer.concat([request, ["SET", "wrong", "w"]].map(encodeRequest)));
       socket.on("close", () => (kept = new Peer(node).ask("GET", "wrong")));
@@ -197,7 +197,7 @@ test.each([
 });
 
 test("a transaction received in 50 000 chunks advances the offset only at EXEC", async () => {
-  const master = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
+  const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the full sync completes");

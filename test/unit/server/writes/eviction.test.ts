@@ -20,7 +20,7 @@ interface Bench {
   fill(prefix: string, count: number, ...options: readonly string[]): number;
   countExisting(prefix: string, count: number): number;
   /** Sets maxmemory to the current memory usage. */
-  close(): void;
+  limitToCurrentUsage(): void;
 }
 
 function start(policy: string, directives: Readonly<Record<string, string>> = {}): Bench {
@@ -38,7 +38,8 @@ function start(policy: string, directives: Readonly<Record<string, string>> = {}
     },
     countExisting: (prefix, count) =>
       Array.from({ length: count }, (_, i) => node.keys.has(bytesOf(`${prefix}${i}`))).filter(Boolean).length,
-    close: () => expect(peer.ask("CONFIG", "SET", "maxmemory", node.memory.usedBytes)).toBe("+OK\r\n"),
+    limitToCurrentUsage: () =>
+      expect(peer.ask("CONFIG", "SET", "maxmemory", node.memory.usedBytes)).toBe("+OK\r\n"),
   };
 }
 
@@ -63,7 +64,7 @@ test.each(["noeviction", "allkeys-lru"])(
 test("noeviction rejects commands that need memory and allows the others", () => {
   const bench = start("noeviction");
   bench.fill("k", 100);
-  bench.close();
+  bench.limitToCurrentUsage();
   bench.peer.ask("SET", "one-more", VALUE);
   expect(bench.peer.ask("SET", "x", VALUE)).toBe(OOM);
   expect(bench.peer.ask("GET", "k1")).toContain(VALUE);
@@ -102,7 +103,7 @@ describe.each([
     for (let again = 0; again < 30; again++) {
       for (let i = 0; i < KEYS / 10; i++) node.memory.wasm.typeOf(...at(node, `hot${i}`), 2);
     }
-    bench.close();
+    bench.limitToCurrentUsage();
     expect(bench.fill("new", KEYS * 0.7, ...expiry)).toBe(0);
     expect(bench.countExisting("hot", KEYS / 10)).toBeGreaterThan((KEYS / 10) * share);
     expect(bench.countExisting("cold", KEYS)).toBeLessThan(KEYS * 0.6);
@@ -123,7 +124,7 @@ test("volatile-ttl evicts the keys that expire soonest", () => {
   bench.fill("soon", KEYS, "EX", "1000");
   bench.fill("late", KEYS / 10, "EX", "100000");
   bench.fill("never", KEYS / 10);
-  bench.close();
+  bench.limitToCurrentUsage();
   expect(bench.fill("new", KEYS / 2, "EX", "100000")).toBe(0);
   expect(bench.countExisting("late", KEYS / 10)).toBe(KEYS / 10);
   expect(bench.countExisting("never", KEYS / 10)).toBe(KEYS / 10);
@@ -135,7 +136,7 @@ test("volatile policies reject writes when no key has a TTL", () => {
     const bench = start(policy);
     bench.fill("kept", 1000);
     bench.fill("gone", 20, "EX", "1000");
-    bench.close();
+    bench.limitToCurrentUsage();
     expect(bench.fill("new", 100)).toBeGreaterThan(50);
     expect(bench.countExisting("gone", 20)).toBe(0);
     expect(bench.countExisting("kept", 1000)).toBe(1000);
@@ -148,7 +149,7 @@ test("random policies evict evenly from a crowded slot and from other slots", ()
     const bench = start(policy);
     bench.fill("{tag}", KEYS / 2, "EX", "1000");
     bench.fill("k", KEYS / 2, "EX", "1000");
-    bench.close();
+    bench.limitToCurrentUsage();
     expect(bench.fill("new", KEYS / 2, "EX", "1000")).toBe(0);
     for (const prefix of ["{tag}", "k"]) {
       const countExisting = bench.countExisting(prefix, KEYS / 2) / (KEYS / 2);
@@ -165,7 +166,7 @@ test("keys are evicted from all databases", () => {
   bench.node.eviction.tick();
   bench.peer.ask("SELECT", "0");
   bench.fill("zero", 1000);
-  bench.close();
+  bench.limitToCurrentUsage();
   bench.fill("new", 900);
   expect(bench.node.keys.size(3)).toBeLessThan(200);
 });
@@ -175,7 +176,7 @@ test("a DEL is propagated for each evicted key, before the write that caused the
   const { node } = bench;
   const gone: string[] = [];
   bench.fill("k", 200);
-  bench.close();
+  bench.limitToCurrentUsage();
   node.changes.listener = ({ kind, key }) => {
     if (kind === EVENT_EVICTED) gone.push(Buffer.from(key).toString());
   };
@@ -193,9 +194,9 @@ test("a DEL is propagated for each evicted key, before the write that caused the
 test("background tasks evict keys after maxmemory is lowered", async () => {
   const bench = start("allkeys-lru");
   bench.fill("k", KEYS);
-  const ceiling = bench.node.memory.usedBytes - 200_000;
-  bench.peer.ask("CONFIG", "SET", "maxmemory", ceiling);
-  await eventually(() => bench.node.memory.usedBytes <= ceiling, 5000, "memory usage is below maxmemory");
+  const limitBytes = bench.node.memory.usedBytes - 200_000;
+  bench.peer.ask("CONFIG", "SET", "maxmemory", limitBytes);
+  await eventually(() => bench.node.memory.usedBytes <= limitBytes, 5000, "memory usage is below maxmemory");
   expect(bench.node.keys.size()).toBeGreaterThan(KEYS / 4);
 });
 
@@ -214,14 +215,14 @@ test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requi
   // The counter decays by one per lfu-decay-time minutes.
   bench.node.memory.nowMs += 180_000;
   bench.node.eviction.tick();
-  const fallen = (): number => bench.node.keys.frequency(bytesOf("k"))!;
-  expect(fallen()).toBe(252);
+  const frequency = (): number => bench.node.keys.frequency(bytesOf("k"))!;
+  expect(frequency()).toBe(252);
   bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "3");
   bench.node.memory.nowMs += 180_000;
   bench.node.eviction.tick();
-  expect(fallen()).toBe(254);
+  expect(frequency()).toBe(254);
   bench.peer.ask("CONFIG", "SET", "lfu-decay-time", "0");
-  expect(fallen()).toBe(255);
+  expect(frequency()).toBe(255);
   bench.peer.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toContain("-ERR An LFU maxmemory policy is not selected");
 });

@@ -12,7 +12,7 @@ const scope = fileScope();
 /** Waits one event-loop iteration, in which one step runs. */
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-const OUT = "+OK\r\n";
+const OK = "+OK\r\n";
 const MEMBERS = 30_000;
 
 /** Returns the DUMP payload of a hash that takes many steps to restore. */
@@ -70,7 +70,7 @@ describe("RESTORE of a large value", () => {
     const behind = [["INCR", "n"], ["HLEN", "big"], ["RESTORE", "big", 0, payload], ["GET", "n"]] as const; // prettier-ignore
     const restore = encodeRequest(["RESTORE", "big", 0, payload]);
     const sent = Buffer.concat([before, restore, ...behind.map((words) => encodeRequest(words))]);
-    expect(send(sender, sent)).toBe(OUT);
+    expect(send(sender, sent)).toBe(OK);
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     expect(other.ask("INCR", "n")).toBe(":2\r\n");
     const [answers, iterations] = await waitForReply(all, "");
@@ -100,7 +100,7 @@ describe("RESTORE of a large value", () => {
     expect(other.ask("GET", "big")).toBe("$5\r\nother\r\n");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload, "REPLACE"]));
     expect(other.ask("GET", "big")).toBe("$5\r\nother\r\n");
-    expect((await waitForReply(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OK);
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
 
@@ -173,7 +173,7 @@ describe("RESTORE of a large value", () => {
     watcher.ask("WATCH", "big");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
     expect(listener.takeOutput()).toBe("");
-    expect((await waitForReply(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OK);
     expect(listener.takeOutput()).toContain("restore");
     watcher.ask("MULTI");
     watcher.ask("PING");
@@ -191,7 +191,7 @@ describe("RESTORE of a large value", () => {
     expect(sender.takeOutput()).toBe("");
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     node.pauses.end("operator");
-    expect((await waitForReply(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OK);
     expect(other.ask("HLEN", "big")).toBe(`:${MEMBERS}\r\n`);
   });
 
@@ -210,12 +210,12 @@ describe("RESTORE of a large value", () => {
     const { sender, other, payload } = all;
     send(sender, encodeRequest(["RESTORE", "big", 1_000_000, payload]));
     const latest = Date.now() + 1_000_000;
-    expect((await waitForReply(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OK);
     const at = Number(other.ask("PEXPIRETIME", "big").slice(1));
     expect(at).toBeLessThanOrEqual(latest);
     send(sender, encodeRequest(["RESTORE", "big", 1, payload, "REPLACE"]));
     await new Promise((resolve) => setTimeout(resolve, 3));
-    expect((await waitForReply(all, ""))[0]).toBe(OUT);
+    expect((await waitForReply(all, ""))[0]).toBe(OK);
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
   });
 
@@ -276,7 +276,7 @@ describe("RESTORE of a large value", () => {
     const done = new Set<Peer>();
     for (let iterations = 0; done.size < peers.length; iterations++) {
       await nextIteration();
-      for (const peer of peers) if (peer.takeOutput() === OUT) done.add(peer);
+      for (const peer of peers) if (peer.takeOutput() === OK) done.add(peer);
       expect(iterations).toBeLessThan(5000);
     }
     const digests = peers.map((_, i) => all.other.ask("DEBUG", "DIGEST-VALUE", `big${i}`));

@@ -87,7 +87,7 @@ class Client implements Outlet {
   }
 }
 
-class World implements AofWriterHost {
+class FakeHost implements AofWriterHost {
   ms = 1000;
   hasPeers = true;
   isSaving = false;
@@ -98,7 +98,7 @@ class World implements AofWriterHost {
   /** The writer's synced offset at each `synced` callback. */
   readonly syncedTo: number[] = [];
   syncsBegun = 0;
-  basesNeeded = 0;
+  rewriteRequests = 0;
   readonly log: string[] = [];
   exitReason: string | undefined;
   readonly stream = new AofStream(() => this.ms);
@@ -124,7 +124,7 @@ class World implements AofWriterHost {
     this.syncsBegun++;
   }
   requestRewrite(): void {
-    this.basesNeeded++;
+    this.rewriteRequests++;
   }
   recordLatency(): void {}
   synced(): void {
@@ -151,7 +151,7 @@ class World implements AofWriterHost {
 }
 
 test("always: the writes of one event-loop iteration share a write and an fsync, and all replies wait for it, even to reads", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const [a, b] = [new Client(), new Client()];
   host.set("1");
   host.answer(a, "a1");
@@ -178,7 +178,7 @@ test("always: the writes of one event-loop iteration share a write and an fsync,
 });
 
 test("always: the next fsync waits for the clients of the previous batch, for at most the duration of one fsync", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const [a, b] = [new Client(), new Client()];
   const ask = (client: Client): void => {
     host.set("key");
@@ -212,7 +212,7 @@ test("always: the next fsync waits for the clients of the previous batch, for at
 });
 
 test("always: fsync blocks the event loop on a fast disk, and moves to the background after a slow fsync", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const { file } = host;
   const client = new Client();
   const ask = async (): Promise<"held" | "in the background"> => {
@@ -242,7 +242,7 @@ test("always: fsync blocks the event loop on a fast disk, and moves to the backg
 });
 
 test("always: if a fast disk stalls, the event loop continues and client replies stay buffered", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const { file } = host;
   const [a, b, peer] = [new Client(), new Client(), new Client()];
   const ask = async (): Promise<void> => {
@@ -274,7 +274,7 @@ test("always: if a fast disk stalls, the event loop continues and client replies
 test("always: a reply is sent only after all writes that preceded it are on disk", async () => {
   const seed = 4711;
   const random = new Random(seed);
-  const host = new World("always");
+  const host = new FakeHost("always");
   let answered = 0;
   const client = (): Outlet => ({
     write: (bytes, from, to) => {
@@ -304,7 +304,7 @@ test("always: a reply is sent only after all writes that preceded it are on disk
 });
 
 test("always: replies of any length keep their order, and afterAll callbacks run after the earlier replies", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const client = new Client();
   const texts = ["short", "l".repeat(300_000), "behind", "m".repeat(20_000), ..."x".repeat(100)];
   host.set("1");
@@ -320,7 +320,7 @@ test("always: replies of any length keep their order, and afterAll callbacks run
 });
 
 test("always: too much buffered output forces a blocking fsync", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const client = new Client();
   host.set("1");
   await nextIteration();
@@ -333,7 +333,7 @@ test("always: too much buffered output forces a blocking fsync", async () => {
 });
 
 test("always: a write or fsync error stops the node without sending replies", async () => {
-  const [full, broken] = [new World("always"), new World("always")];
+  const [full, broken] = [new FakeHost("always"), new FakeHost("always")];
   const client = new Client();
   full.file.isFull = true;
   for (const host of [full, broken]) {
@@ -348,14 +348,14 @@ test("always: a write or fsync error stops the node without sending replies", as
 });
 
 test("always: an error in a blocking fsync also stops the node", async () => {
-  const blockingOperations: readonly ((host: World) => void)[] = [
+  const blockingOperations: readonly ((host: FakeHost) => void)[] = [
     ({ writer }) => writer.finish(),
     ({ writer }) => writer.stop(),
     ({ writer }) => (writer.policy = "everysec"),
     ({ writer }) => expect(() => writer.switchTo(new TestFile())).toThrow("Input/output error"),
   ];
   for (const operation of blockingOperations) {
-    const host = new World("always");
+    const host = new FakeHost("always");
     const client = new Client();
     host.set("1");
     host.answer(client, "OK");
@@ -374,7 +374,7 @@ test("always: an error in a blocking fsync also stops the node", async () => {
 });
 
 test("everysec: data is written before replies are sent, and synced once per second if there is unsynced data", async () => {
-  const host = new World("everysec");
+  const host = new FakeHost("everysec");
   const client = new Client();
   host.set("1");
   host.answer(client, "OK");
@@ -392,7 +392,7 @@ test("everysec: data is written before replies are sent, and synced once per sec
 });
 
 test("everysec: writes are postponed for up to two seconds during a slow fsync", async () => {
-  const host = new World("everysec");
+  const host = new FakeHost("everysec");
   host.set("1");
   await nextIteration();
   host.ms += 1000;
@@ -416,7 +416,7 @@ test("everysec: writes are postponed for up to two seconds during a slow fsync",
 
 test("fsync is skipped while no-appendfsync-on-rewrite applies", async () => {
   for (const policy of ["everysec", "always"] as const) {
-    const host = new World(policy);
+    const host = new FakeHost(policy);
     const client = new Client();
     host.skipsSync = true;
     host.set("1");
@@ -431,7 +431,7 @@ test("fsync is skipped while no-appendfsync-on-rewrite applies", async () => {
 test.each(["everysec", "no"] as const)(
   "%s: a full disk is reported once, and the buffered data is written when space is available",
   async (policy) => {
-    const host = new World(policy);
+    const host = new FakeHost(policy);
     host.file.isFull = true;
     host.set("1");
     await nextIteration();
@@ -452,7 +452,7 @@ test.each(["everysec", "no"] as const)(
 );
 
 test("everysec: an fsync error persists until an fsync succeeds, and triggers a rewrite", async () => {
-  const host = new World("everysec");
+  const host = new FakeHost("everysec");
   host.set("1");
   await nextIteration();
   host.ms += 1000;
@@ -464,11 +464,11 @@ test("everysec: an fsync error persists until an fsync succeeds, and triggers a 
   host.ms += 1000;
   host.writer.tick();
   host.file.synced();
-  expect([host.writer.writeError, host.errorChanges, host.basesNeeded]).toEqual([undefined, 2, 1]);
+  expect([host.writer.writeError, host.errorChanges, host.rewriteRequests]).toEqual([undefined, 2, 1]);
 });
 
 test("switching files flushes the old file first, and fails without losing data if the disk is full", async () => {
-  const host = new World("everysec");
+  const host = new FakeHost("everysec");
   host.set("1");
   const next = new TestFile();
   host.file.isFull = true;
@@ -485,7 +485,7 @@ test("switching files flushes the old file first, and fails without losing data 
 });
 
 test("the synced offset covers only data written before the last successful fsync started", async () => {
-  const host = new World("everysec");
+  const host = new FakeHost("everysec");
   const { file, stream, writer } = host;
   host.set("1");
   const first = stream.end;
@@ -504,7 +504,7 @@ test("the synced offset covers only data written before the last successful fsyn
 
 test("unsynced data in the previous file holds back the synced offset until it is synced or rewritten", async () => {
   for (const isRewritten of [false, true]) {
-    const host = new World("everysec");
+    const host = new FakeHost("everysec");
     const { stream, writer } = host;
     host.set("1");
     const next = new TestFile();
@@ -517,7 +517,7 @@ test("unsynced data in the previous file holds back the synced offset until it i
     next.synced();
     expect(writer.syncedTo).toBe(0);
     if (isRewritten) host.file.synced(new DiskError("file", "Input/output error"));
-    expect([writer.syncedTo, host.basesNeeded]).toEqual([0, isRewritten ? 1 : 0]);
+    expect([writer.syncedTo, host.rewriteRequests]).toEqual([0, isRewritten ? 1 : 0]);
     if (isRewritten) writer.onRewritten();
     else host.file.synced();
     expect(stream.end).toBeGreaterThan(middle);
@@ -526,7 +526,7 @@ test("unsynced data in the previous file holds back the synced offset until it i
 });
 
 test("always: an fsync skipped during a rewrite runs afterwards, even without another write", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   host.skipsSync = true;
   host.set("1");
   await nextIteration();
@@ -541,7 +541,7 @@ test("always: an fsync skipped during a rewrite runs afterwards, even without an
 });
 
 test("buffered replies are sent when the policy changes from always", async () => {
-  const host = new World("always");
+  const host = new FakeHost("always");
   const client = new Client();
   host.set("1");
   host.answer(client, "OK");
@@ -557,7 +557,7 @@ test("buffered replies are sent when the policy changes from always", async () =
 });
 
 test("switching to always syncs the previous incremental file first, so that acknowledged data has no gap before it", () => {
-  const host = new World("everysec");
+  const host = new FakeHost("everysec");
   host.set("1");
   host.writer.switchTo(new TestFile());
   expect(host.file.syncedBytes).toBe(0);

@@ -42,7 +42,7 @@ function load(node: Node): void {
 }
 
 const names = (node: Node): string[] => readdirSync(join(node.directory, "appendonlydir")).toSorted();
-const done = (node: Node): Promise<unknown> => eventually(() => !node.aof.isRewriting, 10_000);
+const waitForRewrite = (node: Node): Promise<unknown> => eventually(() => !node.aof.isRewriting, 10_000);
 const digest = (node: Node): string => new Peer(node).ask("DEBUG", "DIGEST");
 
 test("a rewrite with concurrent writes records each change exactly once", async () => {
@@ -107,7 +107,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   await eventually(() => node.aof.waitingBytes === 0, 5000);
   node.aof.tick();
   expect(node.aof.isRewriting).toBe(true);
-  await done(node);
+  await waitForRewrite(node);
   const directory = join(node.directory, "appendonlydir");
   for (const seq of [3, 4, 5, 6])
     mkdirSync(join(directory, `appendonly.aof.${seq}.base.rdb`, "x"), { recursive: true });
@@ -115,7 +115,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   await eventually(() => node.aof.waitingBytes === 0, 5000);
   for (let failures = 1; failures <= 3; failures++) {
     node.aof.tick();
-    await done(node);
+    await waitForRewrite(node);
     expect([node.aof.lastSucceeded, node.aof.failures]).toEqual([false, failures]);
   }
   node.aof.tick();
@@ -123,7 +123,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   for (const seq of [3, 4, 5, 6])
     rmSync(join(directory, `appendonly.aof.${seq}.base.rdb`), { recursive: true });
   expect(peer.ask("BGREWRITEAOF")).toStartWith("+");
-  await done(node);
+  await waitForRewrite(node);
   expect([node.aof.lastSucceeded, node.aof.failures]).toEqual([true, 0]);
   expect(startedNode({}, node).keys.total()).toBe(2);
 });
@@ -175,7 +175,7 @@ test("enabling AOF after a start without it continues the file sequence and dele
   const peer = new Peer(node);
   peer.submit("SET", "new", "1");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toContain("+OK");
-  await done(node);
+  await waitForRewrite(node);
   const files = ["appendonly.aof.2.base.rdb", "appendonly.aof.2.incr.aof", "appendonly.aof.manifest"];
   await eventually(() => expect(names(node)).toEqual(files) === undefined, 5000);
 });
@@ -238,7 +238,7 @@ test("an AOF that is deleted while the node runs is recreated", async () => {
   peer.submit("SET", "behind", "1");
   node.aof.tick();
   expect(node.aof.state).toBe("waiting");
-  await done(node);
+  await waitForRewrite(node);
   node.aof.tick();
   peer.submit("SET", "later", "1");
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
@@ -264,12 +264,12 @@ test("after CONFIG SET dir, the manifest in the new directory is read before fil
   const peer = new Peer(node);
   for (let i = 0; i < 2; i++) {
     peer.ask("BGREWRITEAOF");
-    await done(node);
+    await waitForRewrite(node);
   }
   peer.ask("CONFIG", "SET", "appendonly", "no");
   expect(peer.ask("CONFIG", "SET", "dir", other.directory)).toBe("+OK\r\n");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toBe("+OK\r\n");
-  await done(node);
+  await waitForRewrite(node);
   const files = ["appendonly.aof.2.base.rdb", "appendonly.aof.2.incr.aof", "appendonly.aof.manifest"];
   await eventually(() => expect(names(other)).toEqual(files) === undefined, 5000);
 });
@@ -307,7 +307,7 @@ test("when the dataset is replaced, the old AOF files stay valid until the new o
   expect(startedNode({}, node).keys.total()).toBe(1);
   peer.submit("MSET", "a", "1", "b", "2");
   node.databases.finishLoad();
-  await done(node);
+  await waitForRewrite(node);
   peer.submit("SET", "c", "3");
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
 });
@@ -322,7 +322,7 @@ test("a rewrite aborted by a full sync restarts after the replica has finished l
   node.replication.replica.isLoading = false;
   node.cron.run();
   expect(node.aof.isRewriting).toBe(true);
-  await done(node);
+  await waitForRewrite(node);
 });
 
 test("FLUSHALL during a rewrite restarts the rewrite", async () => {
@@ -335,7 +335,7 @@ test("FLUSHALL during a rewrite restarts the rewrite", async () => {
   peer.submit("SET", "only", "one");
   expect([node.aof.isRewriting, node.aof.isScheduled, node.aof.failures]).toEqual([false, true, 0]);
   node.aof.tick();
-  await done(node);
+  await waitForRewrite(node);
   expect([node.aof.lastSucceeded, startedNode({}, node).keys.total()]).toEqual([true, 1]);
 });
 

@@ -17,11 +17,11 @@ const ON = { appendonly: "yes", appendfsync: "always", save: "" };
  * Runs a sequence of steps on a node, and captures the state that a crash would leave after each change to
  * its directory.
  */
-class Story {
+class Scenario {
   readonly node: Node;
   readonly #writer: Peer;
   /** Captured crashes, each with the number of keys that must survive it. */
-  readonly crashes: (Crash & { readonly promised: number })[] = [];
+  readonly crashes: (Crash & { readonly durableCount: number })[] = [];
   /** The AOF offset after each key's write. */
   readonly #ends: number[] = [];
   /** Number of keys made durable by SAVE, by disabling the AOF or by a shutdown. */
@@ -36,7 +36,7 @@ class Story {
     this.#writer = new Peer(this.node);
   }
 
-  get #promised(): number {
+  get #durableCount(): number {
     const { syncedTo } = this.node.aof;
     return Math.max(this.#saved, this.#ends.filter((end) => end <= syncedTo).length);
   }
@@ -102,24 +102,29 @@ class Story {
     const crashed = (crash: Crash): void => {
       // With `everysec`, a power failure may lose a second of writes, even writes that are also in an RDB
       // file.
-      const isSure = crash.cause === "kill" || this.#isStrict;
-      this.crashes.push({ ...crash, promised: isSure ? this.#promised : 0 });
+      const isGuaranteed = crash.cause === "kill" || this.#isStrict;
+      this.crashes.push({ ...crash, durableCount: isGuaranteed ? this.#durableCount : 0 });
     };
     await withCrashes(scope, this.node.directory, crashed, async () => {
-      for (const word of words.split(" ")) await this.steps[word as keyof Story["steps"]]();
+      for (const word of words.split(" ")) await this.steps[word as keyof Scenario["steps"]]();
     });
     this.crashes.push({
       cause: "kill",
       after: "the last step",
       directory: this.node.directory,
-      promised: this.#promised,
+      durableCount: this.#durableCount,
     });
     this.node.stop();
     for (const crash of this.crashes) checkRecovery(crash);
   }
 }
 
-function checkRecovery({ cause, after, directory, promised }: Crash & { readonly promised: number }): void {
+function checkRecovery({
+  cause,
+  after,
+  directory,
+  durableCount,
+}: Crash & { readonly durableCount: number }): void {
   const what = `${cause} after ${after}: ${directory}`;
   const node = bareNode(scope, { ...ON, dir: directory });
   try {
@@ -130,7 +135,7 @@ function checkRecovery({ cause, after, directory, promised }: Crash & { readonly
   }
   const count = node.keys.total();
   const keys = Array.from({ length: count }, (_, i) => `key:${i}`);
-  expect(count, what).toBeGreaterThanOrEqual(promised);
+  expect(count, what).toBeGreaterThanOrEqual(durableCount);
   expect(new Peer(node).ask("EXISTS", ...keys, "none"), what).toBe(`:${count}\r\n`);
   node.stop();
 }
@@ -153,7 +158,7 @@ test.each([
   ],
 ])(
   "durable writes survive a crash when %s",
-  (_, words) => new Story(words.startsWith("start") ? {} : { appendonly: "no" }).play(words),
+  (_, words) => new Scenario(words.startsWith("start") ? {} : { appendonly: "no" }).play(words),
   120_000,
 );
 
@@ -164,7 +169,7 @@ test(
       const words = Array.from({ length: 20 }, () =>
         random.pick(["write", "write", "save", "on", "off", "rewrite", "done", "keep", "tidy"]),
       );
-      await new Story({ appendfsync: random.pick(["always", "everysec"]) }).play(
+      await new Scenario({ appendfsync: random.pick(["always", "everysec"]) }).play(
         ["start", ...words].join(" "),
       );
     }),
