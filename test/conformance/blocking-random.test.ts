@@ -7,7 +7,7 @@ import { eventually } from "../support/eventually.ts";
 import { type Random, seeded } from "../support/random.ts";
 import type { Server } from "../support/servers.ts";
 import { useServerPair } from "./harness/conformance.ts";
-import type { Words } from "./harness/party.ts";
+import type { Words } from "./harness/client-group.ts";
 
 const pair = useServerPair("alone");
 const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? 1000);

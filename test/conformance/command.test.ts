@@ -14,7 +14,7 @@ import { redisFamilies } from "../support/redis-rows.ts";
 import { plain, type Plain, ReplyReader, type Value } from "../support/resp.ts";
 import { startRedis } from "../support/servers.ts";
 import { TextArena, TextArgs } from "../support/text-args.ts";
-import { redis70Rows, newerRows } from "./harness/judged-rows.ts";
+import { redis70Rows, newerRows } from "./harness/rows-by-version.ts";
 
 const scope = fileScope();
 let redis: Record<2 | 3, Client>;

@@ -9,7 +9,7 @@ import { isProbe, type Mode, type Request, type Step } from "./harness/step.ts";
 import { hashStep } from "./hashes.stream.ts";
 import { hyperLogLogStep } from "./hyperloglogs.stream.ts";
 import { listStep } from "./lists.stream.ts";
-import { geoStep } from "./places.stream.ts";
+import { geoStep } from "./geo.stream.ts";
 import { setStep } from "./sets.stream.ts";
 import { sortedSetStep } from "./sortedsets.stream.ts";
 import { streamStep } from "./streams.stream.ts";

@@ -9,7 +9,7 @@ import { encodeRequest, printable, type Reply, type Value } from "../support/res
 import { TESTED_RUNTIME } from "../support/runtimes.ts";
 import type { Server } from "../support/servers.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
-import { redis70Rows } from "./harness/judged-rows.ts";
+import { redis70Rows } from "./harness/rows-by-version.ts";
 
 type Words = readonly string[];
 

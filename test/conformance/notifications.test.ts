@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
-import type { Words } from "./harness/party.ts";
+import type { Words } from "./harness/client-group.ts";
 
 const pair = useServerPair("alone");
 const clustered = useServerPair("cluster");

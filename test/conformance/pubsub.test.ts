@@ -7,7 +7,7 @@
 import { describe, test } from "bun:test";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
-import type { Words } from "./harness/party.ts";
+import type { Words } from "./harness/client-group.ts";
 
 const alone = useServerPair("alone");
 const clustered = useServerPair("cluster");

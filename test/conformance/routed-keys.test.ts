@@ -4,8 +4,8 @@
 import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../support/random.ts";
 import { useServerPair } from "./harness/conformance.ts";
-import { SLOT } from "./harness/ends.ts";
-import { redis70Rows } from "./harness/judged-rows.ts";
+import { SLOT } from "./harness/migration-cluster.ts";
+import { redis70Rows } from "./harness/rows-by-version.ts";
 
 const pair = useServerPair("cluster");
 

@@ -7,7 +7,7 @@ import { startRedis, startSubject } from "../support/servers.ts";
 import { listenToStream, type StreamListener } from "../support/stream-listener.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameInBothProtocols } from "./harness/dialogue.ts";
-import type { ClientGroup, Words } from "./harness/party.ts";
+import type { ClientGroup, Words } from "./harness/client-group.ts";
 
 const SETS = "redis.call('set','a',1) redis.call('set','b',2)";
 

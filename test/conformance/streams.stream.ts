@@ -3,7 +3,7 @@
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { around, lengthOf, textOf } from "./harness/sizes.ts";
-import { exceptIdle, exceptTimestamps } from "./harness/moments.ts";
+import { exceptIdle, exceptTimestamps } from "./harness/timestamps.ts";
 import type { Probe, Step } from "./harness/step.ts";
 import { integer, key as anyKey, mangle, mixCase } from "./harness/values.ts";
 

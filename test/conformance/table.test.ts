@@ -5,7 +5,7 @@ import type { Row } from "../../src/commands/table.ts";
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
-import { redis70Rows } from "./harness/judged-rows.ts";
+import { redis70Rows } from "./harness/rows-by-version.ts";
 import type { Step } from "./harness/step.ts";
 import { mixCase, value } from "./harness/values.ts";
 

@@ -6,7 +6,7 @@ import { commandTable } from "../../src/commands/families.ts";
 import { printable } from "../support/resp.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
-import type { Words } from "./harness/party.ts";
+import type { Words } from "./harness/client-group.ts";
 
 const pair = useServerPair("alone");
 

@@ -6,7 +6,7 @@ import { eventually } from "../support/eventually.ts";
 import { untilCaughtUp } from "../support/replication.ts";
 import { plain } from "../support/resp.ts";
 import { type Flags, type Server, startSlotmesh, startRedis, startSubject } from "../support/servers.ts";
-import { ClientGroup } from "./harness/party.ts";
+import { ClientGroup } from "./harness/client-group.ts";
 
 const scope = fileScope();
 

@@ -6,7 +6,7 @@ import { eventually } from "../support/eventually.ts";
 import { pickSeed, Random } from "../support/random.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
-import type { ClientGroup, Words } from "./harness/party.ts";
+import type { ClientGroup, Words } from "./harness/client-group.ts";
 
 const pair = useServerPair("alone");
 const clustered = useServerPair("cluster");

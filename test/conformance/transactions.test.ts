@@ -4,7 +4,7 @@ import { describe, test } from "bun:test";
 import { pickSeed, Random } from "../support/random.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
 import { expectSameInBothProtocols } from "./harness/dialogue.ts";
-import { ClientGroup, type Words } from "./harness/party.ts";
+import { ClientGroup, type Words } from "./harness/client-group.ts";
 
 const pair = useServerPair("alone");
 const clustered = useServerPair("cluster");

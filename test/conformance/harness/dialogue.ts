@@ -2,7 +2,7 @@
 // connection receives the same bytes from both.
 import { expect } from "bun:test";
 import type { ServerPair } from "./conformance.ts";
-import { ClientGroup } from "./party.ts";
+import { ClientGroup } from "./client-group.ts";
 
 /** @param protocols the RESP version of each connection, by connection name */
 export async function expectSameDialogue(

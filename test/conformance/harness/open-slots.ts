@@ -4,8 +4,8 @@
 import { beforeAll, expect, test } from "bun:test";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Flags } from "../../support/servers.ts";
-import { type MigrationCluster, startBothClusters } from "./ends.ts";
-import { ScriptRunner } from "./talk.ts";
+import { type MigrationCluster, startBothClusters } from "./migration-cluster.ts";
+import { ScriptRunner } from "./script-runner.ts";
 
 export type Scenario = string | ((runner: ScriptRunner, clusters: MigrationCluster) => Promise<void>);
 

@@ -2,7 +2,7 @@
 // each key.
 import type { Client } from "../../support/client.ts";
 import { plain, printable, type Value } from "../../support/resp.ts";
-import { maskTimestamps } from "./moments.ts";
+import { maskTimestamps } from "./timestamps.ts";
 import type { Difference, Pair } from "./stream.ts";
 
 /**

@@ -7,8 +7,8 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
-import { MigrationCluster } from "../harness/ends.ts";
-import { ScriptRunner } from "../harness/talk.ts";
+import { MigrationCluster } from "../harness/migration-cluster.ts";
+import { ScriptRunner } from "../harness/script-runner.ts";
 
 const scope = fileScope();
 

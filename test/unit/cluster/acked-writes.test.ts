@@ -1,7 +1,7 @@
 // Tests failover with cluster-write-acks: the status messages that nodes exchange, and which replica is
 // promoted.
 import { describe, expect, test } from "bun:test";
-import { ScriptedNode } from "./heard.ts";
+import { ScriptedNode } from "./scripted-node.ts";
 import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 const E = "e".repeat(40);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { type BodyType } from "../../../src/cluster/bus/message.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { ScriptedNode, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./scripted-node.ts";
 import { A, AS_REPLICA, B, C } from "./one-node.ts";
 
 const E = "e".repeat(40);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
-import { ScriptedNode, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./scripted-node.ts";
 import { A, B, C } from "./one-node.ts";
 
 /** The node under test is A. In the last known state, B owns slot 1 and C owns all other slots. */

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL, FLAG_REPLICA, type Body } from "../../../src/cluster/bus/message.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { ScriptedNode, pong, report } from "./heard.ts";
+import { ScriptedNode, pong, report } from "./scripted-node.ts";
 import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 const SUSPECTED = FLAG_MASTER | FLAG_PFAIL;

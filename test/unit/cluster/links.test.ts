@@ -1,7 +1,7 @@
 // Tests the merging of the two links between a pair of slotmesh nodes into one.
 import { expect, test } from "bun:test";
 import type { LinkId } from "../../../src/cluster/bus/message.ts";
-import { ScriptedNode, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./scripted-node.ts";
 import { D, THREE_MASTERS } from "./one-node.ts";
 
 test("a peer that closed its own link is pinged again, because its last messages there may be read after newer ones", () => {

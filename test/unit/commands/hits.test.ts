@@ -14,7 +14,7 @@ import { hashStep } from "../../conformance/hashes.stream.ts";
 import { type Generator, isProbe } from "../../conformance/harness/step.ts";
 import { hyperLogLogStep } from "../../conformance/hyperloglogs.stream.ts";
 import { listStep } from "../../conformance/lists.stream.ts";
-import { geoStep } from "../../conformance/places.stream.ts";
+import { geoStep } from "../../conformance/geo.stream.ts";
 import { setStep } from "../../conformance/sets.stream.ts";
 import { sortedSetStep } from "../../conformance/sortedsets.stream.ts";
 import { streamStep } from "../../conformance/streams.stream.ts";

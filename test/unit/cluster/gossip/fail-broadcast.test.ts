@@ -2,7 +2,7 @@
 // rank: its position after the failed node in node ID order.
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL } from "../../../../src/cluster/bus/message.ts";
-import { ScriptedNode, pong, report } from "../heard.ts";
+import { ScriptedNode, pong, report } from "../scripted-node.ts";
 
 const COUNT = 40;
 const idOf = (index: number): string => (index + 1).toString(16).padStart(40, "0");

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { byteText } from "../../../../src/resp/byte-text.ts";
-import { ScriptedNode } from "../heard.ts";
+import { ScriptedNode } from "../scripted-node.ts";
 import { A, B, C, D, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [6000, 6001];

@@ -2,7 +2,7 @@
 // target or deleted. Clients block on the source `a` or on the target `b`.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
-import type { ScriptRunner } from "../harness/talk.ts";
+import type { ScriptRunner } from "../harness/script-runner.ts";
 
 const scenario = useMigrationScenarios(fileScope());
 

@@ -3,7 +3,7 @@
 // cluster as down.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { ScriptedNode } from "./heard.ts";
+import { ScriptedNode } from "./scripted-node.ts";
 import { B, THREE_MASTERS } from "./one-node.ts";
 
 test("a master that lost its last slot delays announcing its replica role, so that the new owner's claim arrives first", () => {

@@ -4,7 +4,7 @@ import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
 import type { Server } from "../../support/servers.ts";
-import { sendBlocking } from "./waiting.ts";
+import { sendBlocking } from "./blocking.ts";
 
 export type Words = readonly string[];
 

@@ -3,9 +3,9 @@
 // either with RESTORE-ASKING and DEL, or with MIGRATE, which does both.
 import { fileScope } from "../../support/cleanup.ts";
 import { listenToStream, type StreamListener } from "../../support/stream-listener.ts";
-import type { MigrationCluster, NodeName } from "../harness/ends.ts";
+import type { MigrationCluster, NodeName } from "../harness/migration-cluster.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
-import type { ScriptRunner } from "../harness/talk.ts";
+import type { ScriptRunner } from "../harness/script-runner.ts";
 
 const scope = fileScope();
 const flags = { "repl-ping-replica-period": 3600 };

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
-import { ScriptedNode, pong } from "./heard.ts";
+import { ScriptedNode, pong } from "./scripted-node.ts";
 import { A, B, D, THREE_MASTERS } from "./one-node.ts";
 
 const SLOT = 5;

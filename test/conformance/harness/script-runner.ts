@@ -15,9 +15,9 @@
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest, type Reply } from "../../support/resp.ts";
-import type { MigrationCluster, NodeName } from "./ends.ts";
+import type { MigrationCluster, NodeName } from "./migration-cluster.ts";
 import { comparableEntries, comparableText } from "./node-text.ts";
-import { sendBlocking } from "./waiting.ts";
+import { sendBlocking } from "./blocking.ts";
 
 const LINE = /^((ra|rb|a|b)\d*)([:+!?-])\s*(.*)$/;
 

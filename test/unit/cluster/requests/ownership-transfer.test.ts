@@ -5,7 +5,7 @@ import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/ownership-transfer.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
-import { ScriptedNode, pong } from "../heard.ts";
+import { ScriptedNode, pong } from "../scripted-node.ts";
 import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];
