@@ -29,7 +29,7 @@ const RENEW_MS = LEASE_MS / 2;
 const LEASE_TICKS = 12;
 /**
  * A summary is requested only after this many bytes were published since the last request. Each message
- * counts as its payload plus PUBLICATION_BYTES.
+ * counts as its payload plus PUBSUB_MESSAGE_BYTES.
  */
 const ASK_BYTES = 4096;
 const PUBSUB_MESSAGE_BYTES = 256;
