@@ -126,8 +126,8 @@ class Side {
     this.#requestCounts.fill(0);
     for (const waiter of this.#blocked) this.#requestCounts[waiter] = 1;
     return {
-      input: writerReplies,
-      told: clientReplies,
+      writerReplies,
+      clientReplies,
       waiting: [...this.#blocked].toSorted((a, b) => a - b),
     };
   }

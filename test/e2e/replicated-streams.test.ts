@@ -111,9 +111,9 @@ async function checkReplication(
   for (const database of DATABASES) {
     await master.ok("SELECT", database);
     await replica.ok("SELECT", database);
-    expect({ database, countExisting: await contents(replica) }).toEqual({
+    expect({ database, contents: await contents(replica) }).toEqual({
       database,
-      countExisting: await contents(master),
+      contents: await contents(master),
     });
   }
 }

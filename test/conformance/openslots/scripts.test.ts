@@ -12,7 +12,7 @@ const USE = "redis.pcall(unpack(ARGV))";
 const VALUES = {
   read: `return ${READ}`,
   use: `return ${USE}`,
-  countExisting: `#!lua\nreturn ${USE}`,
+  held: `#!lua\nreturn ${USE}`,
   writes: "return {redis.call('set', KEYS[1], 'by a script'), redis.pcall('get', ARGV[1])}",
   library: `#!lua name=open
 redis.register_function('read', function(KEYS, ARGV) return ${READ} end)
