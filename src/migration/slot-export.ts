@@ -2,16 +2,16 @@
 // `CLUSTER SYNCSLOTS` requests to send to the target and handles the replies. The server owns the connection,
 // the keys and the clock, and passes in the results of the cluster state machine.
 //
-//   connecting -> asking -> copying -> following -> holding -> taking -> done
-//                                       ^---- epoch is stale ---'  |
-//                                                                  '- no reply -> doubting -> done or failed
+//   connecting -> starting -> snapshot -> streaming -> pausing -> transferring -> done
+//                                          ^------ epoch is stale ------'  |
+//                                              done or failed <- unconfirmed (no reply)
 //
-//   asking     BEGIN was sent
-//   copying    a snapshot of the slots is being sent
-//   following  later writes are being streamed; MARK requests measure the target's lag
-//   holding    requests for the slots are being paused, so that the target can catch up completely
-//   taking     TAKE was sent; the slots remain paused
-//   doubting   the outcome of TAKE is unknown
+//   starting      BEGIN was sent
+//   snapshot      a snapshot of the slots is being sent
+//   streaming     later writes are being streamed; MARK requests measure the target's lag
+//   pausing       requests for the slots are being paused, so that the target can catch up completely
+//   transferring  TAKE was sent; the slots remain paused
+//   unconfirmed   the outcome of TAKE is unknown
 //
 // After TAKE, only the target knows whether it took ownership. The source therefore repeats an OUTCOME
 // request until the target replies or the cluster state shows the result.
@@ -19,12 +19,12 @@ import type { TransferStatus } from "../cluster/requests/ownership-transfer.ts";
 
 export type ExportPhase =
   | "connecting"
-  | "asking"
-  | "copying"
-  | "following"
-  | "holding"
-  | "taking"
-  | "doubting"
+  | "starting"
+  | "snapshot"
+  | "streaming"
+  | "pausing"
+  | "transferring"
+  | "unconfirmed"
   | "done"
   | "failed"
   | "cancelled";
@@ -119,7 +119,7 @@ export class SlotExport {
    * @param source this node's ID
    * @param ranges first and last slot of each range, flattened as in the request
    * @param nowMs monotonic time, here and in all methods
-   * @param phase "doubting" if the slots were paused when this node or its former master stopped, so their
+   * @param phase "unconfirmed" if the slots were paused when this node or its former master stopped, so their
    * owner is unknown
    */
   constructor(
@@ -130,7 +130,7 @@ export class SlotExport {
     public phase: ExportPhase = "connecting",
   ) {
     this.#receivedAtMs = nowMs;
-    if (phase === "doubting") this.#pausedAtMs = nowMs;
+    if (phase === "unconfirmed") this.#pausedAtMs = nowMs;
   }
 
   get isOver(): boolean {
@@ -144,7 +144,7 @@ export class SlotExport {
 
   /** True if the target may already own the slots. */
   get #isInDoubt(): boolean {
-    return this.phase === "taking" || this.phase === "doubting";
+    return this.phase === "transferring" || this.phase === "unconfirmed";
   }
 
   /**
@@ -152,7 +152,7 @@ export class SlotExport {
    * it can reply: the snapshot, or the writes before a MARK.
    */
   onProgress(nowMs: number): void {
-    if (this.phase === "copying" || this.phase === "following") this.#receivedAtMs = nowMs;
+    if (this.phase === "snapshot" || this.phase === "streaming") this.#receivedAtMs = nowMs;
   }
 
   begin(): readonly ExportEffect[] {
@@ -171,8 +171,8 @@ export class SlotExport {
       case "connected":
         this.#isUnreachable = false;
         this.#receivedAtMs = this.#nowMs;
-        if (this.phase === "doubting") return this.#send("OUTCOME", this.id, this.source, ...this.ranges);
-        this.phase = "asking";
+        if (this.phase === "unconfirmed") return this.#send("OUTCOME", this.id, this.source, ...this.ranges);
+        this.phase = "starting";
         return this.#send("BEGIN", this.id, this.source, ...this.ranges);
       case "closed":
         if (this.#isInDoubt) this.#onLinkLost();
@@ -182,12 +182,12 @@ export class SlotExport {
         this.#receivedAtMs = this.#nowMs;
         return this.#onReply(event.line, event.lagBytes);
       case "copied":
-        this.phase = "following";
+        this.phase = "streaming";
         this.#streamingStartedAtMs = this.#nowMs;
         this.#emit({ type: "announce" });
         return this.#mark();
       case "held":
-        this.phase = "taking";
+        this.phase = "transferring";
         return this.#send("TAKE", this.#epoch);
       case "released":
         return this.#fail("the target failed before it confirmed ownership of the slots");
@@ -205,20 +205,20 @@ export class SlotExport {
     if (line === "") return; // keepalive
     const epoch = /^\+TAKEN (\d+)$/.exec(line)?.[1];
     if (epoch !== undefined) return this.#emit({ type: "give", epoch: Number(epoch) });
-    if (this.phase === "doubting") {
+    if (this.phase === "unconfirmed") {
       // Other replies, such as LOADING, do not settle the outcome. If a third node owns the slots, the
       // cluster bus reports that.
       if (line === "+NEVER")
         this.#fail("the connection to the target was lost before the target took ownership of the slots");
       return;
     }
-    if (line === "-EPOCH" && this.phase === "taking") return this.#resume();
+    if (line === "-EPOCH" && this.phase === "transferring") return this.#resume();
     if (line.startsWith("-")) return this.#onErrorReply(line.slice(1));
     switch (this.phase) {
-      case "asking":
-        this.phase = "copying";
+      case "starting":
+        this.phase = "snapshot";
         return this.#emit({ type: "copy" });
-      case "following": {
+      case "streaming": {
         const [mark, reserved] = line.split(" ");
         if (mark !== `:${this.#marks}`) return;
         this.#epoch = Number(reserved);
@@ -233,7 +233,7 @@ export class SlotExport {
 
   /** Handles an error reply: the target has not taken the slots and will not take them. */
   #onErrorReply(reason: string): void {
-    const foreign = this.phase === "asking" ? unsupportedPeerMessage(reason, "Target") : undefined;
+    const foreign = this.phase === "starting" ? unsupportedPeerMessage(reason, "Target") : undefined;
     this.#fail(foreign ?? `Target replied: ${reason}`);
   }
 
@@ -262,8 +262,8 @@ export class SlotExport {
   #onLinkLost(): void {
     this.#hasLink = false;
     this.#receivedAtMs = this.#nowMs;
-    this.#isUnreachable = this.phase === "doubting";
-    this.phase = "doubting";
+    this.#isUnreachable = this.phase === "unconfirmed";
+    this.phase = "unconfirmed";
   }
 
   #mark(): void {
@@ -272,7 +272,7 @@ export class SlotExport {
 
   #pauseSlots(): void {
     this.#pausedAtMs = this.#nowMs;
-    this.phase = "holding";
+    this.phase = "pausing";
     this.#emit({ type: "hold", epoch: this.#epoch });
   }
 
@@ -281,7 +281,7 @@ export class SlotExport {
    * target took other slots in the meantime.
    */
   #resume(): void {
-    this.phase = "following";
+    this.phase = "streaming";
     this.#emit({ type: "release", isInDoubt: false });
     this.#mark();
   }
@@ -296,7 +296,7 @@ export class SlotExport {
     this.phase = as;
     this.message = message;
     // The release has no effect if the cluster state machine has already transferred or reclaimed the slots.
-    if (as !== "done" && (phase === "holding" || phase === "taking" || phase === "doubting"))
+    if (as !== "done" && (phase === "pausing" || phase === "transferring" || phase === "unconfirmed"))
       this.#emit({ type: "release", isInDoubt: false });
     this.#emit({ type: "disconnect" });
     this.#emit({ type: "ended" });

@@ -2,18 +2,18 @@
 // staging database that clients cannot access. They are served only after all of them have arrived and this
 // node owns the slots. Any earlier failure discards them, and the source loses nothing.
 //
-//   copying -> following -> taking -> taken
-//      '-----------'-----------'----> dropped
+//   snapshot -> streaming -> transferring -> taken
+//      '------------'-------------'--------> dropped
 //
-//   copying    the snapshot of the slots is being received
-//   following  later writes are being applied
-//   taking     the source has paused the slots and sent TAKE
+//   snapshot      the snapshot of the slots is being received
+//   streaming     later writes are being applied
+//   transferring  the source has paused the slots and sent TAKE
 //
 // The target replies to a MARK only after the masters have voted for the epoch of the ownership transfer, so
 // the vote does not lengthen the pause. It also waits for its own replicas first, so that a promoted replica
 // has the imported keys.
 
-export type ImportPhase = "copying" | "following" | "taking" | "taken" | "dropped" | "cancelled";
+export type ImportPhase = "snapshot" | "streaming" | "transferring" | "taken" | "dropped" | "cancelled";
 
 export type ImportEvent =
   /** The whole snapshot has been received. */
@@ -71,7 +71,7 @@ const VOTE_TIMEOUT_MS = 8000;
 export const FLUSHED = "ERR the target was flushed during the migration";
 
 export class SlotImport {
-  phase: ImportPhase = "copying";
+  phase: ImportPhase = "snapshot";
   message = "";
   #receivedAtMs: number;
   #answeredAtMs = 0;
@@ -113,13 +113,13 @@ export class SlotImport {
   #handle(event: ImportEvent, nowMs: number): void {
     switch (event.type) {
       case "copied":
-        this.phase = "following";
+        this.phase = "streaming";
         return;
       case "marked":
         return this.#waitForReplicas({ mark: event.mark }, REPLICA_TIMEOUT_MS);
       case "takeRequested":
         if (this.#rejectIfLate(nowMs)) return;
-        this.phase = "taking";
+        this.phase = "transferring";
         this.#epoch = event.epoch;
         return this.#waitForReplicas({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
       case "replicasCaughtUp":
@@ -207,7 +207,7 @@ export class SlotImport {
         { type: "ended" },
       );
     } else if (refusal === "EPOCH") {
-      this.phase = "following"; // the epoch is stale: the next MARK reserves a new one
+      this.phase = "streaming"; // the epoch is stale: the next MARK reserves a new one
       this.#effects.push({ type: "send", line: "-EPOCH" });
     } else this.#refuse(refusal);
   }

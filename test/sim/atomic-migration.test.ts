@@ -79,7 +79,7 @@ describe("without faults", () => {
       const first = startMigration(world, "m0", "m1", [FROM_M0]);
       world.run(random.between(0, 60));
       const second = startMigration(world, "m2", "m0", [FROM_M2]);
-      world.runUntil(() => first.machine.phase === "taking", 5000);
+      world.runUntil(() => first.machine.phase === "transferring", 5000);
       // Send a bus message that spreads the epoch reserved for m1, so that the next reserved epoch is higher.
       world.ask("m0", {
         type: "publish",

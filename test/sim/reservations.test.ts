@@ -38,7 +38,7 @@ test("a migration in a minority partition waits, even if the partition is new, a
   world.partition(["m0", "m1", "r0", "r1"]);
   const move = startMigration(world, "m0", "m1");
   world.run(1500);
-  expect(move.machine.phase).toBe("following");
+  expect(move.machine.phase).toBe("streaming");
   expect(world.node("m0").machine.serveHere[SLOTS[0]!]).toBe(1);
   world.heal();
   world.runUntil(() => move.machine.isOver, 2000);

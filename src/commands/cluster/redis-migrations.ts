@@ -54,16 +54,16 @@ const ENDED = { done: "completed", failed: "failed", cancelled: "canceled" };
 const STATES: PhaseNames = {
   export: {
     connecting: "wait-rdbchannel",
-    copying: "send-bulk-and-stream",
-    following: "send-stream",
-    handingOver: "handoff",
+    snapshot: "send-bulk-and-stream",
+    streaming: "send-stream",
+    transferring: "handoff",
     ...ENDED,
   },
   import: {
     connecting: "connecting",
-    copying: "accumulate-buffer",
-    following: "wait-stream-eof",
-    handingOver: "takeover",
+    snapshot: "accumulate-buffer",
+    streaming: "wait-stream-eof",
+    transferring: "takeover",
     ...ENDED,
   },
 };

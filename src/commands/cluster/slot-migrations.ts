@@ -41,11 +41,11 @@ export interface SlotMigrations {
 export type SlotMigrationPhase =
   | "connecting"
   /** A snapshot of the slots is being transferred. */
-  | "copying"
+  | "snapshot"
   /** The writes made since the snapshot are being streamed. */
-  | "following"
+  | "streaming"
   /** Requests for the slots are postponed until the target owns them. */
-  | "handingOver"
+  | "transferring"
   | "done"
   | "failed"
   /** Cancelled by an operator. */

@@ -42,16 +42,16 @@ const ENDED = { done: "success", failed: "failed", cancelled: "cancelled" };
 const STATES: PhaseNames = {
   export: {
     connecting: "connecting",
-    copying: "snapshotting",
-    following: "replicating",
-    handingOver: "failover-paused",
+    snapshot: "snapshotting",
+    streaming: "replicating",
+    transferring: "failover-paused",
     ...ENDED,
   },
   import: {
     connecting: "waiting-for-ack",
-    copying: "receiving-snapshot",
-    following: "waiting-for-paused",
-    handingOver: "failover-requested",
+    snapshot: "receiving-snapshot",
+    streaming: "waiting-for-paused",
+    transferring: "failover-requested",
     ...ENDED,
   },
 };

@@ -55,21 +55,21 @@ const CLEAR_INTERVAL_MS = 2;
 
 const EXPORT_PHASES: Readonly<Record<ExportPhase, SlotMigrationPhase>> = {
   connecting: "connecting",
-  asking: "connecting",
-  copying: "copying",
-  following: "following",
-  holding: "handingOver",
-  taking: "handingOver",
-  doubting: "handingOver",
+  starting: "connecting",
+  snapshot: "snapshot",
+  streaming: "streaming",
+  pausing: "transferring",
+  transferring: "transferring",
+  unconfirmed: "transferring",
   done: "done",
   failed: "failed",
   cancelled: "cancelled",
 };
 
 const IMPORT_PHASES: Readonly<Record<ImportPhase, SlotMigrationPhase>> = {
-  copying: "copying",
-  following: "following",
-  taking: "handingOver",
+  snapshot: "snapshot",
+  streaming: "streaming",
+  transferring: "transferring",
   taken: "done",
   dropped: "failed",
   cancelled: "cancelled",
@@ -329,7 +329,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       return;
     this.parts.exportTracker.markLeaving(slots, target);
     const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
-    this.#launch([this.#createSource(move, "doubting")]);
+    this.#launch([this.#createSource(move, "unconfirmed")]);
   }
 
   #onPhaseChanged(migration: SlotSource | SlotTarget): void {
@@ -356,7 +356,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** A client may have what it waits for: all have agreed, or one has not, and then none is begun. */
   #resolveStartRequests(source: SlotSource): void {
     const { phase, message } = source.machine;
-    if (phase === "connecting" || phase === "asking") return;
+    if (phase === "connecting" || phase === "starting") return;
     for (const startRequest of this.#startRequests) {
       if (!startRequest.unconfirmed.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")

@@ -82,7 +82,7 @@ export class SlotSource {
 
   /**
    * @param changed told whenever the phase may be another
-   * @param phase "doubting" where the target may have the slots already
+   * @param phase "unconfirmed" where the target may have the slots already
    */
   constructor(
     private readonly parts: SlotSourceParts,
@@ -92,7 +92,7 @@ export class SlotSource {
     phase?: ExportPhase,
   ) {
     const { id, ranges, slots } = spec;
-    this.#isAnnounced = phase === "doubting";
+    this.#isAnnounced = phase === "unconfirmed";
     for (const slot of slots) this.#isMigrating[slot] = 1;
     this.machine = new SlotExport(id, cluster.state.myself.id, rangeWords(ranges), monotonicMs(), phase);
     this.#log = new SlotLog(this.#isMigrating, {
@@ -224,7 +224,7 @@ export class SlotSource {
 
   /** Behind all that the target is still to be sent, where there is such a thing. */
   #send(request: Uint8Array): void {
-    if (this.#logReader === undefined || this.machine.phase === "doubting")
+    if (this.#logReader === undefined || this.machine.phase === "unconfirmed")
       return void this.#link?.send(request);
     this.parts.changes.flush();
     this.#log.write(request);
@@ -315,7 +315,7 @@ export class SlotSource {
   /** Sends as much as the socket takes and a turn allows: the copy, then what follows it. */
   #pump(): void {
     const link = this.#link;
-    if (link === undefined || this.#logReader === undefined || this.machine.phase === "doubting") return;
+    if (link === undefined || this.#logReader === undefined || this.machine.phase === "unconfirmed") return;
     for (let remaining = BYTES_PER_ITERATION; link.isWritable;) {
       const isSnapshot = !this.#isSnapshotSent;
       const [bytes, reader] = isSnapshot ? [this.#rdb, this.#rdbReader] : [this.#log, this.#logReader];

@@ -118,7 +118,7 @@ export class SlotTarget {
 
   /** Requests behind the copy. */
   #run(bytes: Uint8Array): void {
-    if (this.machine.phase === "copying") {
+    if (this.machine.phase === "snapshot") {
       this.#feed({ type: "copied" });
       const { slots, source } = this.spec;
       const epoch = this.cluster.state.currentEpoch + 1;

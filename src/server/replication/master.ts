@@ -90,11 +90,11 @@ export class ReplicationMaster {
 
   /** Replicas that asked for the data, in the order they came. */
   get replicas(): readonly ReplicaLink[] {
-    return [...this.#links.values()].filter((link) => link.phase !== "introduced");
+    return [...this.#links.values()].filter((link) => link.phase !== "handshake");
   }
 
   get #hasReplicas(): boolean {
-    for (const { phase } of this.#links.values()) if (phase !== "introduced") return true;
+    for (const { phase } of this.#links.values()) if (phase !== "handshake") return true;
     return false;
   }
 
@@ -104,8 +104,8 @@ export class ReplicationMaster {
   }
 
   isReplica(client: { readonly id: number }): boolean {
-    const phase = this.#links.get(client.id)?.phase ?? "introduced";
-    return phase !== "introduced";
+    const phase = this.#links.get(client.id)?.phase ?? "handshake";
+    return phase !== "handshake";
   }
 
   /** Whether a client has said that it is the replica of another node, whose address we have got. */
@@ -225,13 +225,13 @@ export class ReplicationMaster {
 
   acknowledged(client: ClientConnection, offset: number, syncedOffset = 0): void {
     const link = this.#links.get(client.id);
-    if (link === undefined || link.phase === "introduced") return;
+    if (link === undefined || link.phase === "handshake") return;
     link.ackAtMs = nowMs();
     // Nobody has more than there is: whoever says so must not make WAIT count what it does not have.
     const { end } = this.host.backlog;
     if (offset <= end) link.ackOffset = Math.max(link.ackOffset, offset);
     if (syncedOffset <= end) link.syncedOffset = Math.max(link.syncedOffset, syncedOffset);
-    if (link.phase === "awaiting" && !link.rdbOnly) {
+    if (link.phase === "awaitingAck" && !link.rdbOnly) {
       link.phase = "online";
       this.host.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
       this.#pump(link);
@@ -263,8 +263,8 @@ export class ReplicationMaster {
       if (!(error instanceof DiskError)) throw error;
       link.client.close(`full SYNC failed: ${error.message}`);
     }
-    if (phase === "copying") {
-      if (link.phase !== "copying") this.#fullSyncs.leave(link);
+    if (phase === "transferring") {
+      if (link.phase !== "transferring") this.#fullSyncs.leave(link);
       this.#fullSyncs.wake();
     }
     if (this.#budgetBytes > 0) return true;
@@ -287,7 +287,7 @@ export class ReplicationMaster {
     const link = this.#links.get(client.id);
     if (link === undefined) return;
     this.#links.delete(client.id);
-    if (link.phase !== "introduced") {
+    if (link.phase !== "handshake") {
       this.#lastReplicaAtMs = nowMs();
       this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
@@ -358,7 +358,7 @@ export class ReplicationMaster {
     const { host } = this;
     const { backlog, config } = host;
     const now = nowMs();
-    for (const link of this.#links.values()) if (link.phase !== "introduced") this.#check(link, now);
+    for (const link of this.#links.values()) if (link.phase !== "handshake") this.#check(link, now);
     this.#fullSyncs.wake();
     this.checkWaiters(); // the append-only file may have been turned off
     if (!isMaster) return;
@@ -486,14 +486,14 @@ export class ReplicationMaster {
     const { config, backlog } = this.host;
     // A replica that loads its copy sends empty lines instead of acknowledgements.
     const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
-    const expectsAcks = link.phase === "online" || (link.phase === "awaiting" && !link.rdbOnly);
+    const expectsAcks = link.phase === "online" || (link.phase === "awaitingAck" && !link.rdbOnly);
     if (expectsAcks && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );
     }
     const progressAtMs = link.checkProgress(now);
-    if (link.phase === "copying" && now - progressAtMs > config.number("repl-timeout") * 1000) {
+    if (link.phase === "transferring" && now - progressAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (full sync): the RDB transfer made no progress within repl-timeout",
       );

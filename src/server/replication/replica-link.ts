@@ -21,7 +21,7 @@ const KEEPALIVE_INTERVAL_MS = 1000;
 const LINE_BREAK = Uint8Array.of(10);
 
 export class ReplicaLink implements ConnectedReplica {
-  phase: "introduced" | "waiting" | "copying" | "awaiting" | "online" = "introduced";
+  phase: "handshake" | "waiting" | "transferring" | "awaitingAck" | "online" = "handshake";
   port = 0;
   address = "";
   /** Capabilities it named. */
@@ -96,7 +96,7 @@ export class ReplicaLink implements ConnectedReplica {
 
   /** @param reader what follows the copy; undefined = nothing */
   beginFullSync(fullSync: FullSyncReader, reader: LogReader | undefined): void {
-    this.phase = "copying";
+    this.phase = "transferring";
     this.#fullSync = fullSync;
     this.reader = reader;
   }
@@ -130,7 +130,7 @@ export class ReplicaLink implements ConnectedReplica {
     fullSync.advance(length);
     if (!fullSync.isOver) return;
     this.#fullSync = undefined;
-    this.phase = this.supportsEof || this.rdbOnly ? "awaiting" : "online";
+    this.phase = this.supportsEof || this.rdbOnly ? "awaitingAck" : "online";
   }
 
   /**

@@ -3,10 +3,10 @@ import type { ReplicaLink } from "./replica-link.ts";
 
 /** Redis's name for each phase of a link. */
 const STATES = {
-  introduced: "wait_bgsave",
+  handshake: "wait_bgsave",
   waiting: "wait_bgsave",
-  copying: "send_bulk",
-  awaiting: "send_bulk",
+  transferring: "send_bulk",
+  awaitingAck: "send_bulk",
   online: "online",
 } as const;
 

@@ -77,14 +77,14 @@ export function injectAccident(world: World, random: Random): void {
 }
 
 /**
- * Runs until a migration is in the "taking" phase, or for `longestMs`. Random timing rarely hits this phase,
+ * Runs until a migration is in the "transferring" phase, or for `longestMs`. Random timing rarely hits this phase,
  * which lasts milliseconds.
  */
 function runUntilTaking(world: World, longestMs: number): void {
   const endAtMs = world.nowMs + longestMs;
   const isTaking = (): boolean =>
     world.nodes.some(({ migrations }) =>
-      [...migrations.sources].some(({ machine }) => machine.phase === "taking"),
+      [...migrations.sources].some(({ machine }) => machine.phase === "transferring"),
     );
   while (world.nowMs < endAtMs && !isTaking()) world.run(1);
 }

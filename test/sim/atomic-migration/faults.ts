@@ -17,10 +17,10 @@ const KEYS = 6;
  */
 export const PHASES = [
   "connecting",
-  "asking",
-  "copying",
-  "following",
-  "taking",
+  "starting",
+  "snapshot",
+  "streaming",
+  "transferring",
   "taken",
   "done",
 ] as const satisfies readonly (ExportPhase | "taken")[];

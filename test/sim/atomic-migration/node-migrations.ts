@@ -122,7 +122,7 @@ export class NodeMigrations {
       if ("error" in answer) return;
     }
     world.replication.note(node, { note: "leaving", slots, target });
-    this.#begin(new MigrationSource(world, node, this.#nextId(), slots, target, "doubting"));
+    this.#begin(new MigrationSource(world, node, this.#nextId(), slots, target, "unconfirmed"));
   }
 
   #forget(party: MigrationSource | MigrationTarget): void {

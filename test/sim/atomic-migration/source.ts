@@ -169,7 +169,7 @@ export class MigrationSource {
   }
 
   #send(item: MigrationMessage): void {
-    if (this.#log === undefined || this.machine.phase === "doubting") return this.#link?.send(item);
+    if (this.#log === undefined || this.machine.phase === "unconfirmed") return this.#link?.send(item);
     this.#log.push(item);
     this.#changesAtMark = this.#changes;
     this.#pump();
@@ -198,7 +198,7 @@ export class MigrationSource {
 
   #pump(): void {
     const link = this.#link;
-    if (link === undefined || this.#log === undefined || this.machine.phase === "doubting") return;
+    if (link === undefined || this.#log === undefined || this.machine.phase === "unconfirmed") return;
     if (!link.isFree) return this.#schedule(PACE_MS);
     this.machine.onProgress(this.world.nowMs);
     const piece = this.#snapshot.shift();

@@ -52,7 +52,7 @@ export class MigrationTarget {
       const { slot, key, version } = item;
       return world.replication.write(node, { slot, key, version, staged: true });
     }
-    if (machine.phase === "copying") this.feed({ type: "copied" });
+    if (machine.phase === "snapshot") this.feed({ type: "copied" });
     if (item.type === "change") return world.replication.write(node, { ...item.change, staged: true });
     if (item.type !== "request") return;
     const [what, value] = item.words;

@@ -12,7 +12,7 @@ class Source {
   nowMs = 0;
   readonly machine: SlotExport;
 
-  constructor(phase?: "doubting") {
+  constructor(phase?: "unconfirmed") {
     this.machine = new SlotExport(ID, SOURCE, [0, 99], 0, phase);
   }
 
@@ -55,10 +55,10 @@ test("a target that stops accepting keys times out, but a slow target does not",
     }
   };
   takeSlowly();
-  expect(source.machine.phase).toBe("copying");
+  expect(source.machine.phase).toBe("snapshot");
   source.step({ type: "copied" });
   takeSlowly();
-  expect(source.machine.phase).toBe("following");
+  expect(source.machine.phase).toBe("streaming");
   expect(source.wait(11_000)).toContainEqual({ type: "disconnect" });
   expect(source.machine).toMatchObject({
     phase: "failed",
@@ -83,7 +83,7 @@ test("if the target needs a new epoch, the source serves the slots until the tar
     { type: "release", isInDoubt: false },
     { type: "send", words: ["MARK", 2] },
   ]);
-  expect(source.machine.phase).toBe("following");
+  expect(source.machine.phase).toBe("streaming");
   source.nowMs = 50;
   expect(source.receive(":2 9")).toEqual([{ type: "hold", epoch: 9 }]);
   expect(source.step({ type: "held" })).toEqual([{ type: "send", words: ["TAKE", 9] }]);
@@ -93,9 +93,9 @@ test("if the target needs a new epoch, the source serves the slots until the tar
 });
 
 test("after an unknown transfer outcome, the source keeps asking the target and ignores other replies", () => {
-  for (const source of [new Source("doubting"), new Source().requestTransfer()]) {
-    if (source.machine.phase === "taking") source.step({ type: "closed", reason: "broken" });
-    expect(source.machine.phase).toBe("doubting");
+  for (const source of [new Source("unconfirmed"), new Source().requestTransfer()]) {
+    if (source.machine.phase === "transferring") source.step({ type: "closed", reason: "broken" });
+    expect(source.machine.phase).toBe("unconfirmed");
     source.step({ type: "connected" });
     for (const line of ["-LOADING", "-NOAUTH", "-ERR the slots are a third node's", "+OK"])
       expect(source.receive(line)).toEqual([]);
@@ -115,13 +115,13 @@ test("the source takes the slots back from a failed target as soon as it can sav
   source.step({ type: "closed", reason: "refused" });
   const release = { type: "release", isInDoubt: true } as const;
   expect(source.wait(300, "abandoned")).toEqual([release, release, release]);
-  expect(source.machine.phase).toBe("doubting");
+  expect(source.machine.phase).toBe("unconfirmed");
   source.step({ type: "released" });
   expect(source.machine.phase).toBe("failed");
 });
 
 test("an unreachable target is retried repeatedly, with one connection at a time", () => {
-  const source = new Source("doubting");
+  const source = new Source("unconfirmed");
   const tries = source.wait(10_000).map(({ type }) => type);
   expect(tries.length).toBeGreaterThan(10);
   expect(tries).toEqual(tries.map((_, n) => (n % 2 === 0 ? "disconnect" : "connect")));

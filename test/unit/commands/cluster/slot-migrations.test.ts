@@ -38,7 +38,7 @@ const exported: SlotMigrationJob = {
 const imported: SlotMigrationJob = { ...exported, operation: "import", source: B, target: A, pauseMs: 0 };
 
 /** Field overrides for a job that is in progress. */
-const active = { phase: "copying", endedAtMs: undefined } as const;
+const active = { phase: "snapshot", endedAtMs: undefined } as const;
 
 class MockMigrations implements SlotMigrations {
   readonly calls: unknown[] = [];
