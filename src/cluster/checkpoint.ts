@@ -14,17 +14,17 @@ export function takeCheckpoint(state: ClusterState): () => void {
   const { currentEpoch, lastVoteEpoch, ok, isCurrent, size, solo, unsettledSinceMs, election, manual } =
     state;
   const { transferEpoch, replacedTicks, askedSiblingsAtMs, fence, recovery, peersDueAtMs } = state;
-  const plain = {
+  const plain: Partial<ClusterState> = {
     currentEpoch,
     lastVoteEpoch,
-    epochSetAside: transferEpoch,
+    transferEpoch,
     replacedTicks,
     askedSiblingsAtMs,
-    withholding: fence,
+    fence,
     recovery,
     peersDueAtMs,
     ok,
-    current: isCurrent,
+    isCurrent,
     size,
     solo,
     unsettledSinceMs,
@@ -101,6 +101,6 @@ function checkpointMap<K, V>(map: Map<K, V>): () => void {
  */
 function checkpointNode(node: ClusterNode): () => ClusterNode {
   shareSlots(node);
-  const copy = { ...node, untold: node.pendingNews && new Set(node.pendingNews) };
+  const copy: ClusterNode = { ...node, pendingNews: node.pendingNews && new Set(node.pendingNews) };
   return () => Object.assign(node, copy);
 }
