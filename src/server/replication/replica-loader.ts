@@ -67,12 +67,12 @@ export class ReplicaLoader {
       library: (code) => host.functions.loadFromRdb(code),
     });
     this.#reader = new RdbReader(this.#sink, codec);
-    const check = {
+    const checkOnly = new KeyspaceSink(host, {
       aux: () => {},
-      keeps: () => false,
-      library: (code: Uint8Array) => host.functions.check(code),
-    };
-    this.#checker = new RdbReader(new KeyspaceSink(host, check), codec);
+      shouldKeep: () => false,
+      library: (code) => host.functions.check(code),
+    });
+    this.#checker = new RdbReader(checkOnly, codec);
     for (const reader of [this.#reader, this.#checker]) reader.expect(size ?? Infinity);
     if (hasData) this.#attempt(() => (this.#spool = new Spool(host.persistence.directory)));
     else this.#buffered = [];

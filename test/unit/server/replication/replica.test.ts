@@ -45,6 +45,21 @@ test.each([
   expect(node.replication.electionOffset).toBe(0);
 });
 
+test("a replica with data stores no key of a full sync before the transfer is complete", async () => {
+  const rdb = copy("\0\x03own\x01n\0\x03new\x01n\0\x04last\x14twenty bytes of data");
+  const master = await startFakeMaster(
+    scope,
+    (socket) => void socket.write(fullResyncReply(rdb).subarray(0, -20)),
+  );
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  peer.ask("SET", "own", "x");
+  node.replication.replicateFrom("127.0.0.1", master.port);
+  const received = (): number | undefined => node.replication.replica.machine.transferProgress?.received;
+  await eventually(() => received() === rdb.length - 20, 5000, "the first two keys have arrived");
+  expect(peer.ask("MGET", "own", "new")).toBe("*2\r\n$1\r\nx\r\n$-1\r\n");
+});
+
 test("the election offset is reset when the replica switches to a master with a different history", async () => {
   const first = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const second = await startFakeMaster(scope, () => {});
