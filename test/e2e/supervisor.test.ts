@@ -34,7 +34,7 @@ async function untilTable(child: Child, ports: readonly number[]): Promise<void>
     const states = await Promise.all(ports.map(async (port) => (await clusterInfo(port))["cluster_state"]));
     return (
       states.every((state) => state === "ok") &&
-      (child.output.match(/\b(master|replica)\b/g)?.length ?? 0) >= ports.length
+      (child.output.match(/\b(master|replica(?! of))\b/g)?.length ?? 0) >= ports.length
     );
   };
   await eventually(isReady, READY_MS, "the table of nodes is printed");
