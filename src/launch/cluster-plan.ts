@@ -71,7 +71,7 @@ const REQUIRED_COMMANDS = ["auth", "cluster", "info", "ping", "psync", "replconf
 /** Additional commands that sentinels send. */
 const SENTINEL_COMMANDS = ["client", "config", "exec", "multi", "publish", "slaveof", "subscribe"] as const;
 
-const SEE_HELP = "see slotmesh cluster --help";
+const SEE_HELP = "(see slotmesh cluster --help)";
 
 /**
  * Returns the cluster to start. Throws a StartError if the command line or the configuration is invalid.
@@ -157,7 +157,7 @@ function separate(args: readonly string[]): { own: ReadonlyMap<OwnFlag, string>;
     const isBoolean = !("value" in COMMANDS.cluster.flags[flag]);
     const flagValue = isBoolean ? "yes" : (value ?? args[++i]);
     if (flagValue === undefined || flagValue === "")
-      throw new StartError(`--${flag} needs a value; ${SEE_HELP}`);
+      throw new StartError(`--${flag} needs a value ${SEE_HELP}`);
     own.set(flag, flagValue);
   }
   return { own, rest };
@@ -166,7 +166,7 @@ function separate(args: readonly string[]): { own: ReadonlyMap<OwnFlag, string>;
 function unknown(arg: string): StartError {
   const known = [...OWN_FLAGS, ...Object.keys(DIRECTIVES)].map((name) => `--${name}`);
   const hint = suggestion(arg.replace(/[= ].*/s, ""), known);
-  return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint}; ${SEE_HELP}`);
+  return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint} ${SEE_HELP}`);
 }
 
 function readCount(
@@ -179,7 +179,7 @@ function readCount(
   if (text === undefined) return defaultValue;
   const value = /^\d{1,5}$/.test(text) ? Number(text) : -1;
   if (value < min || value > 65535) {
-    throw new StartError(`--${flag} must be a number from ${min} to 65535, not '${text}'; ${SEE_HELP}`);
+    throw new StartError(`--${flag} must be a number from ${min} to 65535, not '${text}' ${SEE_HELP}`);
   }
   return value;
 }

@@ -77,7 +77,7 @@ test("a mistyped command gets a suggestion, and an unknown flag points to --help
     output: expect.stringContaining("did you mean 'cluster'?"),
   });
   const { code, output } = await slotmesh("drain", "8001", "--dry");
-  expect([code, output]).toEqual([1, "slotmesh drain: unknown flag --dry: see slotmesh drain --help\n"]);
+  expect([code, output]).toEqual([1, "slotmesh drain: unknown flag --dry (see slotmesh drain --help)\n"]);
 });
 
 describe("slotmesh cluster reports that it is ready", () => {

@@ -94,7 +94,7 @@ test("a wrong password and an unreachable node exit with 1", async () => {
   expect(await status(redis.port, "--pass", "wrong")).toMatchObject({
     code: 1,
     stdout: "",
-    output: expect.stringContaining("answers AUTH: WRONGPASS"),
+    output: expect.stringContaining("rejected AUTH: WRONGPASS"),
   });
   await redis.stop();
   expect(await status(redis.port)).toMatchObject({ code: 1, stdout: "" });

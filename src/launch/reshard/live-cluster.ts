@@ -24,7 +24,7 @@ export class NodeReplyError extends OperatorError {
     request: string,
     readonly reply: string,
   ) {
-    super(`${where} answers ${request}: ${reply}`);
+    super(`${where} rejected ${request}: ${reply}`);
   }
 }
 
