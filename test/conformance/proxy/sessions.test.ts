@@ -152,7 +152,7 @@ test.each(Object.keys(SCENARIOS))("the proxy replies like redis-server: %s", asy
 });
 
 test("the proxy requires authentication like redis-server", async () => {
-  const [reference, shard] = await Promise.all(
+  const [protectedRedis, shard] = await Promise.all(
     [0, 1].map(() => startRedis(scope, {}, { password: "secret" })),
   );
   const guarded = await startProxy(scope, { redis_auth: "secret", servers: serverLines([shard!]) });
@@ -183,7 +183,7 @@ test("the proxy requires authentication like redis-server", async () => {
     .trim()
     .split("\n");
   const [theirs, ours] = await Promise.all(
-    [reference!.port, guarded.port].map((port) => play(port, 2, lines)),
+    [protectedRedis!.port, guarded.port].map((port) => play(port, 2, lines)),
   );
   expect(ours!).toEqual(theirs!);
 });

@@ -29,7 +29,7 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_name, start) => {
 
   test.each(Object.entries(ADAPTERS))(
     "the %s adapter delivers events across servers",
-    async (_name, adapterOf) => {
+    async (_adapter, adapterOf) => {
       const inner = new Scope();
       try {
         const servers = await Promise.all(

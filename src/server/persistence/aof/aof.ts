@@ -63,7 +63,7 @@ interface Rewrite {
   readonly file: SnapshotFile;
   readonly base: AofPart;
   /** The increment that was begun with it; undefined = nothing is logged. */
-  readonly nextIncrement: AofPart | undefined;
+  readonly newIncrement: AofPart | undefined;
   /** How often a dump had been begun before it. */
   readonly dumpsStarted: number;
 }
@@ -314,13 +314,13 @@ export class NodeAof implements AppendOnly {
       this.#files.prepare(this.state === "on");
       changes.handleEvents();
       changes.flush();
-      const nextIncrement = this.#beginIncrement();
+      const newIncrement = this.#beginIncrement();
       this.rewrites++;
       const base = nextBase(this.#files.manifest, this.#files.name, host.config.flag("aof-use-rdb-preamble"));
       const rewrite = {
         file: this.#baseFile(base),
         base,
-        nextIncrement,
+        newIncrement,
         dumpsStarted: host.persistence.filesStarted,
       };
       this.#rewrite = rewrite;
@@ -447,7 +447,7 @@ export class NodeAof implements AppendOnly {
   }
 
   /** What changes from here on is not in the base to come. Throws DiskError. */
-  #beginIncrement(): Rewrite["nextIncrement"] {
+  #beginIncrement(): Rewrite["newIncrement"] {
     if (this.state === "off") return undefined;
     if (this.state === "waiting") this.#writer.stop(); // of an attempt that failed: the base will have it
     this.#writer.drain(); // before the manifest names another: only the last may end too early
@@ -496,9 +496,9 @@ export class NodeAof implements AppendOnly {
   }
 
   /** The new base is in its place: it counts once the manifest says so. Throws DiskError. */
-  #replaceBase({ base, nextIncrement }: Rewrite): void {
+  #replaceBase({ base, newIncrement }: Rewrite): void {
     try {
-      this.#files.save(withBase(this.#files.manifest, base, nextIncrement));
+      this.#files.save(withBase(this.#files.manifest, base, newIncrement));
     } catch (error) {
       if (!this.#files.mayList(base)) remove(this.#files.pathOf(base));
       throw error;
