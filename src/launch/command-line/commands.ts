@@ -37,7 +37,7 @@ const NODE_FLAGS = {
   engine: {
     value: "build",
     choices: ["release", "debug"],
-    about: "release or debug; debug checks the keyspace after each command and is slow (default: release)",
+    about: "build of the WebAssembly keyspace: release (default), or debug, which checks itself and is slow",
   },
 } as const satisfies Record<string, Flag>;
 
@@ -80,7 +80,7 @@ const RESHARD_EXITS = {
 
 export const COMMANDS = {
   server: {
-    summary: "run a single node",
+    summary: "run a single node, in cluster mode unless you pass --cluster-enabled no",
     synopsis: "[redis.conf] [--directive value ...]",
     takesDirectives: true,
     commonDirectives: [
@@ -132,7 +132,7 @@ export const COMMANDS = {
     exits: { 0: "shut down on request", 1: "failed to start" },
   },
   status: {
-    summary: "show the roles, slots, keys, memory, throughput and links of a running cluster",
+    summary: "show the roles, slots, keys, memory, throughput and bus links of a running cluster",
     synopsis: "[host:port] [--watch] [--json]",
     flags: {
       ...CONNECTION_FLAGS,
@@ -153,7 +153,7 @@ export const COMMANDS = {
   },
   "add-node": {
     summary: "add a running, empty node to a cluster, as a master with a share of the slots or as a replica",
-    synopsis: "host:port [--replica-of node|fewest]",
+    synopsis: "host:port [--replica-of <node>|fewest]",
     flags: {
       ...RESHARD_FLAGS,
       "replica-of": {
@@ -171,19 +171,19 @@ export const COMMANDS = {
   },
   chaos: {
     summary: "inject node and network faults into a running `slotmesh cluster`",
-    synopsis: "fault port... | heal | --for 60",
+    synopsis: "<fault> <arguments> | heal | --for <seconds>",
     words: {
-      kill: "kill nodes, like kill -9; they stay down until restarted",
+      kill: "kill the nodes on the given ports, like kill -9; they stay down until restarted: kill 8001 8002",
       stop: "shut nodes down gracefully, like SHUTDOWN; they stay down until restarted",
       restart:
-        "restart nodes from their files; without --dir or --keep-data, a master's shard loses its keys",
+        "restart nodes; restarting a master empties its shard, unless you pass --keep-data or the cluster has a --dir",
       pause: "pause nodes, like SIGSTOP: connections stay open, but nothing is answered",
       resume: "resume paused nodes",
       failover: "promote a replica to master without losing writes",
       partition:
         "split the network into groups; unlisted nodes form one more group: partition 8001,8004 8002",
-      delay: "delay traffic from some nodes to others, in milliseconds: delay 8001 8002 50, delay all all 50",
-      drop: "drop a fraction of the traffic between nodes, which arrives late as if retransmitted: drop 0.01",
+      delay: "delay traffic between nodes: delay <from> <to> <milliseconds>, where 'all' means every node",
+      drop: "simulate packet loss between nodes; lost data is retransmitted and arrives late: drop 0.01",
       heal: "undo all faults and wait until the cluster is healthy",
     },
     flags: {
@@ -198,7 +198,7 @@ export const COMMANDS = {
         about: "first port of the target cluster; required if several clusters are running",
       },
     },
-    exits: { 0: "success", 1: "the fault was rejected, or the cluster did not recover" },
+    exits: { 0: "success", 1: "the fault could not be injected, or the cluster did not recover" },
   },
   "check-config": {
     summary: "validate a configuration without starting a node",
@@ -208,7 +208,7 @@ export const COMMANDS = {
   },
   completion: {
     summary: "print a shell completion script",
-    synopsis: "shell",
+    synopsis: "bash|zsh|fish",
     words: {
       bash: "load with: source <(slotmesh completion bash)",
       zsh: "load after compinit with: source <(slotmesh completion zsh)",

@@ -4,7 +4,7 @@ import { VERSION } from "../../server/node/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
 
 const OVERVIEW_END = `Run "slotmesh help <command>" for a command's options and exit statuses, or "slotmesh --version" for the version.
-When run through a link named redis-server or redis-sentinel, slotmesh accepts that program's arguments.
+When run through a symlink named redis-server or redis-sentinel, slotmesh accepts that program's arguments.
 `;
 
 export function overview(): string {
@@ -20,7 +20,7 @@ export function helpOf(name: CommandName): string {
   });
   const directives = commonDirectives.map((each) => [`--${each} <value>`, DESCRIPTIONS[each]] as const);
   const others = takesDirectives
-    ? [["--<directive> <value>", "any other redis.conf directive"] as const]
+    ? [["--<directive> <value>", "set any configuration directive; overrides the file"] as const]
     : [];
   return [
     `slotmesh ${name}: ${summary}\n\nusage: slotmesh ${name} ${synopsis}\n`,

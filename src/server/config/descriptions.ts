@@ -7,7 +7,7 @@ const NO_ACL = "ACLs are not supported";
 const ONE_THREAD = "a single thread serves all clients";
 const NO_SYSTEM_TUNING = "slotmesh does not change kernel or allocator settings";
 const SET_BY_RUNTIME = "the JavaScript runtime controls this socket option";
-const ALWAYS_LAZY = "accepted for compatibility; large values are always freed incrementally";
+const ALWAYS_LAZY = "any value is accepted: large values are always freed incrementally";
 const NO_SYSLOG = "syslog is not supported; the log goes to standard output or to logfile";
 const LISTPACK = "in the compact listpack encoding";
 
@@ -32,7 +32,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
     "maximum size of an argument, and of a string built by `APPEND`, `SETRANGE`, `SETBIT` or `BITFIELD`",
   "client-query-buffer-limit": "maximum size of a client's unprocessed input",
   "client-output-buffer-limit":
-    "output buffer limits per client class: <class> <hard limit> <soft limit> <soft seconds>",
+    "output buffer limits per client class, as four words: class, hard limit, soft limit, soft seconds",
   "maxmemory-clients":
     "memory limit for all client buffers together, in bytes or percent of maxmemory; 0 = no limit",
 
@@ -60,7 +60,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "shutdown-on-sigint": "shutdown options for SIGINT: default, save, nosave, now, force",
   "shutdown-on-sigterm": "shutdown options for SIGTERM: default, save, nosave, now, force",
   "ignore-warnings": "slotmesh has no startup checks to suppress",
-  "use-exit-on-panic": "a crash always exits the process and never aborts it",
+  "use-exit-on-panic": "a crash always calls exit(), never abort()",
   "watchdog-period": "slotmesh has no software watchdog; use the slow log to find slow commands",
   "disable-thp": NO_SYSTEM_TUNING,
   "oom-score-adj": NO_SYSTEM_TUNING,
@@ -115,8 +115,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "stream-node-max-entries": "maximum number of entries per stream node; 0 = no limit",
   "zset-max-listpack-entries": `maximum number of members of a sorted set ${LISTPACK}`,
   "zset-max-listpack-value": `maximum size in bytes of a sorted set member ${LISTPACK}`,
-  "sanitize-dump-payload":
-    "accepted for compatibility; RDB files and RESTORE payloads are always fully validated",
+  "sanitize-dump-payload": "any value is accepted: RDB files and RESTORE payloads are always fully validated",
 
   "slowlog-log-slower-than": "minimum duration in microseconds of a command in the slow log; -1 = disabled",
   "slowlog-max-len": "maximum number of entries in the slow log",
@@ -153,11 +152,11 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "repl-disable-tcp-nodelay": SET_BY_RUNTIME,
   "repl-diskless-sync": "a master never uses its dump.rdb for a full sync",
   "repl-diskless-sync-delay":
-    "seconds that a full sync waits for more replicas; replicas can also join one that has just started",
+    "seconds that a full sync waits for more replicas; a replica can also join a full sync that has just started",
   "repl-diskless-sync-max-replicas":
     "start a delayed full sync as soon as this many replicas are waiting; 0 = wait for the whole delay",
   "repl-diskless-load":
-    "whether a replica saves dump.rdb after a full sync: disabled = always, on-empty-db = only if it had data, swapdb = never",
+    "after a full sync, a replica saves dump.rdb always (disabled), only if it had keys (on-empty-db), or never (swapdb)",
   "dual-channel-replication-enabled": "the RDB transfer and the replication stream share one connection",
   "min-replicas-to-write": "reject writes if fewer replicas than this are online; 0 = disabled",
   "min-replicas-max-lag":
@@ -181,11 +180,11 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-preferred-endpoint-type":
     "endpoint type in redirects and CLUSTER SLOTS: ip, hostname or unknown-endpoint",
   "cluster-migration-barrier":
-    "number of replicas that a master must keep when one migrates to an orphaned master",
+    "number of replicas that a master must keep after one of its replicas migrates to an orphaned master",
   "cluster-allow-replica-migration": "let replicas migrate to orphaned masters automatically",
   "cluster-require-full-coverage": "mark the cluster as down while any hash slot is not served",
   "cluster-replica-validity-factor":
-    "maximum age of a replica's data for automatic failover, in node timeouts; 0 = no limit",
+    "maximum age of a replica's data for automatic failover, as a multiple of cluster-node-timeout; 0 = no limit",
   "cluster-fast-fail":
     "fail over without waiting for the node timeout when a master's port refuses connections",
   "cluster-bus-secret":
@@ -204,7 +203,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-slot-migration-log-max-len":
     "maximum number of finished slot migration jobs to keep in the history",
 
-  save: "pairs of <seconds> <changes>: save an RDB snapshot when both are reached; empty = no automatic saves",
+  save: "pairs of seconds and changes: save an RDB snapshot when both are reached; empty = no automatic saves",
   dbfilename: "name of the RDB file",
   "stop-writes-on-bgsave-error": "reject writes after a background save has failed",
   rdbcompression: "compress long strings in RDB files",

@@ -409,7 +409,7 @@ export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
   loadmodule: "modules are not supported",
   "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
-    "slotmesh has no system checks: those of redis-server concern fork(), which slotmesh does not use",
+    "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",
 };
 
 /** First words of lines that are obeyed and set nothing. */
