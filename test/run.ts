@@ -55,7 +55,7 @@ const SLOW = new Set([
   "server/writes/stepped-restores",
 ]);
 
-/** Simulates hundreds of clusters. The `fast` group skips it. */
+/** The test file that simulates hundreds of clusters. The `fast` group skips this file. */
 const CHAOS_TEST = "./test/sim/chaos.test.ts";
 
 /** Matches the source of a test that starts redis-server or runs redis-cli. */
@@ -68,10 +68,10 @@ const NEEDS_REDIS = /\b(startRedis|startSubject|redisCli)\b|"redis-/;
 const DEBUG_ENGINE_GROUPS: ReadonlySet<string> = new Set(["unit", "sim", "conformance", "long"]);
 
 /**
- * Runs a group's files in parallel, tuned for two CPUs: tests often wait for servers, so a third process can
- * use the idle time. `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
- * `--timings` starts the slowest files first, so that all processes finish at about the same time. Refresh
- * the timings with `--update-timings`.
+ * Flags of `bun test` that run a group's files in three processes. They are tuned for two CPUs: tests often
+ * wait for servers, so the third process can use the idle time. `--no-isolate` keeps modules loaded between
+ * files, which avoids recompiling the engine. `--timings` starts the slowest files first, so that all
+ * processes finish at about the same time. Refresh the timings with `--update-timings`.
  */
 const PARALLEL_FLAGS = ["--parallel=3", "--no-isolate", "--timings=./test/timings.json"] as const;
 

@@ -1,5 +1,5 @@
-// Kills, pauses and partitions nodes during atomic slot migrations, 20 times for each combination of victim
-// and fault. SLOTMESH_KILLS overrides the count.
+// Kills, pauses or partitions a node (the victim) during an atomic slot migration. Each combination of victim
+// and fault runs 20 times. SLOTMESH_KILLS overrides the count.
 import { describe, expect, test } from "bun:test";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import { fileScope } from "../support/cleanup.ts";

@@ -83,7 +83,10 @@ async function startSentinel(
   await child.waitForOutput(/\+slave[^]*\+sentinel[^]*\+sentinel/, 20_000);
 }
 
-/** Starts three sentinels: one in each namespace and one on the bridge. */
+/**
+ * Starts three sentinels: one in each of the two network namespaces, and one in the namespace of this
+ * process.
+ */
 async function startSentinels(script: string, env: Record<string, string>): Promise<void> {
   await Promise.all((["a", "b", undefined] as const).map((host) => startSentinel(host, script, env)));
 }

@@ -1,4 +1,5 @@
-// The long version of test/conformance/programs.test.ts, with 100 000 scripts.
+// The long version of test/conformance/programs.test.ts: runs randomly generated Lua scripts on slotmesh and
+// on redis-server, and compares the replies.
 import { conformance } from "../conformance/harness/conformance.ts";
 import { programStep } from "../conformance/programs.stream.ts";
 

@@ -1,5 +1,6 @@
 // Slow proxy tests: compatibility with Debian's redis-py (python3-redis), and a node that leaves the cluster
-// behind the proxy. The second test is slow because the proxy rarely polls any one node for the topology.
+// behind the proxy. The second test is slow because it must wait until the proxy asks that particular node
+// for the topology, which happens rarely.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

@@ -1,4 +1,5 @@
-// The long version of test/conformance/reloaded.test.ts, with enough steps to hit rare cases.
+// The long version of test/conformance/reloaded.test.ts: compares slotmesh with redis-server while the data
+// is reloaded from an RDB file or from the AOF. It runs enough random commands to hit rare cases.
 import { conformance } from "../conformance/harness/conformance.ts";
 import { fromAofStep, fromDumpStep } from "../conformance/reloaded.stream.ts";
 

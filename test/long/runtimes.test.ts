@@ -21,9 +21,14 @@ test.each(["deno", "node"] as const)(
   LIMIT_MS + 10_000,
 );
 
-/** Number of clusters until memory usage is stable. The timing of garbage collection is unpredictable. */
+/**
+ * Number of clusters to start and stop before memory usage counts as stable. The warm-up is long because the
+ * timing of garbage collection is unpredictable.
+ */
 const WARM = 20;
-/** Tolerance for open files: the runtime opens a few of its own at unpredictable times. */
+/**
+ * Tolerated growth in the number of open files. The runtime itself opens a few files at unpredictable times.
+ */
 const FILES = 10;
 const GROWTH_BYTES = 24 * 1024 * 1024;
 

@@ -18,7 +18,7 @@ test("SIGINT during the shutdown save exits the node and removes the unfinished 
   const isUnfinished = (): boolean => readdirSync(server.dir).some((name) => name.includes("tmp"));
   await eventually(isUnfinished, 10_000, "the save has started");
   server.child.kill("SIGSTOP");
-  // Two signals within a second count as one.
+  // The node ignores a second signal that arrives within a second of the first.
   await eventually(() => Date.now() - signalledAtMs > 1100, 5000, "one second has passed");
   server.child.kill("SIGINT");
   server.child.kill("SIGCONT");

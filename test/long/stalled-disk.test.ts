@@ -41,8 +41,8 @@ test("a node with a stalled disk keeps responding on the cluster bus", async () 
   await client.ok("CLUSTER", "MEET", "127.0.0.1", String(peer.port));
   const seen = async () => (await nodesOf(peer.port)).find(({ port }) => port === node.port);
   await eventually(async () => (await seen())?.slots.length === 1, 20_000, "the peer knows the node's slots");
-  // Repeat, because on a busy machine the node may measure the disk as slow, and then it never blocks on
-  // fsync anyway.
+  // Run several rounds. On a busy machine the node may classify the disk as slow. The node then never waits
+  // for fsync on its main thread, so that round proves nothing.
   for (let round = 0; round < 5; round++) {
     for (let i = 0; i < 500; i++) await client.ok("SET", `key ${i}`, "v");
     await command("fsfreeze", "-f", outer);
@@ -50,7 +50,8 @@ test("a node with a stalled disk keeps responding on the cluster bus", async () 
     let isAnswered = false;
     const written = client.ok("SET", "key", "v").then(() => (isAnswered = true));
     try {
-      // Shorter than the client's reply timeout: the disk must be unfrozen before the test ends.
+      // This timeout is shorter than the client's reply timeout, so the disk is unfrozen before the test
+      // ends.
       await within(
         async () => ((await seen())?.pongAtMs ?? 0) > frozenAtMs + 1500,
         20_000,

@@ -17,7 +17,7 @@ export function startShards(requiredAcks: number, options: Omit<WorldOptions, "m
   let streams: AckedStreams | undefined;
   const world = new World({
     masters: 3,
-    compact: true, // a node without compact frames would be treated as a redis-server
+    compact: true, // peers treat a node without slotmesh's compact bus format as a redis-server
     ...options,
     options: { ...options.options, writeAcks: requiredAcks },
     replicate: (sim, network) => (streams = new AckedStreams(sim, network, requiredAcks)),
@@ -73,8 +73,8 @@ function injectFault({ world, streams }: Shards, random: Random): void {
 }
 
 /**
- * Makes a replica start an election, then partitions it for longer than any failover timeout. Independent
- * random faults rarely hit this window.
+ * Makes a replica start an election, then partitions the replica for longer than any failover timeout.
+ * Independent random faults rarely partition a replica during its election.
  */
 function isolateCandidate(world: World, random: Random): void {
   const { isResponsive, name, following } = random.pick(world.nodes);

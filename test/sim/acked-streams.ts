@@ -1,6 +1,6 @@
 // Simulated replication for `cluster-write-acks`, where a write is acknowledged only after replicas have it.
-// A node's dataset is its in-memory replication stream, with one entry per write. A crash reverts the stream
-// to the last save.
+// A node's dataset is modelled as its replication stream: an in-memory array with one entry per write. A
+// crash reverts the stream to its state at the last save.
 //
 // The model checks that every acknowledged write is present on the shard's current master, as long as a
 // running master or in-sync replica still has that write.
@@ -19,7 +19,10 @@ import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
 import type { Network } from "./network.ts";
 
-/** A stream entry: the number of a client write, or a control record that lists the in-sync replicas. */
+/**
+ * An entry of the replication stream: the sequence number of a client write, or a control record that lists
+ * the in-sync replicas.
+ */
 type Entry = number | InSyncReplicas;
 
 interface Link extends ConnectedReplica {
@@ -27,7 +30,7 @@ interface Link extends ConnectedReplica {
   readonly session: string;
   ackOffset: number;
   isOpen: boolean;
-  /** Earliest arrival time of the next entry, which keeps the stream in order. */
+  /** Earliest time at which the next entry may reach the replica. This keeps the entries in order. */
   nextArrivalAtMs: number;
 }
 
@@ -127,7 +130,10 @@ export class AckedStreams extends Replication {
     for (const link of data.links) this.#send(node, link, data.stream.length);
   }
 
-  /** Sends the stream up to `length` to a replica. */
+  /**
+   * Sends the first `length` entries of the node's stream to a replica, which appends the entries that it
+   * lacks.
+   */
   #send(node: SimNode, link: Link, length: number): void {
     const { nowMs } = this.sim;
     const { stream } = this.#of(node); // capture the array: a crash replaces it
@@ -231,7 +237,8 @@ export class AckedStreams extends Replication {
   }
 
   /**
-   * Stops requiring the writes that no running master or in-sync replica has. No protocol could recover them.
+   * Stops checking the acknowledged writes that no running master or in-sync replica has. No protocol could
+   * recover those writes.
    */
   #dropUnrecoverable(): void {
     const living = this.sim.nodes.filter((node) => this.#isInSync(node)).map((node) => this.#of(node).stream);
@@ -333,8 +340,8 @@ export class AckedStreams extends Replication {
   }
 
   /**
-   * Returns the links whose acknowledgements count: those of replicas that the cluster state allows to be
-   * promoted.
+   * Returns the replica links whose acknowledgements count. A link counts if the cluster state allows its
+   * replica to be promoted.
    */
   #eligibleLinks(node: SimNode): Link[] {
     const { state } = node.machine;

@@ -1,5 +1,6 @@
 // Simulation tests of atomic slot migration: without faults, with one fault in a given phase, and with random
-// faults. The long test group runs more seeds and every fault in every phase.
+// faults. Masters are named m0, m1, … and their replicas r0, r1, …. test/long/atomic-migration.test.ts runs
+// more seeds and every fault in every phase.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
@@ -14,7 +15,10 @@ setDefaultTimeout(120_000);
 
 const KEYS = 6;
 
-/** Starts one client per slot. The test fails if a client reads anything other than its own last write. */
+/**
+ * Starts one client per slot. The test fails if a client reads anything other than its own last write to a
+ * key.
+ */
 function loadStrictly(world: World, random: Random, slots: readonly number[]): readonly SimClient[] {
   const last = new Map<string, number | undefined>();
   return slots.map((slot) => {

@@ -18,8 +18,8 @@ const MAX_FIXES = 8;
 const RECOVERY_MS = 12_000;
 
 /**
- * The operator commands that run alongside the faults. "careful" sends FAILOVER, REPLICATE and MEET.
- * "forgetful" adds FORGET. "moving" adds BUMPEPOCH and slot migrations.
+ * The operator commands that run alongside the faults. "careful" sends CLUSTER FAILOVER, REPLICATE and MEET.
+ * "forgetful" also sends FORGET. "moving" sends the commands of "careful" and BUMPEPOCH, and migrates slots.
  */
 type Operators = "none" | "careful" | "forgetful" | "moving";
 
@@ -64,7 +64,7 @@ function sendOperatorCommand(world: World, random: Random, node: SimNode, operat
   ])();
 }
 
-/** Points a replica at another node, and half of the time kills that node before the full sync. */
+/** Makes the replica `node` replicate `target`. Half of the time, kills `target` before the full sync. */
 function replicate(world: World, random: Random, node: SimNode, target: SimNode): void {
   if (!isReplica(node.machine.state.myself)) return;
   world.ask(node.name, { type: "replicate", node: target.id });
@@ -86,8 +86,8 @@ function killMasters(world: World, random: Random): void {
 }
 
 /**
- * Runs `fix` until the nodes agree. A migration that was interrupted or ran during a partition can leave
- * slots that need it.
+ * Runs the model of `redis-cli --cluster fix` until the nodes agree, at most `MAX_FIXES` times. A slot
+ * migration that was interrupted or ran during a partition can leave slots that need this repair.
  */
 function repair(world: World): void {
   world.run(5000);
@@ -103,7 +103,8 @@ export function runWithFaults(seed: number): World {
   const masters = random.between(2, 5);
   const replicas = masters + random.below(masters + 1);
   const delayMs = [1, 60] as const;
-  // Most runs use only compact frames, because Redis's frames cost ten times as much to simulate.
+  // Most runs use only slotmesh's compact bus format, because Redis's format costs ten times as much to
+  // simulate.
   const world = new World({ seed, masters, replicas, delayMs, ...(random.chance(0.8) && { compact: true }) });
   const operators = random.weighted<Operators>([
     [2, () => "none"],

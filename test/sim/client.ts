@@ -11,7 +11,7 @@ import type { World } from "./world.ts";
 
 const MAX_REDIRECTIONS = 16;
 const RETRY_MS = 20;
-/** Retry interval of a postponed request. */
+/** Interval at which a request is retried while the node postpones it. */
 const POSTPONE_MS = 5;
 
 export interface Job {
@@ -39,7 +39,10 @@ export class SimClient {
     private readonly random: Random,
   ) {}
 
-  /** Sends a request and follows redirections. Returns undefined if it failed or its outcome is unknown. */
+  /**
+   * Sends a request and follows redirections. Returns undefined if the request failed or its outcome is
+   * unknown.
+   */
   *request(job: Job): Script<Done | undefined> {
     let node = this.#owners.get(job.slot) ?? this.random.pick(this.world.nodes);
     let asking = false;
@@ -107,7 +110,10 @@ export class SimClient {
   }
 }
 
-/** Sends random reads, writes and deletes for keys of the given slots, one at a time, until it is stopped. */
+/**
+ * Sends random reads, writes and deletes for keys of the given slots, one at a time, until the script is
+ * stopped.
+ */
 export function* load(
   world: World,
   client: SimClient,

@@ -1,5 +1,6 @@
 // Simulation tests of FAIL propagation: every node that needs to know of a failure learns of it, even after a
-// partition, and the number of FAIL messages stays bounded.
+// partition, and the number of FAIL messages stays bounded. A node's rank is its position after the failed
+// node in node ID order. Only the first `IMMEDIATE_RANKS` nodes broadcast a FAIL immediately.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { IMMEDIATE_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
 import { hasFailed, isMaster } from "../../src/cluster/node.ts";
@@ -23,10 +24,11 @@ test("only a few nodes broadcast each failure", () => {
   world.run(1000); // let all delayed broadcasts fire
   const sent = (type: "fail" | "authRequest"): number =>
     living.reduce((sum, { machine }) => sum + (machine.state.sent.get(type) ?? 0), 0);
-  // A candidate sends FAIL before each vote request. Those messages do not count.
+  // A failover candidate sends a FAIL before each vote request. Subtract those FAIL messages.
   const forEachFailure = (sent("fail") - sent("authRequest")) / dead.length;
   const others = living.length - 1;
-  // The first few nodes by rank broadcast to all nodes. The others notify only the failed master's replica.
+  // The first few nodes by rank broadcast to all nodes. The remaining nodes notify only the failed master's
+  // replica.
   expect(forEachFailure).toBeWithin(others, IMMEDIATE_RANKS * others + living.length);
 });
 

@@ -292,8 +292,8 @@ describe("elections", () => {
   test("the first election succeeds, whichever node detects the failure first", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 300] });
-      // Each node detects the failure with its own PING, up to half a node timeout apart. Many voters have
-      // not detected it when the first nodes reach the quorum.
+      // Each node detects the failure with its own PING, so the detection times differ by up to half a node
+      // timeout. When the first nodes reach the FAIL quorum, many voters have not detected the failure yet.
       world.pause("m0");
       // A lost election would add eight seconds and exceed this limit.
       world.runUntil(takesOver(world, "r0"), FAILOVER_MS + TIMEOUT_MS);

@@ -1,6 +1,7 @@
-// A model of `redis-cli --cluster fix` for the simulator. It closes open (migrating or importing) slots one
-// by one, then assigns uncovered slots. Optionally it then repairs slots that several masters own or have
-// keys in.
+// A model of `redis-cli --cluster fix` (`fix` below) for the simulator. It closes open (migrating or
+// importing) slots one by one, then assigns the slots that have no owner. Optionally it then repairs slots
+// that several masters own or have keys in. Only the slots that a test watches (`world.invariants.watched`)
+// contain keys.
 import { hasFailed, hasNoAddress, isMaster } from "../../src/cluster/node.ts";
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { hasSlot } from "../../src/cluster/bus/slot-bitmap.ts";
@@ -12,9 +13,9 @@ import type { World } from "./world.ts";
 const SLOT_COUNT = 16_384;
 
 export interface FixOptions {
-  /** --cluster-fix-with-unreachable-masters. */
+  /** True to repair even if masters are unreachable, like `--cluster-fix-with-unreachable-masters`. */
   readonly force?: boolean;
-  /** --cluster-search-multiple-owners. */
+  /** True to repair slots with several owners too, like `--cluster-search-multiple-owners`. */
   readonly searchOwners?: boolean;
 }
 
@@ -31,7 +32,10 @@ interface MasterView {
   readonly changed: Map<number, boolean>;
 }
 
-/** Repairs the cluster that `entry` belongs to. Throws StepFailed if a step fails. */
+/**
+ * Repairs the cluster that the node `entry` belongs to. Throws StepFailed if a command fails or a slot cannot
+ * be repaired.
+ */
 export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Script {
   const views: MasterView[] = [];
   for (const node of knownMasters(world, entry)) {
@@ -69,8 +73,8 @@ function* coverAll(world: World, views: readonly MasterView[], mayRepair: boolea
     if (world.invariants.watched.has(slot)) yield* cover(world, views, slot);
     else others.push(slot);
   }
-  // Slots that the test does not watch have no keys. Assign them in one step: one by one, as redis-cli does,
-  // would take many virtual minutes.
+  // Slots that the test does not watch have no keys, so assign them all at once. Assigning them one by one,
+  // as redis-cli does, would take many virtual minutes.
   if (others.length === 0) return;
   const { node } = views[Math.floor(world.random() * views.length)]!;
   const ranges = others.map((slot) => ({ start: slot, end: slot }));
@@ -100,7 +104,10 @@ function* count(world: World, { node }: MasterView, slot: number): Script<number
   return yield* query(world, node, () => node.keys.countIn(slot));
 }
 
-/** Returns the master with the most keys in the slot. The first wins a tie. */
+/**
+ * Returns the master with the most keys in the slot. In a tie, returns the master that comes first in
+ * `among`.
+ */
 function* withMostKeys(world: World, among: readonly MasterView[], slot: number): Script<MasterView> {
   let best: { one: MasterView; keys: number } | undefined;
   for (const one of among) {
@@ -194,7 +201,8 @@ function* move(
 }
 
 /**
- * Case 2: the slot is only importing. Moves all keys to the owner and runs SETSLOT NODE on the other masters.
+ * Case 2: some masters are importing the slot and none is migrating it. Moves all keys to the owner and runs
+ * SETSLOT NODE on the other masters.
  */
 function* collect(
   world: World,
@@ -213,8 +221,9 @@ function* collect(
 }
 
 /**
- * Case 3: one master is migrating and several are importing, all without keys. Completes the migration if its
- * target is one of the importing masters, otherwise closes the slot everywhere.
+ * Case 3: one master is migrating and several are importing. Fails if an importing master has keys in the
+ * slot. Completes the migration if its target is one of the importing masters, otherwise closes the slot
+ * everywhere.
  */
 function* moveToOneOf(
   world: World,
@@ -238,8 +247,8 @@ function nodesOf(views: readonly MasterView[]): SimNode[] {
 }
 
 /**
- * Assigns an uncovered slot to the master with the most keys in it, or to a random master if it is empty.
- * Moves the other masters' keys to the new owner.
+ * Assigns a slot without an owner to the master with the most keys in the slot, or to a random master if the
+ * slot is empty. Moves the other masters' keys to the new owner.
  */
 function* cover(world: World, views: readonly MasterView[], slot: number): Script {
   const mastersWithKeys: MasterView[] = [];
@@ -260,8 +269,8 @@ function* cover(world: World, views: readonly MasterView[], slot: number): Scrip
 }
 
 /**
- * Repairs slots that several masters own or have keys in. Checks only watched slots, because the others have
- * no keys.
+ * Repairs slots that several masters own or have keys in. Checks only the slots that the test watches,
+ * because no other slot has keys.
  */
 function* fixManyOwners(world: World, views: readonly MasterView[]): Script {
   for (const slot of world.invariants.watched) {

@@ -1,9 +1,9 @@
-// Tracks forced slot claims, so that the data checker (ledger.ts) can allow the data loss that they are
-// documented to cause.
+// Tracks forced slot claims, so that the data checker (ledger.ts) can allow the data loss that such claims
+// are documented to cause.
 //
-// A forced claim comes from an operator command or an epoch that no majority voted for. It starts a contest:
-// two masters claim one slot, or a master claims a slot whose keys are on another master. The higher epoch
-// wins, even if its data is older.
+// A forced claim comes from an operator command or from an epoch that no majority voted for. It starts a
+// contest: two masters claim one slot, or a master claims a slot whose keys are on another master. The master
+// with the higher config epoch wins, even if its data is older.
 import { isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./world-context.ts";
@@ -11,8 +11,8 @@ import type { WorldContext } from "./world-context.ts";
 interface Contest {
   readonly masters: Set<SimNode>;
   /**
-   * Masters that were down, paused, partitioned or replaced during the contest. Any other master must keep
-   * its keys for `fix`.
+   * Masters that were down, paused, partitioned or replaced during the contest. Only these masters may delete
+   * their keys of the slot. Any other master must keep its keys for `redis-cli --cluster fix`.
    */
   readonly stale: Set<SimNode>;
 }
@@ -27,8 +27,8 @@ export class ForcedClaims {
   constructor(private readonly world: WorldContext) {}
 
   /**
-   * Records that an operator gave a master a slot or a new epoch. The last step of a migration starts no
-   * contest, because the source has no keys left.
+   * Records that an operator gave a master a slot or a new epoch. The final SETSLOT NODE of a migration
+   * starts no contest, because the source has no keys left.
    * @param isNewOwner true if the master did not own the slot before the command
    * @returns true if another master contests the slot
    */
@@ -44,8 +44,9 @@ export class ForcedClaims {
   }
 
   /**
-   * Records a promotion. The old master may have taken a higher epoch without a vote and failed before
-   * announcing it.
+   * Records that `promoted` replaced the master `old`. This starts a contest if `old` has the higher config
+   * epoch, because it took that epoch without a vote and failed before announcing it. `promoted` also joins
+   * every contest of `old` for `slots`.
    */
   notePromotion(promoted: SimNode, old: SimNode, slots: Iterable<number>): void {
     const isOutranked = old.machine.state.myself.configEpoch > promoted.machine.state.myself.configEpoch;
@@ -58,7 +59,10 @@ export class ForcedClaims {
     }
   }
 
-  /** Marks the node as stale if its cluster view is not up to date. Called after each step of a node. */
+  /**
+   * Marks the node as stale in every contest if its cluster view is not up to date. Called after each step of
+   * the node's state machine.
+   */
   noteStep(node: SimNode): void {
     if (node.machine.state.isCurrent) return;
     for (const { stale } of this.#contests.values()) stale.add(node);
@@ -82,8 +86,8 @@ export class ForcedClaims {
   }
 
   /**
-   * Removes a master that became a replica from all contests. Returns true if it was in a contest, which may
-   * have cost it its last slot.
+   * Removes a master that became a replica from all contests. Returns true if the node was in a contest.
+   * Losing its last slot in that contest may explain why the node became a replica.
    */
   leave(node: SimNode): boolean {
     let wasParty = false;

@@ -1,5 +1,6 @@
 // Simulation tests of the CLUSTER MEET handshake with slow peers, lost links and expired handshakes. In the
-// end either both nodes know each other or neither does.
+// end either both nodes know each other or neither does. The sender (m0) is the node that runs CLUSTER MEET,
+// and the receiver (m1) is the node that it contacts.
 import { describe, expect, test } from "bun:test";
 import { dropFlags } from "../../src/cluster/node.ts";
 import { FLAG_MEET } from "../../src/cluster/bus/message.ts";

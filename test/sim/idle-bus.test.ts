@@ -1,5 +1,5 @@
-// Tests the volume of bus traffic in an idle 60-node cluster. The simulation encodes real frames and is
-// deterministic, so the byte counts are exact.
+// Tests the volume of bus traffic in an idle 60-node cluster that uses slotmesh's compact bus format. The
+// simulation encodes real bus messages (frames) and is deterministic, so the byte counts are exact.
 import { beforeAll, expect, test } from "bun:test";
 import { World } from "./world.ts";
 

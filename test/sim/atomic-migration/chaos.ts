@@ -20,8 +20,8 @@ export interface RunResult {
 }
 
 /**
- * Keeps starting atomic migrations of random slots between random nodes. Migrations may overlap, and a tenth
- * are cancelled.
+ * Keeps starting atomic migrations of random slots between random nodes. Migrations may overlap in time. One
+ * migration in ten is cancelled.
  */
 export function* migrateRandomly(
   world: World,
@@ -33,7 +33,8 @@ export function* migrateRandomly(
     yield random.between(0, 700);
     const source = random.pick(world.nodes);
     if (!source.isResponsive || !isMaster(source.machine.state.myself)) continue;
-    // Wait while a key-by-key migration is open: a third node may have keys of that slot.
+    // Start no migration while a key-by-key migration is open, because a third node may have keys of the open
+    // slot.
     if (
       world.nodes.some(
         ({ machine: { state } }) => state.slots.migrating.size + state.slots.importing.size > 0,
@@ -77,8 +78,8 @@ export function injectAccident(world: World, random: Random): void {
 }
 
 /**
- * Runs until a migration is in the "transferring" phase, or for `longestMs`. Random timing rarely hits this phase,
- * which lasts milliseconds.
+ * Runs until a migration is in the "transferring" phase, but at most for `longestMs`. That phase lasts only
+ * milliseconds, so a randomly timed fault would rarely hit it.
  */
 function runUntilTaking(world: World, longestMs: number): void {
   const endAtMs = world.nowMs + longestMs;
@@ -91,7 +92,7 @@ function runUntilTaking(world: World, longestMs: number): void {
 
 /**
  * Runs one seed and throws if a check fails.
- * @param isMoving false to inject faults without any migration, as a control
+ * @param isMoving false to inject the faults without any migration, as a control experiment
  */
 export function runWithFaults(seed: number, isMoving = true): RunResult {
   const random = new Random(seed);

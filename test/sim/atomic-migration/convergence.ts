@@ -4,8 +4,8 @@ import { endFaults, openSlots } from "../settle.ts";
 import type { World } from "../world.ts";
 
 /**
- * Time allowed after the last fault for every migration to complete or roll back. It covers the timeout of a
- * silently dropped connection.
+ * Time allowed after the last fault for every migration to complete or roll back. This is long enough for a
+ * silently dropped connection to time out.
  */
 const END_MS = 11_000;
 /** Time allowed for the nodes to converge. */
@@ -38,9 +38,10 @@ export function findInconsistency(world: World): string | undefined {
 }
 
 /**
- * Performs the only manual cleanup that may be needed. If a target crashes as it takes slots and no node
- * receives its claim, its promoted replica keeps the imported keys, because they might be the only copy. This
- * deletes them, as an operator would.
+ * Deletes orphaned keys, as an operator would. This is the only manual cleanup that a migration may need.
+ * Keys are orphaned when a target crashes just as it takes ownership of the slots, before any node learns of
+ * the new owner. The target's promoted replica then keeps the imported keys, because they might be the only
+ * copy.
  */
 function deleteOrphanedKeys(world: World): void {
   for (const node of world.ledger.uninformed) {

@@ -12,8 +12,8 @@ export const SLOTS: readonly number[] = [0, 1, 2];
 const KEYS = 6;
 
 /**
- * The phases in which a fault can be injected. In "taken", the target owns the slots but no other node knows
- * that yet.
+ * The migration phases in which a fault can be injected. In "taken", the target owns the slots, but no other
+ * node knows of the new owner yet.
  */
 export const PHASES = [
   "connecting",
@@ -148,8 +148,9 @@ export function startMigration(world: World, from: string, to: string, slots = S
 }
 
 /**
- * Creates a cluster of slotmesh nodes. With every fifth seed, some nodes act as redis-servers. Those do not
- * vote for epoch reservations, so epoch collisions are allowed.
+ * Creates a simulated cluster of slotmesh nodes. With every fifth seed, some nodes act as redis-servers. A
+ * redis-server does not vote when a migration target reserves its new config epoch, so those runs allow epoch
+ * collisions.
  */
 export function worldOf(seed: number, options: Omit<WorldOptions, "seed" | "compact">): World {
   const isMixed = seed % 5 === 0;

@@ -76,8 +76,9 @@ export class NodeMigrations {
   }
 
   /**
-   * Recovers interrupted migrations after a start or a promotion. Adopts or deletes staged keys, and resolves
-   * exports whose outcome is unknown.
+   * Recovers interrupted migrations after a start or a promotion. Imported keys in the staging database are
+   * adopted if this node owns their slot, and deleted otherwise. Exports whose outcome is unknown are
+   * resumed.
    */
   recover(): void {
     const { node, world } = this;
@@ -107,8 +108,8 @@ export class NodeMigrations {
   }
 
   /**
-   * Resumes an export whose outcome is unknown because its source crashed. Freezes the slots and asks the
-   * target.
+   * Resumes an export whose outcome is unknown because its source crashed. Freezes the slots, then asks the
+   * target whether it took ownership of them.
    */
   #resolveInDoubt(slots: readonly number[], target: string): void {
     const { node, world } = this;
@@ -137,7 +138,10 @@ export class NodeMigrations {
     this.targets.add(new MigrationTarget(this.world, this.node, id, source, slots, end));
   }
 
-  /** Handles an OUTCOME request. Aborts any import of the slots first, so that the reply is final. */
+  /**
+   * Handles an OUTCOME request, with which a source asks whether this node took the slots. Aborts any import
+   * of the slots first, so that the answer cannot change later.
+   */
   #outcome(source: string, slots: readonly number[]): string {
     this.#abortImports(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.node.machine.state, slots, source);

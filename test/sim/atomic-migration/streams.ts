@@ -1,6 +1,7 @@
-// Simulated TCP connections to the client ports of nodes, used by atomic slot migrations. Items arrive in
-// order and without gaps. Items sent during a partition or just before a close arrive later, and a paused
-// node receives them when it resumes. Only a broken or silently dropped connection loses items.
+// Simulated TCP connections to the client ports of nodes, used by atomic slot migrations. A connection
+// carries items (whole messages) in order. A partition only delays items, a close takes effect after the
+// items sent before it, and a paused node receives its items when it resumes. Only a reset or silently
+// dropped connection loses items.
 import type { SimNode } from "../sim-node.ts";
 import type { WorldContext } from "../world-context.ts";
 import type { Network } from "../network.ts";
@@ -91,8 +92,8 @@ export class Streams<T> {
   }
 
   /**
-   * Ends the connections of a crashed node. Each either closes normally or, as after a power failure, is
-   * dropped silently.
+   * Ends the connections of a crashed node. Each connection either closes normally or, as after a power
+   * failure, is dropped silently.
    */
   dropAll(node: SimNode): void {
     for (const end of this.#open) {
