@@ -7,7 +7,7 @@ import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-test("SIGINT during the shutdown save exits the node and removes the unfinished file", async () => {
+test("SIGINT during the shutdown save makes the node remove the unfinished file and exit", async () => {
   const server = await startSlotmesh(scope, { save: "3600 1" });
   const client = await server.connect();
   const pairs = (from: number): string[] =>

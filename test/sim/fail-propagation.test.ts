@@ -32,7 +32,7 @@ test("only a few nodes broadcast each failure", () => {
   expect(forEachFailure).toBeWithin(others, IMMEDIATE_RANKS * others + living.length);
 });
 
-test("a replica takes over although it still reaches its master and misses every FAIL broadcast", () => {
+test("a replica takes over although it still reaches its master and misses the immediate FAIL broadcasts", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const world = new World({ seed, masters: 10, replicas: 10, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     const separate = (a: string, b: string): void => {
