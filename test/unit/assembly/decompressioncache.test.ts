@@ -16,7 +16,8 @@ test("an element stays valid while the next node is decompressed, whatever the c
   const elements = Array.from({ length: 14 }, (_, i) => String.fromCharCode(97 + i).repeat(500));
   const engine = longList(elements);
   for (let first = 1; first < 13; first++) {
-    // When the iteration reaches node `first`, its cache entry is the oldest and the next node is not cached.
+    // Reorder the cache, so that node `first` is the oldest cache entry when SORT reaches it and the next
+    // node is not cached.
     const others = [3, 5, 7].map((step) => 1 + ((first + step) % 12));
     for (const index of [first, ...others]) engine.run("LINDEX", "k", index);
     expect(plain(engine.run("SORT", "k", "BY", "nosort").reply.value)).toEqual(elements);
@@ -32,8 +33,8 @@ test("cache entries are freed with their nodes, even as the nodes of successive 
     return engine.memory.usedBytes;
   };
   /**
-   * Builds a list, reads some of its compressed nodes, calls `end` to remove them, and returns the bytes in
-   * use after a flush.
+   * Builds a list, reads some of its compressed nodes, and calls `end` to remove those nodes. Then flushes
+   * the keyspace and returns the bytes in use.
    */
   const usedBytesAfter = (length: number, end: () => void): number => {
     for (let i = 0; i < 14; i++) engine.run("RPUSH", "k", String(i % 10).repeat(length));

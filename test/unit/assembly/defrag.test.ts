@@ -70,7 +70,7 @@ test("defragmentation moves the allocations of every type and leaves the data un
     expect(wasm.takeMovedCount()).toBeGreaterThan(1000);
     expect(wasm.sparseBytes()).toBeLessThan(sparse * 0.7); // some pages remain partly filled
     expect(contents(space, keys)).toEqual(before);
-    expect(Math.abs(space.memory.usedBytes - used)).toBeLessThan(200_000); // allows for the reply arena and the list decompression cache
+    expect(Math.abs(space.memory.usedBytes - used)).toBeLessThan(200_000); // allows for the engine's reply buffer and the list decompression cache
     // Every value can still be changed and deleted.
     for (const key of keys)
       if (random.chance(0.5)) grow(space, random, key.slice(key.indexOf(":") + 1), key, 3);

@@ -48,7 +48,10 @@ function someValue(random: Random): string {
   ]);
 }
 
-/** Runs a command. Also returns the out-of-memory code if the request itself does not fit in memory. */
+/**
+ * Runs a command like `Keyspace.run`. If the request itself does not fit in memory, returns the out-of-memory
+ * code instead of throwing.
+ */
 function run(space: Keyspace, ...[name, ...args]: Parameters<Keyspace["run"]>): string | number {
   try {
     return space.run(name, ...args);

@@ -68,8 +68,8 @@ class Blocks {
 }
 
 /**
- * Takes the idle pages as the host does to return them to the OS, and overwrites them because their contents
- * become undefined.
+ * Takes the heap's idle (freed) pages, as the server does before it returns them to the OS. Overwrites the
+ * pages, because their contents are undefined after that.
  */
 function releaseIdlePages(heap: Memory, limit: number): void {
   for (let run = heap.takeIdle(limit); run !== undefined; run = heap.takeIdle(limit)) {
@@ -155,7 +155,7 @@ test("freed small blocks coalesce into a large run of pages", () => {
   const full = heap.bytes.length;
   expect(full).toBeGreaterThan(22 * MIB);
   while (blocks.all.length > 0) blocks.remove(blocks.all.length - 1);
-  // Each size class may retain one page, at any address.
+  // Each size class may keep one empty page at any address, so request much less than the whole heap.
   const run = heap.wasm.alloc(8 * MIB) >>> 0;
   expect(run).not.toBe(0);
   expect(heap.bytes.length).toBe(full);

@@ -44,7 +44,8 @@ test("estimates are within 3%, and sparse and dense values merge consistently", 
 test("PFADD on a corrupt value fails without changing it", () => {
   const engine = engineWith();
   engine.run("PFADD", "k", "a");
-  // The sparse runs cover only the first registers. An element that maps beyond them exposes the corruption.
+  // This sparse HyperLogLog is corrupt: its run-length encoding covers only some of the registers. PFADD
+  // detects the corruption when an element maps to a missing register.
   const damaged = Buffer.from("HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x5f\xff", "latin1");
   engine.run("SET", "k", damaged);
   const { reply, records } = engine.run("PFADD", "k", ...Array.from({ length: 50 }, (_, i) => `e${i}`));

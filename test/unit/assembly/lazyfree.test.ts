@@ -21,7 +21,7 @@ test("a flushed database is empty immediately, and its memory is freed in small 
   expect(space.names()).toEqual([]);
   expect(space.memory.usedBytes).toBe(full);
   expect(space.keys.lazyFreePendingObjects).toBe(20_000);
-  // No step frees much more than its budget allows.
+  // No call of `release` frees much more than its budget allows.
   let previous = full;
   do {
     const now = space.memory.usedBytes;

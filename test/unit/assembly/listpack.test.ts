@@ -6,8 +6,8 @@ import { seeded, type Random } from "../../support/random.ts";
 const SCRATCH = 0x10_0000;
 const LISTPACK = 0x40_0000;
 /**
- * An element count larger than any listpack in these tests. `seekElement` seeks an index close to it from the
- * end.
+ * A fake element count, larger than any listpack in these tests. Given this count and an index close to it,
+ * `seekElement` searches backwards from the end of the listpack.
  */
 const FAR = 1_000_000;
 

@@ -15,8 +15,8 @@ const NIL_ARRAY = "*-1\r\n";
 type Outcome = readonly [name: EngineName, args: readonly (string | number)[], expected: string | number];
 
 /**
- * Returns a compressible, incompressible or integer element. Some come from a small set, so that duplicates
- * occur.
+ * Returns a compressible, incompressible or integer element. Many elements come from a small set of values,
+ * so that duplicates occur.
  */
 function someElement(random: Random): string {
   return random.weighted<string>([
@@ -143,7 +143,7 @@ function rotate(random: Random, list: string[]): Outcome {
   return ["lmove", ["k", "k", from, to], moved === undefined ? NIL : bulk(moved)];
 }
 
-/** Returns the bytes in use, excluding the reply arena, which keeps its size after it has grown. */
+/** Returns the bytes in use, excluding the engine's reply buffer, which never shrinks in these tests. */
 function usedBytes({ memory }: Keyspace): number {
   return memory.usedBytes - memory.getU32(abi.STATE_REPLY_LIMIT) + memory.getU32(abi.STATE_REPLY);
 }

@@ -1,6 +1,6 @@
 // Tests commands of all types under memory pressure. Each command runs on an engine that is almost out of
-// memory and on one with no limit. It must either fail without changing anything or give the same result on
-// both, and it must not leak memory.
+// memory and on an engine with no limit. The command must either fail without changing anything or give the
+// same result on both engines. It must not leak memory.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { EVENT_CLASSES } from "../../../src/engine/events.ts";
@@ -31,8 +31,8 @@ const LIMITS = new Map([
   ["stream-node-max-entries", abi.STATE_STREAM_MAX_ENTRIES],
 ]);
 /**
- * Commands that need a server or have nondeterministic replies. SPOP is tested by replaying the command that
- * it propagates.
+ * Commands that are skipped because they need a server or have nondeterministic replies. SPOP is not skipped:
+ * the unlimited engine runs the command that the limited engine propagates for it.
  */
 const SKIPPED_COMMANDS = new Set([
   "select", "swapdb", "move", "flushall", "flushdb", "object", "multi", "exec", "scan", "sscan", "hscan", "zscan", "keys",

@@ -4,7 +4,8 @@ import { Keyspace } from "../../support/keyspace.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
 /**
- * Runs the prefetch look-ahead on a pipeline of requests. Returns the fraction of the bytes that it consumed.
+ * Runs the look-ahead on a pipeline of requests. Returns the fraction of the pipeline's bytes that the
+ * look-ahead consumed.
  */
 function lookAhead({ memory }: Keyspace, ...requests: readonly (readonly string[])[]): number {
   const bytes = Buffer.concat(requests.map((words) => encodeRequest(words)));

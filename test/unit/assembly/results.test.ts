@@ -18,13 +18,14 @@ import {
 
 /** Functions whose return value may be ignored, grouped by reason. */
 const IGNORABLE_RESULTS = new Set([
-  // They return the next write position.
+  // These functions return the next write position.
   "writeElement",
   "writeInteger",
   "writePair",
   "replaceBytes",
   "render",
-  // They are called for a side effect, such as recording an insertion position or deleting an expired key.
+  // These functions are called for a side effect, such as recording an insertion position or deleting an
+  // expired key.
   "find",
   "lookupWrite",
   "searchMember",
@@ -35,9 +36,9 @@ const IGNORABLE_RESULTS = new Set([
   "seekWeight",
   "endCell",
   "parseDouble",
-  // The caller knows that the iteration has not ended.
+  // The caller of this function knows that the iteration has not ended.
   "nextCell",
-  // They are best effort: work that is skipped for lack of memory is retried later.
+  // These functions are best effort: work that is skipped for lack of memory is retried later.
   "merge",
   "releaseWaiting",
   "recordExpired",
@@ -46,9 +47,9 @@ const IGNORABLE_RESULTS = new Set([
   "Sample.add",
   "releaseElements",
   "unpack",
-  // It returns how far the following bytes moved.
+  // This function returns how far the following bytes moved.
   "changeInteger",
-  // They return the number of keys removed.
+  // These functions return the number of keys removed.
   "retireSlot",
   "retireDatabase",
 ]);
@@ -105,8 +106,8 @@ test("a pointer is not used after a call that may have moved its value", () => {
 });
 
 /**
- * Lists the uses of a variable that follow, in source order, a call that may have moved the value it points
- * to.
+ * Finds variables that are passed to a call that may move the value they point to (a function that returns
+ * `NewAddress`). Returns the later uses of those variables, up to their next assignment.
  */
 function staleUses(body: SyntaxNode): string[] {
   const uses: string[] = [];
@@ -134,8 +135,8 @@ function isAssignment(node: SyntaxNode | undefined): node is SyntaxNode {
 }
 
 /**
- * Returns true if control cannot flow from the call to the use: they are in different branches, or the call's
- * branch returns.
+ * Returns true if control cannot flow from the call to the use: the two are in different branches, or the
+ * call's branch ends with `return`.
  */
 function isUnreachableFrom(
   call: SyntaxNode,

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";
 
-/** Runs a full SCAN and returns how often each key was seen. Calls `between` after each step. */
+/** Runs a full SCAN and returns how often each key was seen. Calls `between` after each SCAN call. */
 function scanAll(space: Keyspace, count: number, between: () => void): Map<string, number> {
   const seen = new Map<string, number>();
   let cursor = 0n;

@@ -93,8 +93,8 @@ class Model {
   }
 
   /**
-   * Checks the rank of a random member, and of a score that may equal a member's, lie between two, or lie
-   * outside the range.
+   * Checks the search for `score`, which may equal a member's score, lie between two scores, or lie outside
+   * their range. Also checks the lookup of a random member by name and by rank.
    */
   checkSearch(score: number): void {
     const { cells, random, tree } = this;

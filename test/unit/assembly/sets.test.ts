@@ -141,7 +141,10 @@ test("at the memory limit, a set command fails before it changes anything", asyn
     const model = new Map<string, Set<string>>();
     const of = (key: string): Set<string> => model.get(key) ?? model.set(key, new Set()).get(key)!;
     let refused = 0;
-    /** Runs a command. Also returns the out-of-memory code if the request itself does not fit in memory. */
+    /**
+     * Runs a command like `Keyspace.run`. If the request itself does not fit in memory, returns the
+     * out-of-memory code instead of throwing.
+     */
     const run = (...request: Parameters<typeof space.run>): string | number => {
       try {
         return space.run(...request);
@@ -223,15 +226,15 @@ test("SRANDMEMBER samples uniformly", () => {
       drawn.set(member, (drawn.get(member) ?? 0) + 1);
   }
   expect(drawn.size).toBe(100);
-  // 500 samples of 100 and 500 of 60 give a mean of 800 and a standard deviation of about 25. Allow 7
-  // deviations.
+  // 500 calls return 100 members and 500 calls return 60. Each member should appear 800 times, with a
+  // standard deviation of about 25. Allow 7 standard deviations.
   for (const [member, count] of drawn) expect([member, Math.abs(count - 800) < 175]).toEqual([member, true]);
 });
 
 test("removing all 200 000 members of a set frees all of its memory", () => {
   const space = new Keyspace(7);
   space.put("other", "x");
-  // The current request also uses memory, so include one in the baseline.
+  // The current request also uses memory, so run a request before measuring the baseline.
   space.run("srem", "s", "member:199999");
   const before = space.memory.usedBytes;
   for (let i = 0; i < 200_000; i++) space.run("sadd", "s", `member:${i}`);

@@ -10,7 +10,9 @@ const idOf = (entry: number): string => `${entry >> 2}-${entry & 3}`;
 const entries = (some: readonly number[]): string =>
   `*${some.length}\r\n${some.map((entry) => `*2\r\n${bulk(idOf(entry))}*2\r\n${bulk("f")}${bulk(String(entry))}`).join("")}`;
 
-/** A stream whose entries are numbers, and the array that it must match. */
+/**
+ * A Redis stream and the array of numbers that it must match. Each number determines an entry's ID and value.
+ */
 class Model {
   readonly #keyspace: Keyspace;
   #entries: number[] = [];
@@ -79,7 +81,7 @@ class Model {
     this.#entries = [];
     this.#keyspace.run("del", "k");
     while (memory.wasm.releaseWaiting(1000)) continue;
-    // Exclude the reply arena, which keeps its size after it has grown.
+    // Exclude the engine's reply buffer, which keeps its size after it has grown.
     return memory.usedBytes - memory.getU32(abi.STATE_REPLY_LIMIT) + memory.getU32(abi.STATE_REPLY);
   }
 

@@ -96,7 +96,7 @@ test("databases are independent, and flushing frees all memory", () => {
 
 test("RANDOMKEY samples uniformly", () => {
   const space = new Keyspace(9);
-  // One crowded slot and many sparse ones.
+  // Put 50 keys in one slot and spread 50 keys over many slots.
   for (let i = 0; i < 50; i++) space.put(`{tag}${i}`, "x");
   for (let i = 0; i < 50; i++) space.put(`k${i}`, "x");
   const drawn = new Map<string, number>();
@@ -105,6 +105,6 @@ test("RANDOMKEY samples uniformly", () => {
     drawn.set(key, (drawn.get(key) ?? 0) + 1);
   }
   expect(drawn.size).toBe(100);
-  // The mean is 1000 and the standard deviation about 32. Allow 7 deviations.
+  // Each key should be drawn 1000 times, with a standard deviation of about 32. Allow 7 standard deviations.
   for (const [key, count] of drawn) expect([key, Math.abs(count - 1000) < 225]).toEqual([key, true]);
 });

@@ -17,7 +17,7 @@ const inOrder = (model: ReadonlyMap<string, number>): [string, number][] =>
 /** Creates a keyspace with zset-max-listpack-entries set to `entries`. */
 function keyspace(random: Random, entries: number, limitBytes?: number): Keyspace {
   const space = new Keyspace(random.seed, limitBytes);
-  space.arena.reserve(500_000); // otherwise the reply arena would grow between memory measurements
+  space.arena.reserve(500_000); // otherwise the engine's reply buffer would grow between memory measurements
   space.memory.setU32(abi.STATE_ZSET_MAX_ENTRIES, entries);
   space.memory.setU32(abi.STATE_ZSET_MAX_VALUE, 64);
   return space;

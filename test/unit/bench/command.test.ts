@@ -1,4 +1,4 @@
-// The bench command: which benchmarks it selects, and what it prints while they run.
+// Tests the `bun bench` command: which benchmarks it selects, and what it prints while they run.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { CASES, selectCases } from "../../../bench/cases.ts";

@@ -9,7 +9,7 @@ const REPL_ID = "1".repeat(40);
 
 /**
  * Delivers a status reply from the node `from`.
- * @param text the epoch, the replication offset, and 1 if the replica is in sync
+ * @param text three numbers: the epoch, the replication offset, and 1 if the replica is in sync
  */
 function replyStatus(node: ScriptedNode, from: string, requestId: string, text: string): void {
   node.receiveExtension(from, "statusReply", `${requestId} ${REPL_ID} ${text}`);
@@ -42,7 +42,10 @@ test("with cluster-write-acks, a restarted master ignores a manual failover requ
 });
 
 describe("a replica whose master has failed", () => {
-  /** Returns replica D just after its master B has failed. E is the sibling replica. */
+  /**
+   * Returns the node under test, replica D, just after its master B has failed. E is B's other replica (the
+   * sibling).
+   */
   function candidate(): ScriptedNode {
     const node = new ScriptedNode(withReplicas(AS_REPLICA, B), { writeAcks: 1 });
     const acked = {

@@ -7,7 +7,7 @@ import { A, AS_REPLICA, B, C } from "./one-node.ts";
 
 const E = "e".repeat(40);
 const OFFSET = 100;
-/** The node under test is D. D and E are replicas of B. */
+/** A nodes.conf in which D, the node under test, and its sibling E are replicas of B. */
 const TWO_REPLICAS = AS_REPLICA.replace("vars", `${E} 10.0.0.5:7005@17005 slave ${B} 0 0 2 connected\nvars`);
 
 /** Returns the message types sent on each link since the last call, excluding PING and PONG. */
@@ -20,7 +20,7 @@ function takeSentTypes(node: ScriptedNode): BodyType[][] {
   return [...byLink.values()];
 }
 
-/** Returns a replica at OFFSET whose sibling replica has reported the given offset. */
+/** Returns a replica whose replication offset is OFFSET and whose sibling has reported `siblingsOffset`. */
 function replica(siblingsOffset: number): ScriptedNode {
   const node = new ScriptedNode(TWO_REPLICAS);
   const facts = {
@@ -72,7 +72,7 @@ test.each([
   (_, siblingsOffset, minMs, maxMs) => {
     const node = replica(siblingsOffset);
     node.runWithPongs(1900, [B, E]);
-    if (siblingsOffset < OFFSET) node.receive(E, pong([]), { offset: siblingsOffset }); // otherwise the sibling might have a higher offset by now
+    if (siblingsOffset < OFFSET) node.receive(E, pong([]), { offset: siblingsOffset }); // without a recent report, the replica assumes that the sibling may have a higher offset
     node.receive(C, { type: "fail", node: B });
     node.runWithPongs(100, [B, E]);
     const voting = node.state.election;

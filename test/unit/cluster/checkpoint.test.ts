@@ -1,4 +1,5 @@
-// Tests the checkpoint that rolls a step back when nodes.conf cannot be saved.
+// Tests the checkpoint of the cluster state. The checkpoint undoes the changes that an event or command made
+// if nodes.conf cannot be saved.
 import { expect, test } from "bun:test";
 import { takeCheckpoint } from "../../../src/cluster/checkpoint.ts";
 import type { ClusterState } from "../../../src/cluster/state.ts";

@@ -1,4 +1,5 @@
-// Tests that a node does not defend a peer's slots on the basis of an outdated slot claim.
+// Tests that a node does not defend a peer's slots on the basis of an outdated slot claim. To defend a slot
+// is to reject another node's claim to the slot and to send that node an UPDATE message.
 import { expect, test } from "bun:test";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";

@@ -1,4 +1,5 @@
-// Tests that a node's announced address follows runtime configuration changes, including their removal.
+// Tests that a node's announced address follows runtime configuration changes, including the removal of the
+// cluster-announce-* settings.
 import { expect, test } from "bun:test";
 import { describeNode, formatNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../../src/cluster/options.ts";

@@ -1,6 +1,6 @@
 // Tests compact frames, the delta-encoded cluster bus format between slotmesh nodes. Every message must
-// decode correctly regardless of earlier messages, unchanged data must not be resent, and a peer without
-// support must never receive one.
+// decode correctly regardless of earlier messages, and unchanged data must not be resent. A peer that does
+// not support compact frames must never receive them.
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { pack } from "msgpackr/pack";

@@ -18,7 +18,7 @@ const packets = recordedPackets();
 const SENDER_AT = 40;
 const HANDSHAKE = 32;
 
-/** Returns a node that knows all senders of the recorded packets. */
+/** Returns a cluster node that knows all senders of the packets in `packets`. */
 function nodeWithKnownSenders(): OneNode {
   const ids = [...new Set(packets.map((packet) => packet.toString("latin1", SENDER_AT, SENDER_AT + 40)))];
   const line = (id: string, i: number): string =>

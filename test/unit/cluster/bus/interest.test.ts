@@ -1,5 +1,6 @@
-// Tests the summary of Pub/Sub subscriptions (the interest) that a node sends to its peers. It must have no
-// false negatives and few false positives.
+// Tests the summary of Pub/Sub subscriptions (the interest) that a node sends to its peers. A summary covers
+// a channel if the node may have a subscriber for that channel. The summary must have no false negatives and
+// few false positives.
 import { describe, expect, test } from "bun:test";
 import {
   covers,

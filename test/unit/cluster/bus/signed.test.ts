@@ -1,5 +1,6 @@
 // Tests cluster bus connections that are signed with cluster-bus-secret, against a simulated man in the
-// middle who alters, replays, drops and injects data.
+// middle who alters, replays, drops and injects data. After the handshake, data travels in records: pieces
+// that each have a length and a signature.
 import { Buffer } from "node:buffer";
 import { expect, test } from "bun:test";
 import { SignedConnection } from "../../../../src/cluster/bus/signed/connection.ts";
@@ -142,7 +143,10 @@ test.each([
   ["the connecting side", 0, 99],
   ["the accepting side", 1, 83],
 ] as const)("altering any byte from %s is detected, during and after the handshake", (_, side, length) => {
-  /** Sends two words in each direction, and flips a bit in the byte at `place` of this side's output. */
+  /**
+   * Sends two words in each direction. Flips one bit of the byte at offset `place` in the output of
+   * `ends[side]`.
+   */
   const exchangeWithBitFlip = (place: number): [End, End] => {
     const ends = pair();
     let at = place;
@@ -162,8 +166,8 @@ test.each([
     const ends = exchangeWithBitFlip(place);
     const victim = ends[1 - side]!;
     expect(["", "first"]).toContain(victim.receivedText);
-    // An increased length field makes the receiver wait for more data. Supply it, so that the signature check
-    // runs.
+    // An increased length field makes the receiver wait for more data. Supply that data, so that the
+    // signature check runs.
     if (ends.every(({ reason }) => reason === undefined)) victim.signed.received(new Uint8Array(0x1_0000));
     expect(ends.some(({ reason }) => reason !== undefined)).toBeTrue();
   }

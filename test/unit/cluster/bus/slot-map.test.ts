@@ -5,8 +5,8 @@ import { pickSeed, Random } from "../../../support/random.ts";
 
 const STEPS = 20_000;
 /**
- * A small set, so that many steps hit an existing slot. It includes byte boundaries and the first and last
- * slot.
+ * The slots that the test uses. There are few, so that many operations hit an existing slot. They include the
+ * first and last slot, and slots at byte boundaries of a bitmap.
  */
 const SLOTS = [0, 1, 7, 8, 9, 31, 32, 4095, 16_376, 16_382, 16_383];
 

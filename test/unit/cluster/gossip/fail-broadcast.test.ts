@@ -1,5 +1,5 @@
-// Tests the delay before a node broadcasts FAIL after it has seen the quorum. The delay depends on the node's
-// rank: its position after the failed node in node ID order.
+// Tests the delay before a node broadcasts FAIL, once a quorum of masters has reported the failure. The delay
+// depends on the node's rank: its position after the failed node in node ID order.
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL } from "../../../../src/cluster/bus/message.ts";
 import { ScriptedNode, pong, report } from "../scripted-node.ts";
@@ -23,8 +23,8 @@ function lineOf(index: number, myself: string): string {
 }
 
 /**
- * Returns a node of this rank that has just seen the quorum.
- * @param silent other nodes that have timed out
+ * Returns a node of this rank that has just received failure reports from a quorum of masters.
+ * @param silent other nodes that do not answer pings
  */
 function nodeWithQuorum(rank: number, silent: readonly string[] = []): ScriptedNode {
   const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, idAtRank(rank)));
