@@ -44,7 +44,7 @@ test("every expired key is reported with its database and name", () => {
   expect(takeExpired(space)).toEqual(expected);
 });
 
-test("a replica hides an expired key from reads, shows it to its master, and deletes it on a local write", () => {
+test("a replica hides an expired key from reads, shows the key to its master's commands, and deletes the key on a local write", () => {
   const space = new Keyspace(3);
   space.put("k", "1", NOW - 1);
   space.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
@@ -158,7 +158,7 @@ test("RANDOMKEY never returns an expired key", () => {
   expect(space.keys.size()).toBe(0);
 });
 
-test("active expiry that repeats while 5% of the examined keys are expired keeps expired keys below 10% of all keys", async () => {
+test("expired keys stay below 10% of all keys if active expiry repeats until less than 5% of the examined keys are expired", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     const startMs = space.memory.nowMs;

@@ -122,7 +122,7 @@ test("freed pages count as idle until they are returned to the OS", () => {
   expect(heap.takeIdle(MIB)).toBeUndefined();
 });
 
-test("sparse slabs are quarantined and not used for allocation until the quarantine ends", () => {
+test("sparsely used slabs are quarantined: they are not used for allocation until the quarantine ends", () => {
   const heap = makeHeap(64 * MIB);
   const blocks = Array.from({ length: 50_000 }, () => heap.alloc(100));
   const kept = blocks.filter((ptr, i) => i % 10 === 0 || (heap.free(ptr), false));

@@ -11,7 +11,7 @@ const scope = fileScope();
 const BENCH = [process.execPath, `${ROOT}bench/index.ts`];
 const namesOf = (...names: string[]): string[] => selectCases(names).map(([name]) => name);
 
-test("no name selects the headline comparison, `all` selects everything, and a name selects its full benchmark", () => {
+test("the default is the headline comparison, `all` selects every benchmark, and a name selects that benchmark in full", () => {
   expect(namesOf()).toEqual(["crc16", "start", "wire", "memory", "failover"]);
   expect(namesOf("all")).toEqual(Object.keys(CASES));
   expect(selectCases(["wire"])).toEqual([["wire", CASES["wire"]!]]);

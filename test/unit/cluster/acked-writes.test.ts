@@ -72,7 +72,7 @@ describe("a replica whose master has failed", () => {
     expect(node.takeExtensions("inSync").length).toBeGreaterThan(0);
   });
 
-  test("discards the sibling's status when the master turns out to have been alive after it", () => {
+  test("discards the sibling's status if the master turns out to have been alive after the status was sent", () => {
     const node = candidate();
     replyStatus(node, E, node.takeExtensions("statusRequest")[0]!.text, "2 100 1");
     node.runWithPongs(1500, [B]);

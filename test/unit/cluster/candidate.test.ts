@@ -68,7 +68,7 @@ test.each([
   ["ranks first", OFFSET - 1, 0, 250],
   ["ranks behind a sibling", OFFSET + 1, 500, 1500],
 ])(
-  "the backoff after an election without a winner fits a candidate that %s",
+  "the backoff after an election without a winner has the right length for a candidate that %s",
   (_, siblingsOffset, minMs, maxMs) => {
     const node = replica(siblingsOffset);
     node.runWithPongs(1900, [B, E]);

@@ -208,7 +208,7 @@ describe("a vote", () => {
     expect(votes(node)).toBe(1);
   });
 
-  test("that is denied is not awaited: a replica that can no longer win an epoch retries in the next", () => {
+  test("that is denied is not awaited: a replica that can no longer win in one epoch retries in the next epoch", () => {
     const node = new ScriptedNode(AS_REPLICA);
     node.cluster("failover force");
     const asked = (): number[] =>
@@ -255,7 +255,7 @@ describe("a vote", () => {
     expect(votes(outdated)).toBe(0);
   });
 
-  test("is not granted by a new master in the epoch that it won, because its old master may have voted in it", () => {
+  test("is not granted by a new master in the epoch of its own election, because its old master may have voted in that epoch", () => {
     const E = "e".repeat(40);
     const replicaOfC = `${E} 10.0.0.5:7005@17005 slave ${C} 0 0 3 connected\n`;
     const node = new ScriptedNode(replicaOfC + AS_REPLICA);

@@ -4,7 +4,7 @@ import type { LinkId } from "../../../src/cluster/bus/message.ts";
 import { ScriptedNode, pong } from "./scripted-node.ts";
 import { D, THREE_MASTERS } from "./one-node.ts";
 
-test("a peer that closed its own link is pinged again, because its last messages there may be read after newer ones", () => {
+test("a peer that closed its own link is pinged again, because old messages on that link may have been read after newer messages", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   const replica = node.state.nodes.get(D)!;
   const receive = (link: LinkId, type: "ping" | "pong", offset: number): void => {

@@ -241,7 +241,7 @@ test.each([
   expect(unpackSlots(Uint8Array.from(bytes))).toBeUndefined();
 });
 
-describe("only flat arrays reach msgpackr; the check rejects", () => {
+describe("the check that lets only flat arrays reach msgpackr rejects", () => {
   test.each<[string, unknown]>([
     ["an object", { __proto__: null, a: 1 }],
     ["a nested object", [1, { a: 1 }]],
