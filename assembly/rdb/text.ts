@@ -1,9 +1,9 @@
-// Writes a long string in RDB format over several steps. The output is identical to that of `writeString` in
-// write.ts.
+// Writes a long string in RDB format over several steps (calls to `writeText`). The output is identical to
+// that of `writeString` in write.ts.
 //
 // The string may move between steps, so the caller passes its address each time. The RDB header contains the
-// compressed size, so the string is first compressed into a separate block, the job. Then the header is
-// written, and finally the compressed or original bytes are copied.
+// compressed size, so the string is first compressed into a separate heap block, called the job. Then the
+// header is written, and finally the compressed or original bytes are copied.
 //
 //   job  | LzfSteps state, 20 bytes | compressed size u32 | 40 unused bytes |
 //        | LZF table, LZF_TABLE bytes | compressed bytes |
@@ -70,8 +70,9 @@ export abstract class LongText {
 }
 
 /**
- * Writes a string. For a long string, performs one step, which fills the output buffer to about `budget`
- * bytes. Returns false if out of memory.
+ * Writes a string. If writing in steps is enabled and the string is longer than WHOLE_TEXT, performs only the
+ * next step. `budget` is the approximate number of bytes to compress, or the size to fill the output buffer
+ * to. Returns false if out of memory.
  */
 export function writeText(ptr: usize, size: u32, budget: u32): bool {
   if (!isStepping || size <= WHOLE_TEXT) return writeString(ptr, size);

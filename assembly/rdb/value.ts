@@ -52,7 +52,7 @@ const TEXT: u32 = TYPE_STRING;
 let text: usize = 0;
 let textLength: u32 = 0;
 
-/** Returns the RDB type under which an entry's value is written. */
+/** Returns the RDB type under which the value of a keyspace entry is written. */
 export function rdbTypeOf(entry: usize): u32 {
   const encoding = Entry.encoding(entry);
   switch (Entry.type(entry)) {
@@ -97,7 +97,7 @@ export function writeValue(entry: usize): bool {
   return writeCount(countMembers(value));
 }
 
-/** Writes a value that is a single string, or the next step of it if it is long. */
+/** Writes a value that is serialized as a single string. For a long string, performs only the next step. */
 function writeWhole(budget: u32): bool {
   const isWritten = writeText(text, textLength, budget);
   writing = LongText.isOpen() ? TEXT : NOTHING;
@@ -149,10 +149,11 @@ export const CURSOR_BYTES: u32 = 40;
 const POSITION: usize = 12;
 
 /**
- * The saved position in a partially written value. It stays valid if the value or its blocks are moved, but
- * not if the value is modified.
+ * The saved position in a partially written value. The position stays valid if the value moves in memory, but
+ * not if the value is modified. The first three fields are the state of an unfinished long string (see
+ * text.ts).
  *
- *   | long string phase u32 | its job u32 | its bytes copied u32 | type-specific position, up to 28 bytes |
+ *   | phase u32 | compression job u32 | bytes copied u32 | type-specific position, up to 28 bytes |
  */
 export abstract class WriteCursor {
   static save(to: usize): void {

@@ -1,6 +1,6 @@
-// Encodes RDB primitives (lengths, integers and strings) into an output buffer on the heap. The host reads
-// the buffer through STATE_RESULT_PTR and STATE_RESULT_LENGTH, and must do so before the next call that
-// writes RDB data.
+// Encodes RDB primitives (lengths, integers and strings) into an output buffer on the heap. The TypeScript
+// host reads the buffer through STATE_RESULT_PTR and STATE_RESULT_LENGTH, and must do so before the next call
+// that writes RDB data.
 //
 //   length:   1, 2, 5 or 9 bytes; the first byte selects the form (format.ts)
 //   string:   | length | bytes |, an encoded integer, or LZF data, whichever Redis would choose
@@ -52,7 +52,7 @@ export abstract class Out {
   @inline static ptr(): usize {
     return block;
   }
-  /** Appends one byte. This method and those below require a preceding `reserve`. */
+  /** Appends one byte. The caller must call `reserve` before this or any other appending method. */
   @inline static byte(value: u32): void {
     store<u8>(block + length, <u8>value);
     length += 1;
@@ -229,8 +229,8 @@ export function writeCompressedHead(packedSize: u32, size: u32): void {
  * false.
  */
 function compress(ptr: usize, size: u32): bool {
-  // The header's size depends on the compressed size, so compress after space for the longest header, then
-  // close the gap.
+  // The header's size depends on the compressed size. Leave space for the longest possible header, compress
+  // into the bytes after that space, then move the compressed bytes back to the end of the actual header.
   const start = length;
   const packed = lzfCompress(ptr, size, block + start + HEAD_ROOM, size - 4);
   if (packed == 0) return false;

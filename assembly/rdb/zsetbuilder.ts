@@ -1,4 +1,6 @@
-// Builds a sorted set from its RDB elements. See builder.ts for the shared state and the error convention.
+// Builds a sorted set from its RDB elements. The key being loaded is `built` (see builder.ts). The functions
+// that build it return false if the input is corrupt or memory runs out; `failCorrupt` and `failOutOfMemory`
+// record the cause.
 //
 // Members that arrive one by one, in any order, are collected in a hashtable plus a tree. The result is
 // converted to a listpack at the end if it is small enough.
@@ -30,8 +32,8 @@ export function addScored(ptr: usize, length: u32, score: f64): bool {
 }
 
 /**
- * Validates an untrusted listpack of member-score pairs, including their order, and makes a copy of it the
- * value.
+ * Validates an untrusted listpack of member-score pairs, including their order, and copies the listpack into
+ * the value being built. Converts the copy to a hashtable plus a tree if it has too many members.
  */
 export function takeScoredListpack(lp: usize, bytes: u32): bool {
   if (!takeListpack(lp, bytes, true)) return false;

@@ -1,12 +1,12 @@
-// Set intersection, union and difference, over the input sets in `Sets`.
+// Set intersection, union and difference, over the input sets in `Sets` (gather.ts).
 //
 // Result members are written to the reply (INTO_REPLY), added to a new set (INTO_SET) or only counted
-// (INTO_NOTHING).
+// (INTO_NOTHING). The "current member" is the member that an iteration has just visited (see member.ts).
 //
 //   intersection   iterates over the smallest set and keeps the members that all other sets contain
 //   union          adds all members to a new set, which removes duplicates
-//   difference     either looks up each member of the first set in the others, or copies the first set and
-//                  removes the members of the others, whichever is estimated to be cheaper
+//   difference     either looks up each member of the first set in the other sets, or copies the first set
+//                  and removes the members of the other sets, whichever is estimated to be cheaper
 import { SetBuild } from "./build";
 import { Sets } from "./gather";
 import { replyMember } from "./member";
@@ -27,7 +27,10 @@ function emitMember(to: u32): bool {
   return to == INTO_NOTHING || SetBuild.add();
 }
 
-/** Emits the members that all sets contain, up to `limit`. Returns false if out of memory. */
+/**
+ * Emits up to `limit` members that all sets contain. A limit of 0 means no limit. Returns false if out of
+ * memory.
+ */
 export function intersect(to: u32, limit: u32): bool {
   foundMembers = 0;
   const smallest = Sets.smallest();
@@ -89,8 +92,8 @@ function isInOthers(): bool {
 }
 
 /**
- * Copies the first set into the set under construction, then removes the members of the others. Returns false
- * if out of memory.
+ * Copies the first set into the set under construction, then removes the members of the other sets. Returns
+ * false if out of memory.
  */
 export function subtractAll(): bool {
   if (Sets.at(0) == 0) return true;

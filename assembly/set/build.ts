@@ -20,8 +20,8 @@ const RECORD: usize = memory.data(16);
 export const NO_MEMORY: i32 = -1;
 
 /**
- * True if the set has qualified as an intset after every addition, and the integer width in bytes that it
- * needs. As in Redis, removals change neither.
+ * `isIntegers` is true while the set can be stored as an intset. `width` is the number of bytes per integer
+ * that the intset needs. As in Redis, only additions update these variables; removals do not.
  */
 let isIntegers: bool = true;
 let width: u32 = 2;
@@ -64,13 +64,16 @@ export abstract class SetBuild {
   static drop(): void {
     assert(releaseMembers(RECORD, u32.MAX_VALUE));
   }
-  /** Transfers ownership of the hashtable to the value whose header is at `record`. */
+  /**
+   * Copies the hashtable's header to the address `record` inside a key's value. That value then owns the
+   * hashtable.
+   */
   static moveTo(record: usize): void {
     memory.copy(record, RECORD, TABLE_RECORD);
   }
   /**
-   * Turns the set into an entry that is not yet in the keyspace. If out of memory, frees the set and returns
-   * 0.
+   * Turns the set into a keyspace entry (a key with its value), without inserting the entry into the
+   * keyspace. If out of memory, frees the set and returns 0.
    * @param expireAtMs expiry time, or 0 for none
    */
   static finish(key: usize, keyLength: u32, expireAtMs: f64): usize {

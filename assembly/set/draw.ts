@@ -1,8 +1,8 @@
 // Random selection of set members, for SRANDMEMBER and SPOP.
 //
-// A selected member is identified by a nonzero token: the item's address in a hashtable, or the index plus 1
-// in an intset. `tokenAt` gives the same token during an iteration, so that an iteration can skip the
-// selected members.
+// A selected member is identified by a nonzero number, called a token. In a hashtable, the token is the
+// member's address. In an intset, the token is the member's index plus 1. `tokenAt` gives the same token
+// during an iteration, so that an iteration can skip the selected members.
 import { randomBelow } from "../base/random";
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";

@@ -1,5 +1,5 @@
-// The input sets of SINTER, SUNION, SDIFF and their variants: an array of entry addresses, with 0 for a
-// missing key. The addresses are valid until the keyspace changes.
+// Collects the input sets of SINTER, SUNION, SDIFF and their variants. The sets are kept in an array of
+// keyspace entry addresses, with 0 for a missing key. The addresses are valid until the keyspace changes.
 //
 // All keys are looked up first, so a key of the wrong type always fails the command, whatever the other keys
 // contain.

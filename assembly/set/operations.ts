@@ -74,7 +74,8 @@ const UNION: u32 = 1;
 const DIFFERENCE: u32 = 2;
 
 /**
- * Writes result members directly to the reply, and fills in the reply's header once their number is known.
+ * Writes result members directly to the reply, and fills in the reply's header once the number of members is
+ * known.
  */
 function replyStreamed(start: u32, operation: u32): i32 {
   const open = openReply();
@@ -87,8 +88,8 @@ function replyStreamed(start: u32, operation: u32): i32 {
 }
 
 /**
- * Builds the result of an operation on `Sets` in `SetBuild`. If out of memory, frees the partial result and
- * returns false.
+ * Applies an operation to the input sets (`Sets`) and builds the result as a temporary set (`SetBuild`). If
+ * out of memory, frees the partial result and returns false.
  */
 function build(operation: u32): bool {
   SetBuild.begin();

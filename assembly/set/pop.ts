@@ -37,8 +37,8 @@ import { resizeValue } from "../keyspace/value";
 const SREM: u64 = 0x4d455253;
 const DEL: u64 = 0x4c4544;
 /**
- * If at least this many members are popped for each one that remains, the remainder is rebuilt as a new set.
- * Redis does the same, and it can change the encoding.
+ * If at least this many members are popped for each member that remains, the remaining members are copied
+ * into a new set. Redis does the same. The new set may have a different encoding.
  */
 const REBUILD_RATIO: i64 = 5;
 
@@ -88,8 +88,8 @@ function popSeveral(set: usize, count: i64): bool {
 }
 
 /**
- * Pops every member. redis-server replies through SUNION here, which looks up the key again; the extra lookup
- * keeps the statistics equal.
+ * Pops every member. redis-server replies through SUNION in this case, which looks up the key a second time.
+ * This function repeats the lookup too, so that the keyspace statistics match those of redis-server.
  */
 function popAll(set: usize, all: u32): bool {
   assert(lookupInspected(Args.slot(), Args.ptr(1), Args.length(1)) == set);
@@ -144,7 +144,9 @@ function removeIntegers(entry: usize): void {
   assert(resizeValue(entry, Intset.bytes(kept, Intset.width(set))) != 0);
 }
 
-/** Pops all but `rest` members, by replacing the set with a new one that contains the remaining members. */
+/**
+ * Pops all but `rest` members, by replacing the set with a new set that contains only the remaining members.
+ */
 function popMost(set: usize, size: u32, rest: u32): bool {
   if (!drawSample(set, rest)) return false;
   const fresh = copySample(set);
@@ -160,8 +162,8 @@ function popMost(set: usize, size: u32, rest: u32): bool {
 }
 
 /**
- * Creates an entry with the set's key and TTL that contains only the members in `Sample`. Returns 0 if out of
- * memory.
+ * Creates a copy of the set, with the same key and TTL, that contains only the randomly selected members in
+ * `Sample`. Returns the new keyspace entry, or 0 if out of memory.
  */
 function copySample(set: usize): usize {
   SetBuild.begin();
@@ -192,7 +194,10 @@ function beginRecord(size: u32): bool {
   return true;
 }
 
-/** Appends the current member to the reply and to the propagated SREM. Returns false if out of memory. */
+/**
+ * Appends the current member (member.ts) to the reply and to the propagated SREM. Returns false if out of
+ * memory.
+ */
 function emitPopped(): bool {
   if (!Record.reserve(RECORD_HEAD + Member.length()) || !replyMember()) return false;
   Record.bytes(Member.ptr(), Member.length());

@@ -67,7 +67,7 @@ function replyDistinct(set: usize, count: i64): bool {
   const size = <u32>min(count, <i64>all);
   replyArray(size);
   if (size == all) return replyMembers(set);
-  // Sample the smaller side: either the members to return or the members to leave out.
+  // Randomly select either the members to return or the members to leave out, whichever are fewer.
   const rest = all - size;
   if (!drawSample(set, min(size, rest))) return false;
   const done = size <= rest ? replySample(set) : replyOthers(set);

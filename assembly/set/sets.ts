@@ -24,7 +24,7 @@ import { replyMembers } from "./walk";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 
-/** Blocks larger than this many bytes are allocated as separate page runs. */
+/** The heap allocates a block larger than this many bytes as its own range of contiguous pages. */
 const LARGE: u32 = 32768;
 
 export function isSet(entry: usize): bool {
@@ -44,7 +44,8 @@ export function sadd(): i32 {
   const keyLength = Args.length(1);
   let set = lookupWrite(slot, key, keyLength);
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
-  // Adding one member is atomic. For several, check memory up front so that the command cannot fail halfway.
+  // Adding a single member either succeeds or changes nothing. With several members, check memory up front so
+  // that the command cannot fail halfway.
   if (Args.count() > 3 && !hasRoomForMembers(set)) return REFUSED_OUT_OF_MEMORY;
   let added: i32 = 0;
   for (let i: u32 = 2; i < Args.count(); i++) {
@@ -109,8 +110,8 @@ export function srem(): i32 {
 }
 
 /**
- * Fires `event` after members were removed, and deletes the key if the set is now empty. The key must be the
- * most recent key lookup.
+ * Fires `event` after members were removed, and deletes the key if the set is now empty. The most recent key
+ * lookup must have been for this key.
  */
 export function notifyRemoved(event: u32, slot: u32, set: usize, key: usize, keyLength: u32): void {
   Events.changed(event, key, keyLength);

@@ -1,8 +1,9 @@
-// Storage of a set: an intset while the set is small and all members are integers, otherwise a hashtable.
+// Stores a set as an intset while the set is small and all members are integers, and otherwise as a
+// hashtable.
 //
-// The functions here operate on the current member (member.ts). A function that modifies a set requires its
-// entry to be the result of the most recent key lookup. The entry may move; `changedSet` then has its new
-// address.
+// The functions here operate on the current member (member.ts). `entry` is the keyspace entry that contains
+// the set's key and value. A function that modifies a set requires `entry` to be the result of the most
+// recent key lookup. The entry may move in memory; `changedSet` then has its new address.
 import { ENCODING_RECORD, ENCODING_INTSET, TYPE_SET } from "../abi";
 import { Entry } from "../table/entry";
 import { NewAddress, free } from "../heap/heap";
@@ -91,8 +92,8 @@ export function addMember(entry: usize): i32 {
 }
 
 /**
- * Converts an intset to a hashtable, preserving the current member. Returns the entry's new address, or 0 if
- * out of memory.
+ * Converts an intset to a hashtable. The conversion overwrites the current member (member.ts), so this
+ * function saves and restores it. Returns the entry's new address, or 0 if out of memory.
  */
 function toTable(entry: usize): NewAddress {
   const isInteger = Member.isInteger();

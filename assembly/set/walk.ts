@@ -4,7 +4,8 @@
 //   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position))
 //     … Member.ptr() …
 //
-// For a hashtable, the position is that of table/memberiterator.ts. For an intset, it is the index plus 1.
+// For a hashtable, a position is a `MemberIterator` position (table/memberiterator.ts). For an intset, a
+// position is the member's index plus 1.
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";
 import { MemberIterator } from "../table/memberiterator";

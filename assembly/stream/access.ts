@@ -9,7 +9,7 @@ import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
-/** Maximum size in bytes of an ID as text, and as a bulk string. */
+/** Maximum size in bytes of a stream ID as plain text (ID_TEXT) and as a RESP bulk string (ID_ROOM). */
 export const ID_TEXT: u32 = 44;
 export const ID_ROOM: u32 = ID_TEXT + MAX_LINE_BYTES;
 const TEXT: usize = memory.data(48);
@@ -62,16 +62,17 @@ function replyElement(at: usize): void {
 }
 
 /**
- * Returns an upper bound on the reply size of the current entry: the size of its whole listpack, plus an
- * allowance per element for RESP framing and for integers written as text.
+ * Returns an upper bound on the reply size of the stream entry that the iterator is on (`Found`). The bound
+ * is the size of the entry's whole listpack, plus an allowance per element for RESP framing and for integers
+ * written as text.
  */
 export function entryRoom(): u64 {
   return <u64>Listpack.bytes(Found.lp) + <u64>(Found.fields * 2 + 4) * MAX_LINE_BYTES + ID_ROOM;
 }
 
 /**
- * Replies with the current entry: its ID and a flat array of fields and values. Returns false, with nothing
- * written, if out of memory.
+ * Replies with the stream entry that the iterator is on (`Found`): its ID and a flat array of fields and
+ * values. Returns false, with nothing written, if out of memory.
  */
 export function replyEntry(): bool {
   const fields = Found.fields;

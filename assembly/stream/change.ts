@@ -1,4 +1,4 @@
-// XADD, XDEL, XTRIM and XSETID.
+// Implements the commands that modify a stream: XADD, XDEL, XTRIM and XSETID.
 import {
   EVENT_READY,
   EVENT_XADD,
@@ -54,7 +54,7 @@ export function xadd(): i32 {
   const count = Args.count();
   if (count < first + 2 || ((count - first) & 1) != 0) return REFUSED_ARITY;
   const isGiven = Trimming.hasId && Trimming.hasSequence;
-  // The last ID that `readTrimming` parsed is the entry's ID.
+  // If the request gives an ID for the new entry, `readTrimming` has left that ID in `idMs` and `idSeq`.
   const ms = idMs;
   const seq = idSeq;
   if (isGiven && ms == 0 && seq == 0) return REFUSED_ID_ZERO;

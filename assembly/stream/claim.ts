@@ -1,5 +1,5 @@
 // XCLAIM and XAUTOCLAIM: transfer pending entries to another consumer. Both commands first add up the memory
-// that they need and check it, so that claiming cannot fail halfway.
+// that they need and check that it is available, so that claiming cannot fail halfway.
 import {
   RECORDED,
   REFUSED_AUTOCLAIM_COUNT,
@@ -48,13 +48,16 @@ const CLAIMED: i32 = 1;
 /** The entry no longer exists in the stream, so its ID was removed from the pending entries list (PEL). */
 const CLEARED: i32 = 2;
 
-/** Returns true if the stream has an entry with this ID, and makes it the current entry (`Found`). */
+/** Returns true if the stream has an entry with this ID, and moves the iterator (`Found`) to that entry. */
 function seekEntry(ms: u64, seq: u64): bool {
   beginEntries(stream, ms, seq, ms, seq, false);
   return nextEntry();
 }
 
-/** Upper bounds for the request: reply bytes, number of IDs, and the length of the longest consumer name. */
+/**
+ * Upper bounds that are used to reserve memory for the request: the reply size in bytes, the number of IDs to
+ * claim, and the length of the longest consumer name.
+ */
 let replyBytes: u64 = 0;
 let claims: u32 = 0;
 let longestName: u32 = 0;
@@ -67,9 +70,9 @@ function beginClaims(): void {
 }
 
 /**
- * Adds the cost of claiming one ID to the upper bounds.
- * @param cell the ID's cell in the group's PEL, or 0 if it is not pending
- * @param hasEntry true if the entry exists and is the current entry
+ * Adds the cost of claiming one ID to `replyBytes`, `claims` and `longestName`.
+ * @param cell the address of the ID's record in the group's PEL, or 0 if the ID is not pending
+ * @param hasEntry true if the stream still has the entry, in which case the iterator (`Found`) is on it
  */
 function expectClaim(cell: usize, hasEntry: bool): void {
   if (cell != 0) longestName = max(longestName, Name.length(Pending.consumer(cell)));
@@ -77,7 +80,10 @@ function expectClaim(cell: usize, hasEntry: bool): void {
   claims++;
 }
 
-/** Reserves or checks the memory for all expected claims. If it returns true, claiming cannot fail. */
+/**
+ * Returns true if there is enough memory for all claims counted by `expectClaim`, so that claiming cannot
+ * fail. Also reserves the space for the reply and for the propagated commands.
+ */
 function hasRoomToClaim(): bool {
   Record.begin();
   return (
@@ -211,15 +217,15 @@ export function xclaim(): i32 {
 }
 
 /**
- * XAUTOCLAIM limits: the default COUNT, the number of IDs to examine per unit of COUNT, and the largest valid
- * COUNT.
+ * XAUTOCLAIM limits. DEFAULT_COUNT is the default COUNT, and MAX_COUNT is the largest valid COUNT. The
+ * command examines at most COUNT * ATTEMPTS pending IDs.
  */
 const DEFAULT_COUNT: i64 = 100;
 const ATTEMPTS: i64 = 10;
 const MAX_COUNT: i64 = i64.MAX_VALUE / 16;
 /**
- * Redis allocates 16 bytes per unit of COUNT up front. Above this COUNT that exceeds any address space, so
- * Redis replies with an error.
+ * Redis allocates COUNT * 16 bytes up front. For a COUNT above this value the allocation always fails, so
+ * Redis replies with an error. slotmesh replies with the same error.
  */
 const MAX_ALLOCATABLE_COUNT: i64 = 1 << 43;
 
@@ -299,8 +305,8 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, li
 }
 
 /**
- * Claims the IDs in `IdList`. Returns the number of IDs whose entries were deleted, and moves those IDs to
- * the front of the list.
+ * Claims the IDs in `IdList`. An ID whose stream entry no longer exists cannot be claimed. Moves such IDs to
+ * the front of the list and returns how many there are.
  */
 function claimCollected(group: usize): u32 {
   let cleared: u32 = 0;

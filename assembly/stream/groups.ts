@@ -47,7 +47,10 @@ export function nowMs(): i64 {
   return <i64>load<f64>(STATE_NOW_MS);
 }
 
-/** Returns the error `code`, and passes the host the indexes of two arguments to quote in the error text. */
+/**
+ * Returns the error `code`. Also stores the indexes of two arguments, which the TypeScript host quotes in the
+ * error message.
+ */
 export function refuseWithArguments(code: i32, first: u32, second: u32): i32 {
   store<u32>(STATE_RESULT_PTR, first);
   store<u32>(STATE_RESULT_LENGTH, second);
@@ -55,7 +58,8 @@ export function refuseWithArguments(code: i32, first: u32, second: u32): i32 {
 }
 
 /**
- * Number of consumers that `consumerFor` has created during the current request. Each counts as one change.
+ * Number of consumers that `consumerFor` has created during the current request. Each new consumer adds 1 to
+ * the number of changes that the command returns.
  */
 export let consumersCreated: u32 = 0;
 

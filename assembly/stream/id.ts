@@ -1,6 +1,6 @@
 // Parses stream IDs: `milliseconds-sequence`, or only `milliseconds`. In ranges, `-` and `+` are the smallest
-// and greatest ID. As in redis-server, numbers that are not in canonical form are parsed by the rules of C's
-// strtoull.
+// and greatest ID. As in redis-server, a number that is not plain decimal (for example "+5" or "007") is
+// parsed by the rules of C's strtoull.
 import { parse, parsed } from "../base/integers";
 import { Args } from "../wire/args";
 import { REFUSED_END_ID, REFUSED_START_ID, REFUSED_STREAM_ID } from "../abi";
@@ -119,7 +119,9 @@ export function readStart(argument: u32): i32 {
   return toNextId() ? 0 : REFUSED_START_ID;
 }
 
-/** Like `readStart`, for the end of a range. A missing sequence is the greatest possible one. */
+/**
+ * Like `readStart`, for the end of a range. A missing sequence defaults to the greatest possible sequence.
+ */
 export function readEnd(argument: u32): i32 {
   if (!isOpen(argument)) return readBound(argument, u64.MAX_VALUE);
   if (!readExclusiveBound(argument, u64.MAX_VALUE)) return REFUSED_STREAM_ID;

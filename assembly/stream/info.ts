@@ -139,8 +139,9 @@ function replyWholeGroup(group: usize, limit: u64): bool {
 }
 
 /**
- * Replies with the pending entries of a group, or of one consumer if `own`, that consumer's tree of pending
- * IDs, is not 0.
+ * Replies with the pending entries of a group or of one consumer.
+ * @param pending the group's tree of pending IDs
+ * @param own the consumer's tree of pending IDs, or 0 to list the whole group
  */
 function replyPending(pending: usize, own: usize, limit: u64): bool {
   const start = openReply();
@@ -270,16 +271,16 @@ function replyEnd(isLast: bool): bool {
 }
 
 /**
- * Stack of the depths, in bytes, of the branch nodes on the path to the current ID. No branch is deeper than
- * ID_LENGTH.
+ * Stack used by `radixNodes`. It contains the depth of each branch node on the path from the root to the
+ * current ID. A depth is a number of key bytes, at most ID_LENGTH.
  */
 const BRANCHES: usize = memory.data(20);
 const ID_LENGTH: i32 = 16;
 
 /**
- * Computes the radix-tree-nodes field: the number of nodes that redis-server's radix tree would have for
- * these IDs as 16-byte big-endian keys. Each run of bytes without a branch, each branch and each end of a key
- * is one node.
+ * Computes the radix-tree-nodes field: the number of nodes that redis-server's radix tree would have with the
+ * IDs in `tree` as 16-byte big-endian keys. That tree has one node for each branch, one for each sequence of
+ * bytes without a branch, and one for the end of each key.
  */
 function radixNodes(tree: usize): u32 {
   if (IdTree.count(tree) == 0) return 1;
@@ -293,7 +294,8 @@ function radixNodes(tree: usize): u32 {
     cell = nextCell(tree);
     const common = cell == 0 ? -1 : commonBytes(ms, seq, IdCell.ms(cell), IdCell.seq(cell));
     nodes += 1 + nodesBetween(max(before, common), ID_LENGTH);
-    // Branches deeper than the prefix shared with the next ID are complete, so pop and count them.
+    // No later ID passes through a branch that is deeper than the prefix shared with the next ID. Pop and
+    // count those branches.
     while (depth != 0 && <i32>load<u8>(BRANCHES + depth - 1) > common) {
       depth--;
       const above = depth == 0 ? -1 : <i32>load<u8>(BRANCHES + depth - 1);
@@ -307,8 +309,8 @@ function radixNodes(tree: usize): u32 {
 }
 
 /**
- * Returns 1 if a compressed node is needed between a branch and `depth`, otherwise 0. The branch itself
- * consumes one byte.
+ * Returns 1 if there are key bytes between the branch node at depth `branch` and the node at `depth`, because
+ * those bytes need a compressed node. Otherwise returns 0. The branch node itself consumes one key byte.
  */
 function nodesBetween(branch: i32, depth: i32): u32 {
   return u32(depth > branch + 1);

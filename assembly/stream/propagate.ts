@@ -1,5 +1,6 @@
 // Builds the commands that propagate consumer group changes to replicas and the AOF. As in redis-server,
-// XREADGROUP, XCLAIM and XAUTOCLAIM are not propagated themselves; their effects are:
+// XREADGROUP, XCLAIM and XAUTOCLAIM are not propagated themselves. Their effects are propagated as these
+// commands:
 //
 //   XCLAIM key group consumer 0 id TIME unix-ms RETRYCOUNT deliveries FORCE JUSTID LASTID id    an ID was delivered
 //   XGROUP SETID key group id ENTRIESREAD count                                                 the last ID advanced
@@ -32,8 +33,8 @@ function appendArgument(at: u32): void {
 }
 
 /**
- * Propagates an XCLAIM that reproduces the state of a pending ID. `cell` is its cell in the group's pending
- * entries list.
+ * Propagates an XCLAIM that reproduces the state of a pending ID. `cell` is the address of the ID's record in
+ * the group's pending entries list.
  */
 export function propagateClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize, ms: u64, seq: u64): void {
   const consumer = Pending.consumer(cell);

@@ -150,8 +150,8 @@ export function closeStreams(start: u32, keys: u32): void {
 let wasBlocked: bool = false;
 
 /**
- * Returns true if the stream has an entry after the given ID. For a client that was blocked, an entry that
- * has since been deleted also counts.
+ * Returns true if the stream has an entry after the given ID. For a client that was blocked, also returns
+ * true if such an entry was added and then deleted.
  */
 export function hasEntryAfter(subject: usize, ms: u64, seq: u64): bool {
   if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
@@ -185,9 +185,9 @@ export function replyKey(keyAt: u32): bool {
 }
 
 /**
- * Engine export for the blocking handler: puts the stream's last ID, as text, in STATE_RESULT_PTR and
- * STATE_RESULT_LENGTH. A missing key gives 0-0. Does not update the key's access time or the hit statistics.
- * Returns 0 or REFUSED_WRONG_TYPE.
+ * Engine export for src/commands/stream/blocking.ts. Puts the stream's last ID, as text, in STATE_RESULT_PTR
+ * and STATE_RESULT_LENGTH. A missing key gives 0-0. Does not update the key's access time or the hit
+ * statistics. Returns 0 or REFUSED_WRONG_TYPE.
  */
 export function lastIdOf(key: usize, length: u32): i32 {
   const refused = open(lookup(slotOf(key, length), key, length));
@@ -199,8 +199,8 @@ export function lastIdOf(key: usize, length: u32): i32 {
 }
 
 /**
- * Engine export for the blocking handler: returns true if the stream's last ID is greater than `id`, which
- * must be valid. Does not update the key's access time or the hit statistics.
+ * Engine export for src/commands/stream/blocking.ts. Returns true if the stream's last ID is greater than
+ * `id`, which must be a valid ID. Does not update the key's access time or the hit statistics.
  */
 export function hasNewEntries(key: usize, length: u32, id: usize, idLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;

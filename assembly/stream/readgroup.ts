@@ -1,10 +1,14 @@
-// XREADGROUP. With the ID `>`, it delivers entries that the group has not seen yet and makes them pending for
-// the consumer. With another ID, it returns the consumer's pending entries after that ID. As with XREAD, a
-// request that has to block is passed on to its TypeScript handler.
+// Implements XREADGROUP. With the ID `>`, the command delivers entries that the group has not seen yet and
+// makes them pending for the consumer. With another ID, the command returns the consumer's pending entries
+// after that ID. A request that has to block is passed on to the TypeScript handler in
+// src/commands/stream/blocking.ts.
 //
-// The command runs in two phases. The first writes the reply and collects the IDs in `IdList`. The second
-// checks that there is enough memory and only then updates the groups. In `IdList`, each key's IDs are
-// preceded by a header pair: (key number, number of IDs).
+// The command runs in two phases. The first phase writes the reply and collects the IDs in `IdList`. The
+// second phase checks that there is enough memory and only then "delivers" the IDs, which means that it
+// updates the consumer groups.
+//
+// In `IdList`, each key's IDs are preceded by a header pair, which takes the place of one ID: (index of the
+// key in the request, number of IDs).
 import {
   LEFT_TO_HANDLER,
   RECORDED,
@@ -83,13 +87,14 @@ export function xreadgroup(): i32 {
 }
 
 /**
- * Sequence number of the request. It detects a stream that one request names twice: the IDs collected for the
- * first occurrence must be delivered before the second is read.
+ * Sequence number of the current request. Each group stores the number of the last request that read it,
+ * which reveals a request that names the same stream twice. The IDs collected for the first occurrence must
+ * be delivered before the second occurrence is read.
  */
 let request: u32 = 0;
 /**
- * The number of keys written to the reply, the number of those whose IDs have been delivered, and the reply
- * offset where the delivered part ends.
+ * `served` is the number of keys written to the reply. `delivered` is the number of keys whose IDs have also
+ * been delivered. `deliveredEnd` is the offset in the reply at which the delivered keys end.
  */
 let served: u32 = 0;
 let delivered: u32 = 0;
@@ -114,7 +119,7 @@ function checkKey(index: u32): i32 {
   return isSingleChar(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
 }
 
-/** Flag in the ID count of a header pair: the IDs were already pending. */
+/** Flag in the ID count of a header pair. Set if the key's IDs were already pending before this request. */
 const PENDING: u64 = 1 << 32;
 
 /** Writes the reply for key number `index` and collects its IDs. Returns false if out of memory. */
@@ -155,7 +160,9 @@ function hasMore(group: usize): bool {
   return hasEntryAfter(stream, ms, seq);
 }
 
-/** Returns true if COUNT IDs have been collected since list index `head`. */
+/**
+ * Returns true if the number of IDs collected from list index `head` onwards has reached the COUNT option.
+ */
 function isEnough(head: u32): bool {
   return ReadOptions.count != 0 && <u64>(IdList.count - head) >= ReadOptions.count;
 }
@@ -176,8 +183,8 @@ function replyNew(group: usize): bool {
 }
 
 /**
- * Number of collected IDs that may have to be inserted between existing pending IDs instead of appended,
- * which needs more memory.
+ * Number of collected IDs that may have to be inserted between existing pending IDs. Inserting an ID needs
+ * more memory than appending it.
  */
 let unorderedCount: u32 = 0;
 
@@ -298,8 +305,9 @@ export function xreadgroupwaited(): i32 {
 }
 
 /**
- * Engine export for the blocking handler: returns true if the stream has entries that the group has not been
- * given yet, or if the group no longer exists.
+ * Engine export for src/commands/stream/blocking.ts. Returns true if the stream's last ID is greater than the
+ * group's last delivered ID, or if the group no longer exists. Returns false if the key is missing or is not
+ * a stream.
  */
 export function hasEntriesForGroup(key: usize, length: u32, name: usize, nameLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;

@@ -1,5 +1,4 @@
-// The trimming options of XADD and XTRIM (MAXLEN or MINID, `=` or `~`, LIMIT): parsing, execution and
-// propagation.
+// Parses, applies and propagates the trimming options of XADD and XTRIM (MAXLEN or MINID, `=` or `~`, LIMIT).
 import {
   EXPIRED_ALIVE,
   REFUSED_LIMIT_ALONE,
@@ -28,8 +27,8 @@ const BY_LENGTH: u32 = 1;
 const BY_ID: u32 = 2;
 
 /**
- * Default LIMIT of an approximate trim (`~`): PACKS times stream-node-max-entries, capped at MAX_LIMIT.
- * DEFAULT_LIMIT applies if that setting is 0.
+ * The default LIMIT of an approximate trim (`~`) is PACKS times stream-node-max-entries, capped at MAX_LIMIT.
+ * If stream-node-max-entries is 0, the default is DEFAULT_LIMIT.
  */
 const PACKS: u64 = 100;
 const DEFAULT_LIMIT: u64 = 10000;
@@ -50,7 +49,10 @@ export abstract class Trimming {
   static length: i64 = 0;
   static ms: u64 = 0;
   static seq: u64 = 0;
-  /** XADD only: true if NOMKSTREAM was given, if the ID is not `*`, and if its sequence is not `*`. */
+  /**
+   * XADD only. `hasNoMkStream` is true if NOMKSTREAM was given. `hasId` is false if the ID is `*`.
+   * `hasSequence` is false if the ID has the form `milliseconds-*`.
+   */
   static hasNoMkStream: bool = false;
   static hasId: bool = false;
   static hasSequence: bool = true;

@@ -1,5 +1,5 @@
-// Multi-key commands: MGET, MSET, MSETNX, DEL, UNLINK, EXISTS and TOUCH. The host passes only the first key's
-// hash slot, so the other slots are computed here.
+// Multi-key commands: MGET, MSET, MSETNX, DEL, UNLINK, EXISTS and TOUCH. The TypeScript host passes only the
+// first key's hash slot, so the slots of the other keys are computed here.
 import { EVENT_DEL, EVENT_SET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -12,7 +12,10 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull, replyOk } f
 import { replyString, storeArg } from "./strings";
 import { removeFound } from "../keyspace/slottable";
 
-/** Bytes to allow per new key in addition to its entry, for an overflow bucket line and for table growth. */
+/**
+ * Extra bytes to budget for each new key, beyond the key and value themselves. Inserting the key may extend a
+ * hash table bucket or grow the table.
+ */
 export const TABLE_OVERHEAD_BYTES: f64 = 256;
 const LARGE: u32 = 32768;
 
@@ -114,7 +117,8 @@ function checkPairs(): i32 {
     else small += size;
     small += TABLE_OVERHEAD_BYTES;
   }
-  // Allocate the database's slot directory now if it has none, because the directory needs contiguous pages.
+  // Allocate the database's slot directory (its array of per-slot tables) now if it does not exist yet. The
+  // directory needs contiguous pages, which the memory check below does not account for.
   if (slotForInsert(Database.selected(), Args.slot()) == 0) return REFUSED_OUT_OF_MEMORY;
   return canAllocate(small, large) ? 0 : REFUSED_OUT_OF_MEMORY;
 }

@@ -18,8 +18,8 @@ import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong, writeString } from "../write";
 
 /**
- * The next part to write: a listpack's master ID, the listpack, a group header, a pending ID of the group, a
- * consumer header, or a pending ID of the consumer.
+ * Values of `phase`. Each value names the next part to write: a listpack's master ID, the listpack, a group
+ * header, a pending ID of the group, a consumer header, or a pending ID of the consumer.
  */
 const PACK_ID: u32 = 0;
 const PACK: u32 = 1;
@@ -62,7 +62,10 @@ export abstract class StreamOut {
     return phase != DONE;
   }
 
-  /** Continues writing. See `writeMore` in ../value.ts. */
+  /**
+   * Writes parts until the stream is finished, the output buffer contains at least `budget` bytes, or one
+   * step of a long string has run. Returns false if out of memory.
+   */
   static more(budget: u32): bool {
     while (phase != DONE && Out.length() < budget) {
       if (!writePart(budget)) return false;
@@ -72,8 +75,10 @@ export abstract class StreamOut {
   }
 
   /**
-   * Saves the position without addresses: | group u32 | consumer u32 | phase u32 | milliseconds u64 |
-   * sequence u64 |
+   * Saves the write position at `to`. The position contains no addresses, so the stream may move in memory
+   * before `resume` is called.
+   *
+   *   | group u32 | consumer u32 | phase u32 | milliseconds u64 | sequence u64 |
    */
   static suspend(to: usize): void {
     store<u32>(to, group);
