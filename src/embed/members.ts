@@ -1,6 +1,6 @@
-// Starts the nodes of an embedded cluster. All nodes are constructed before any of them starts. The nodes of
-// a new cluster get generated nodes.conf files that already list all nodes and slots, so they need no CLUSTER
-// MEET.
+// Starts the nodes of an embedded cluster (a cluster that runs in the caller's process). All nodes are
+// constructed before the first node starts. The nodes of a new cluster get generated nodes.conf files that
+// already list all nodes and slots, so they need no CLUSTER MEET.
 import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../io/disk.ts";
 import { randomFraction } from "../io/random.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
@@ -50,7 +50,7 @@ export const startUnjoinedNode = (dir: string, options: ClusterOptions): Promise
   });
 
 /**
- * Starts all nodes. If one cannot start, stops the others and rejects with a StartError.
+ * Starts all nodes. If any node cannot start, stops the remaining nodes and rejects with a StartError.
  * @param dirs one directory per node, masters first
  */
 export async function startMembers(
@@ -141,7 +141,10 @@ function writeInitialNodesConfs(configs: readonly Config[], masters: number, isD
     replaceFile(nodesFile(configs[i]!), text, isDurable);
 }
 
-/** @param configure creates a fresh configuration for a node, for use when it restarts */
+/**
+ * Constructs all nodes, then starts them. If any node fails, kills all nodes and rejects.
+ * @param configure creates a fresh configuration for a node, for use when the node restarts
+ */
 async function startAll(
   configs: readonly Config[],
   configure: (index: number) => Config,

@@ -16,8 +16,9 @@ export type Settings = ReadonlyMap<Name, string>;
  */
 const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>(["port", "bind", "metrics-port", "dir"]);
 /**
- * Each round unblocks one blocking command in a client's pipeline. A client that still has input after the
- * last round is disconnected.
+ * Maximum number of rounds in `unblockClients`. A client may have pipelined several blocking commands, and
+ * each round unblocks only the current command. A client that still has input after the last round is
+ * disconnected.
  */
 const MAX_UNBLOCK_ROUNDS = 100;
 /**
@@ -41,7 +42,10 @@ function inDomain(node: Node, work: () => void): void {
   if (!node.isStopped) node.domain.run(work, undefined, undefined);
 }
 
-/** Cancels CLIENT PAUSE, `failOn` and `slowOn`, which lets postponed requests run. */
+/**
+ * Cancels CLIENT PAUSE and the command faults that a test injected with `failOn` or `slowOn`. Requests that
+ * were postponed by these can then run.
+ */
 export function releaseRequests(node: Node): void {
   inDomain(node, () => {
     node.pauses.end("operator");
@@ -69,9 +73,9 @@ export async function unblockClients(node: Node): Promise<void> {
 }
 
 /**
- * Replies to all pending requests before the node is killed, so that clients have nothing to resend. Requests
- * that cannot time out, such as a script, get an error. Resolves when all replies are written, including
- * those that wait for an fsync or for replicas, or after `REPLY_TIMEOUT_MS`.
+ * Replies to all pending requests before the node is killed, so that clients have nothing to resend. Blocked
+ * requests that cannot time out, such as a script, get an error. Resolves when all replies are written,
+ * including replies that wait for an fsync or for replicas. Resolves after `REPLY_TIMEOUT_MS` at the latest.
  */
 export async function finishRequests(node: Node): Promise<void> {
   const written: Promise<void>[] = [];
@@ -101,7 +105,8 @@ export function restoreSettings(node: Node, settings: Settings): boolean {
   const changed = (): [Name, string][] =>
     [...settings].filter(([name, text]) => node.config.text(name) !== text);
   const pairs = changed();
-  // Clients that connected while the password was off or different would stay authenticated.
+  // Restoring a password requires a restart. Otherwise, clients that connected while the password was off or
+  // different would stay authenticated.
   const needsRestart = ([name, text]: [Name, string]): boolean =>
     RESTART_DIRECTIVES.has(name) || (name === "requirepass" && text !== "");
   if (pairs.some(needsRestart)) return false;
@@ -141,7 +146,10 @@ function isStateful(client: ClientConnection): boolean {
   );
 }
 
-/** Deletes keys, functions and cached scripts, and undoes DEBUG switches. A replica gets the deletions from its master. */
+/**
+ * Deletes keys, functions and cached scripts, and restores the settings that DEBUG changed. A replica
+ * normally receives the deletion of keys and functions from its master.
+ */
 export function flushData(node: Node): void {
   const { changes, config, databases, functions } = node;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
@@ -150,8 +158,8 @@ export function flushData(node: Node): void {
     node.scripting.flush();
     node.frame.run(() => {
       if (isRenamed) {
-        // The commands are renamed, so replicas and the AOF loader would not recognize them. Each node
-        // discards its own data instead.
+        // FLUSHALL or FUNCTION is renamed, so replicas and the AOF loader would not recognize the propagated
+        // command. Each node discards its own data instead.
         databases.discard(false);
         databases.finishLoad();
         node.persistence.saveFlushed(0);

@@ -1,4 +1,5 @@
-// Configures and starts one embedded node, on a free port by default.
+// Configures and starts one embedded node (a node that runs in the caller's process). By default, the node
+// listens on a free port.
 import {
   absolute,
   makeDirectory,
@@ -80,7 +81,8 @@ async function startOnFreePort(
       await node.start();
       return node;
     } catch (error) {
-      // The port or its bus port is in use. Try another one, unless the caller chose the port.
+      // If the port or its bus port is in use, retry with another random port, unless the caller chose the
+      // port.
       if (!(error instanceof PortInUseError) || port !== undefined || attempt === MAX_PORT_ATTEMPTS)
         throw error;
     }
@@ -92,7 +94,8 @@ export const makeNode = (config: Config, isDurable: boolean): Node =>
   withStartError(() => new Node(config, isDurable));
 
 /**
- * Makes `requirepass` the default for `masterauth`, so that any of the nodes can authenticate to its master.
+ * Makes the value of `requirepass` the default for `masterauth`, so that a node can authenticate to its
+ * master whenever it is a replica.
  */
 export function withMasterAuth(config: Directives): Directives {
   const password = config["requirepass"];
@@ -123,8 +126,8 @@ export function configOf(directives: Directives, isDurable: boolean): Config {
 }
 
 /**
- * Calls `make` and converts a FatalConfigError to a StartError, because there is no configuration file or
- * line to report.
+ * Calls `make` and converts a FatalConfigError to a StartError. A FatalConfigError is meant to point to a
+ * line of a configuration file, and an embedded node has no such file.
  */
 function withStartError<T>(make: () => T): T {
   try {

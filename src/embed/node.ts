@@ -46,7 +46,7 @@ export class EmbeddedNode {
     this.#files = new DataFiles(node); // a node that shares its directory chooses its file names at startup
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
-      queueMicrotask(() => onCrash(error, node.port)); // run outside the node's call stack, so an exception cannot affect it
+      queueMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
     };
   }
 
@@ -97,7 +97,7 @@ export class EmbeddedNode {
 
   /**
    * The address and password for a client connection. Throws an Error if the node is stopped or paused,
-   * because it would not reply.
+   * because such a node would not reply.
    */
   get target(): LinkTarget {
     const { host, port, password } = this;
@@ -111,9 +111,7 @@ export class EmbeddedNode {
     await socketsReleased();
   }
 
-  /**
-   * Stops the node like SHUTDOWN. Rejects if the data could not be saved; the node stops in that case too.
-   */
+  /** Stops the node like SHUTDOWN. If the data cannot be saved, still stops the node and then rejects. */
   stop(): Promise<void> {
     return this.#change(async () => {
       const problem = await this.#shutDown();
@@ -166,7 +164,8 @@ export class EmbeddedNode {
         );
       if (this.isRunning && this.node.persistence.path !== files.snapshotPath)
         throw new Error(`cannot keep the data: CONFIG SET has changed dir or dbfilename on port ${port}`);
-      // Without persistence, nothing updates the snapshot, so a later restart would load stale keys from it.
+      // If persistence is off, delete the snapshot after this restart. Nothing would update the file, so a
+      // later restart would load stale keys from it.
       const isSnapshotTransient = !files.hasPersistence && !files.hasSnapshot;
       await untilStopped([await this.#shutDown(true)]);
       await this.#startAgain();
@@ -187,7 +186,8 @@ export class EmbeddedNode {
 
   /**
    * Shuts the node down gracefully. Returns an error message if the data could not be saved.
-   * @param mustSave saves a snapshot even without save points, and leaves the node running if that fails
+   * @param mustSave true to save a snapshot even without save points, and to leave the node running if the
+   * save fails
    */
   async #shutDown(mustSave = false): Promise<string | undefined> {
     const { node } = this;

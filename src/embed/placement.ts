@@ -1,5 +1,6 @@
-// Finds the slot of a key and the master that owns it in an embedded cluster. During a failover the nodes'
-// views differ. The master with the highest configEpoch wins, which is also what the nodes will converge on.
+// Finds the slot of a key, and the master that owns a slot, in an embedded cluster. During a failover,
+// several masters may claim the same slot. This module then picks the master with the highest configEpoch, as
+// the nodes themselves eventually will.
 import type { ClusterNode } from "../cluster/node.ts";
 import { slotOf } from "../proxy/slots.ts";
 import type { EmbeddedNode } from "./node.ts";

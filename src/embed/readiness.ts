@@ -62,7 +62,7 @@ const NO_NODES: ReadonlySet<NodeId> = new Set();
 /**
  * Checks that a node is in the `ok` state, is connected to all other nodes, and sees every replica as synced.
  * Returns the first unmet condition. Throws an Error if the node is not running.
- * @param stopped IDs of stopped nodes; they need not be reachable, but must not own slots
+ * @param stopped IDs of stopped nodes; these nodes need not be reachable, but must not own slots
  */
 export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NODES): UnmetCondition {
   const { state } = running.cluster!;
@@ -87,8 +87,8 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
 }
 
 /**
- * Returns true if the node is reachable and, if it is a replica, has a nonzero replication offset, so that
- * CLUSTER SLOTS lists it.
+ * Returns true if the node is connected, has completed its handshake and is not flagged as failing. A replica
+ * must also have a nonzero replication offset, because CLUSTER SLOTS omits it until then.
  */
 const isHealthyPeer = (node: ClusterNode): boolean =>
   node.linkUp &&

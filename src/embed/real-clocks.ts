@@ -1,5 +1,6 @@
-// Clocks that a test runner cannot fake, even if it installed fake timers before the library was loaded. Only
-// embedded nodes use them, so that a server process avoids the cost of creating a second JavaScript realm.
+// Creates clocks that a test runner cannot fake, even if the runner installed fake timers before slotmesh was
+// loaded. The clocks may need a second JavaScript realm (a `node:vm` context), which is costly to create.
+// Only embedded nodes (nodes in the caller's process) therefore use these clocks.
 import { performance } from "node:perf_hooks";
 import { runInNewContext } from "node:vm";
 import { runtimeName } from "../io/runtime.ts";
@@ -14,14 +15,15 @@ export function createRealClocks(): Clocks {
 }
 
 /**
- * Returns the `Date.now` of a new realm. The call must be compiled in that realm: if `Date.now` itself were
- * returned, Bun's optimized code would read the caller's fake clock.
+ * Returns a function that calls `Date.now()` in a new realm. The call itself must be compiled in that realm:
+ * if the realm's `Date.now` were returned directly, Bun's optimized code would read the caller's fake clock.
  */
 const createWallClock = (): (() => number) => runInNewContext("() => Date.now()") as () => number;
 
 /**
- * Creates the clocks for Bun. Monotonic time follows `performance.now`, or the real wall clock while fake
- * timers are installed. It never goes backwards when the source changes.
+ * Creates the clocks for Bun, whose fake timers also affect `performance.now`. Monotonic time is normally
+ * read from `performance.now`, and from the real wall clock while fake timers are installed. The time never
+ * goes backwards on a switch between these two sources.
  */
 function createBunClocks(performanceNow: () => number): Clocks {
   const realWallMs = createWallClock();

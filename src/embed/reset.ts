@@ -1,5 +1,6 @@
-// Implements `cluster.reset()`. The nodes are reset in place if possible, which takes milliseconds and keeps
-// idle clients connected. Otherwise all nodes restart with their initial nodes.conf.
+// Implements `cluster.reset()`, which returns an embedded cluster to its initial state. If possible, the
+// nodes are reset in place (without a restart), which takes milliseconds and keeps idle clients connected.
+// Otherwise all nodes restart with their initial nodes.conf.
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { pause } from "../io/clock.ts";
 import { removeDirectory } from "../io/disk.ts";
@@ -21,7 +22,7 @@ import {
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
 
-/** If the cluster is not healthy within this time after an in-place reset, it is restarted. */
+/** If the cluster is not healthy within this time after an in-place reset, all nodes are restarted. */
 const IN_PLACE_TIMEOUT_MS = 10_000;
 
 interface InitialState {
@@ -35,7 +36,8 @@ export class ClusterReset {
   #topology: string;
 
   /**
-   * @param members the cluster's live list; a reset removes added nodes from it
+   * @param members the cluster's own member array, not a copy; a reset removes the nodes that were added
+   * after startup
    * @param untilOk waits until the cluster is healthy and replicas have caught up
    */
   constructor(
@@ -76,7 +78,7 @@ export class ClusterReset {
     } catch {
       return false;
     }
-    return this.#isIntact; // an election may have been in progress
+    return this.#isIntact; // check again: an election that was in progress may have changed the topology
   }
 
   async #flush(timeoutMs: number): Promise<void> {

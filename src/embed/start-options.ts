@@ -1,4 +1,5 @@
-// Validates the options of `startServer`, `startCluster` and `startSentinels`. Each function throws an ArgumentError.
+// Validates the options of `startServer`, `startCluster` and `startSentinels`. Invalid options cause an
+// ArgumentError.
 import { findDirective } from "../server/config/directives.ts";
 import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
 import {

@@ -1,10 +1,14 @@
-// Converts a large collection from its RDB encoding into commands that each add a batch of elements to the
-// key. See assembly/rdb/additions.ts.
+// Converts a large collection from its RDB encoding into a series of commands. Each command adds a batch of
+// elements to the key. The engine (the WebAssembly module) does the conversion: see
+// assembly/rdb/additions.ts.
 import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Memory } from "./memory.ts";
 
-/** Bytes copied into linear memory per step, unless a single element is larger. */
+/**
+ * Maximum number of bytes copied into WebAssembly linear memory per engine call, unless a single element is
+ * larger.
+ */
 const WINDOW = 65_536;
 const MAX_U32 = 0xffffffff;
 
@@ -18,7 +22,7 @@ export class Additions {
 
   /**
    * @param type RDB type of the collection (see assembly/rdb/format.ts)
-   * @param onRequest receives each command and owns its bytes
+   * @param onRequest receives each encoded command, and may keep the buffer
    * @param refuse called on corrupt input; must throw
    */
   constructor(

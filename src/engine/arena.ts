@@ -1,5 +1,6 @@
-// The reply arena: the buffer in WebAssembly linear memory to which both engine commands and TypeScript
-// handlers append their replies. This class implements the `Arena` interface of resp/reply.ts on top of it.
+// The reply arena: the buffer in WebAssembly linear memory to which commands append their replies. Commands
+// in the engine (the WebAssembly module) and commands written in TypeScript share the buffer. This class
+// exposes the buffer through the `Arena` interface of resp/reply.ts.
 import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Arena } from "../resp/reply.ts";

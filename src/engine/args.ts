@@ -1,6 +1,6 @@
-// Reads the arguments of the current request from the argv table in WebAssembly linear memory. Index 0 is the
-// command name. Methods do not copy the argument unless they return a string or are documented to return a
-// copy.
+// Reads the arguments of the current request from the argv table in the linear memory of the engine (the
+// WebAssembly module). The table contains the address and length of each argument. Index 0 is the command
+// name. Methods do not copy the argument unless they return a string or are documented to return a copy.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
 import { byteText } from "../resp/byte-text.ts";
 import type { Slice } from "../resp/reply.ts";
@@ -11,8 +11,8 @@ const MAX_INTEGER = 2n ** 63n - 1n;
 const MIN_INTEGER = -(2n ** 63n);
 
 /**
- * Memory that contains the arguments: the engine's, or any buffer with the same state block and argv table
- * layout.
+ * Memory that contains the arguments. This is the engine's linear memory, or any buffer that has the same
+ * layout for the argv table and for the fields STATE_ARGC and STATE_ARGV.
  */
 export interface ArgsMemory {
   readonly bytes: Uint8Array;

@@ -1,5 +1,5 @@
-// Wraps the exports of the debug build of the engine, so that an integrity check runs after each call that
-// may have changed a value.
+// Wraps the exports of the debug build of the engine (the WebAssembly module that contains the keyspace), so
+// that an integrity check runs after each call that may have changed a value.
 import { isCommand, type Exports } from "./exports.ts";
 
 /** Exports that exist only in the debug build. */
@@ -8,12 +8,15 @@ export interface Checks {
   noteRequest(): void;
   /** Checks that the request is unmodified, and validates the keys that its arguments name. */
   checkRequest(): void;
-  /** Called before and after the engine reads caller-owned bytes, to check that it did not modify them. */
+  /**
+   * `noteBytes` is called before the engine reads caller-owned bytes. `checkBytes` is called afterwards, and
+   * checks that the bytes are unmodified.
+   */
   noteBytes(ptr: number, length: number): void;
   checkBytes(ptr: number, length: number): void;
   /** Validates one key of the selected database. */
   checkKey(key: number, length: number): void;
-  /** Validates a few keys. Each call continues where the previous one stopped. */
+  /** Validates a few keys. Each call continues where the previous call stopped. */
   checkSome(): void;
   /** Validates all data. */
   checkAll(): void;
@@ -35,8 +38,8 @@ const BY_KEY: Readonly<Record<string, readonly number[]>> = {
 };
 
 /**
- * Exports that read RDB-encoded input, with the parameter index of its address. The length is the next
- * parameter.
+ * Exports that read RDB-encoded input, with the parameter index of the input's address. The input's length is
+ * the next parameter.
  */
 const READING: Readonly<Record<string, number>> = {
   rdbCheckPayload: 0,
@@ -103,7 +106,10 @@ function checkedTable(): object {
 
 const nothing = (): void => {};
 
-/** Adapts a check to a call that has an address at parameter `index` and a length in the next parameter. */
+/**
+ * Returns a function that takes the arguments of an engine call, and passes two of them to `check`: the
+ * address at `index` and the length at `index + 1`.
+ */
 function at(index: number, check: (ptr: number, length: number) => void): (...args: number[]) => void {
   return (...args) => check(args[index]!, args[index + 1]!);
 }
@@ -119,7 +125,7 @@ function wrapCall(before: (...args: number[]) => void, call: Call, after: (...ar
 
 /**
  * Builds the error for a failed assertion in the debug engine. `message` and `file` are addresses of strings
- * in its memory.
+ * in the engine's memory.
  */
 export function failedAssertion(bytes: Uint8Array, message: number, file: number, line: number): Error {
   return new Error(`engine assertion: ${textAt(bytes, message)} (${textAt(bytes, file)}:${line})`);

@@ -1,5 +1,5 @@
-// Read access to collection elements that the engine has copied into one temporary block. The block is freed
-// right after use. Layout of each element:
+// Reads collection elements that the engine (the WebAssembly module) has copied into one temporary block of
+// its linear memory. The block is freed right after use. Layout of each element:
 //
 //   | length u32 | bytes | up to 3 bytes of padding | ...
 import type { Slice } from "../resp/reply.ts";

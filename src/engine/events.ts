@@ -1,4 +1,5 @@
-// Maps the engine's key events to the names and classes of keyspace notifications (`notify-keyspace-events`).
+// Maps the key events that the engine (the WebAssembly module) records to the names and classes of keyspace
+// notifications (`notify-keyspace-events`).
 import * as abi from "../../assembly/abi.ts";
 
 /** Event class for each flag character of `notify-keyspace-events`. */

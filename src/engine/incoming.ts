@@ -1,5 +1,6 @@
-// Loads one value from its RDB encoding. The engine builds the value outside the keyspace from chunks that
-// may end at any byte, so the value is never in memory twice. Storing it replaces the key atomically.
+// Loads one value from its RDB encoding. The engine (the WebAssembly module) builds the value outside the
+// keyspace. The input arrives in chunks that may end at any byte, so the whole encoding need not be in memory
+// next to the value. Storing the finished value replaces the key atomically.
 import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_LENGTH, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import {
   RDB_PAYLOAD_DAMAGED,
@@ -13,8 +14,8 @@ import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
 /**
- * Bytes copied into linear memory per step, unless a single element is larger. The window starts small
- * because most values are small.
+ * Initial and maximum window size: the number of bytes that `feed` copies into linear memory per engine call,
+ * unless a single element is larger. The window starts small because most values are small.
  */
 const FIRST_WINDOW = 512;
 const WINDOW = 65536;

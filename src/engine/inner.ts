@@ -1,6 +1,6 @@
-// Runs an engine command with arguments other than those of the current request. For example, BLPOP pops its
-// element by running LPOP. The arguments temporarily replace the contents of the argv table, which is
-// restored afterwards.
+// Runs a command of the engine (the WebAssembly module) with arguments other than the current request's. For
+// example, BLPOP pops its element by running LPOP. The engine reads arguments from the argv table in linear
+// memory, so the table is overwritten temporarily and restored afterwards.
 import type { Slice } from "../resp/reply.ts";
 import { bindCommand, type EngineCommand } from "./exports.ts";
 import type { RequestArena } from "./request-memory.ts";

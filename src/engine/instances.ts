@@ -1,10 +1,10 @@
-// Creates instances of the engine (the WebAssembly module), each with its own linear memory. From the fifth
-// memory on, Bun runs a full garbage collection before creating one. Code that starts many nodes should
-// therefore call `prepareMemories` first, while the heap is still small.
+// Creates instances of the engine (the WebAssembly module), each with its own linear memory. Once a process
+// has four such memories, Bun runs a full garbage collection before it creates each further memory. Code that
+// starts many nodes should therefore call `prepareMemories` first, while the JavaScript heap is still small.
 import { engineModule } from "./binary.ts";
 import type { Exports } from "./exports.ts";
 
-/** Callbacks from an engine instance to the host. */
+/** Callbacks from an engine instance to TypeScript. */
 export interface EngineCallbacks {
   /** Called when linear memory has grown, which replaces its buffer. */
   readonly grown: () => void;
@@ -30,7 +30,10 @@ export function dropSpareMemories(): void {
   spare.length = 0;
 }
 
-/** Instantiates the selected build. The callbacks are not called before `init`. Throws EngineMissing. */
+/**
+ * Instantiates the engine build (release or debug) that binary.ts has selected. The engine calls no callback
+ * before its `init` export is called. Throws EngineMissing.
+ */
 export function makeEngine({ grown, abort }: EngineCallbacks): Exports {
   const memory = spare.pop() ?? new WebAssembly.Memory(MEMORY_SIZE);
   const { exports } = new WebAssembly.Instance(engineModule(), { env: { memory, grown, abort } });

@@ -1,9 +1,10 @@
-// The keyspace API for command handlers written in TypeScript. Methods operate on the selected database
-// unless they take a database number.
+// The keyspace API for command handlers written in TypeScript. The keyspace is stored in the engine (a
+// WebAssembly module). Methods operate on the selected database unless they take a database number.
 //
-// A key or value is either a Slice of the engine's linear memory (for example, a request argument) or a
-// JavaScript buffer, which is copied into scratch space. A returned Slice points into linear memory and is
-// valid only until the next keyspace change, so reply with it or copy it immediately.
+// A key or value is passed either as a Slice of the engine's linear memory (for example, a request argument)
+// or as a JavaScript buffer. A buffer is first copied into scratch space in linear memory. A returned Slice
+// points into linear memory and is valid only until the next keyspace change, so reply with it or copy it
+// immediately.
 import * as abi from "../../assembly/abi.ts";
 import {
   EXPIRED_ALIVE,
@@ -112,7 +113,10 @@ export class Keys {
     return this.#keys.copyIn(key);
   }
 
-  /** The linear memory that slices refer to. Read it again after every engine call. */
+  /**
+   * The linear memory that slices refer to. Read this property again after every engine call, because growing
+   * the memory replaces the array.
+   */
   get linear(): Uint8Array {
     return this.memory.bytes;
   }
@@ -181,8 +185,8 @@ export class Keys {
   }
 
   /**
-   * Returns true if the key is a stream that has entries not yet delivered to the consumer group, or that no
-   * longer has the group. Does not count as an access.
+   * Returns true if the key is a stream that has entries not yet delivered to the consumer group. Also
+   * returns true if the group no longer exists in that stream. Does not count as an access.
    */
   hasNewEntriesForGroup(key: Bytes, group: Bytes): boolean {
     const at = this.#keys.copyIn(key);
@@ -191,8 +195,8 @@ export class Keys {
   }
 
   /**
-   * Returns the type and length of a value that SORT accepts; TYPE_NONE if the key does not exist. Throws
-   * WRONG_TYPE.
+   * Returns the type and element count of a list, set or sorted set, for SORT. The type is TYPE_NONE if the
+   * key does not exist. Throws WRONG_TYPE for other types.
    */
   collection(key: Slice): { readonly type: TypeCode; readonly count: number } {
     const type = orThrow(this.memory.wasm.collectionOf(key.ptr, key.length)) as TypeCode;
@@ -237,8 +241,8 @@ export class Keys {
   }
 
   /**
-   * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or undefined if it does not
-   * exist.
+   * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or undefined if the key does
+   * not exist.
    */
   expireAtMs(key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): number | undefined {
     const { ptr, length } = this.#keys.copyIn(key);
@@ -255,7 +259,7 @@ export class Keys {
     return orThrow(this.memory.wasm.setExpiry(ptr, length, atMs)) !== 0;
   }
 
-  /** Removes the expiry. Returns true if the key had one. Throws OUT_OF_MEMORY. */
+  /** Removes the expiry. Returns true if the key had an expiry. Throws OUT_OF_MEMORY. */
   persist(key: Bytes): boolean {
     const { ptr, length } = this.#keys.copyIn(key);
     if (this.memory.wasm.expireAtOf(ptr, length, LOOKUP_NO_TOUCH) <= 0) return false;
@@ -336,8 +340,8 @@ export class Keys {
   }
 
   /**
-   * Returns the key's 24-bit access clock, or undefined if the key does not exist. It contains the time of
-   * the last access in seconds, or the LFU data under an LFU policy.
+   * Returns the key's 24-bit access clock, or undefined if the key does not exist. The clock contains the
+   * time of the last access in seconds, or the LFU data under an LFU policy.
    */
   accessClock(key: Bytes, mode: LookupMode = LOOKUP_COUNTED): number | undefined {
     const { ptr, length } = this.#keys.copyIn(key);
@@ -372,8 +376,8 @@ export class Keys {
   }
 
   /**
-   * Converts an idle time or frequency (from RESTORE or an RDB) to an access clock. Returns undefined if the
-   * field that the current policy uses is missing.
+   * Converts an idle time or frequency (from RESTORE or an RDB) to an access clock. An LFU policy uses
+   * `frequency`, and any other policy uses `idleSeconds`. Returns undefined if the required field is missing.
    */
   clockFor(age: {
     readonly idleSeconds: number | undefined;
@@ -385,7 +389,7 @@ export class Keys {
     return (now - Math.min(age.idleSeconds, 0xffffff)) & 0xffffff;
   }
 
-  /** Runs `change` with the given access clock, which is assigned to the keys that it writes. */
+  /** Runs `change`. The keys that `change` writes get `clock` as their access clock. */
   withAccessClock(clock: number, change: () => void): void {
     const now = this.memory.getU32(abi.STATE_ACCESS_CLOCK);
     this.memory.setU32(abi.STATE_ACCESS_CLOCK, clock);
@@ -505,7 +509,10 @@ export class Keys {
     return this.memory.wasm.databaseKeys(database) >>> 0;
   }
 
-  /** Returns the number of keys in all databases, including the staging databases of slot migration. */
+  /**
+   * Returns the number of keys in all databases. This includes the staging databases, which are hidden from
+   * clients and contain the keys of slots that are being imported.
+   */
   total(): number {
     let keys = 0;
     for (let i = 0; i < abi.ALL_DATABASES; i++) keys += this.size(i);
@@ -523,10 +530,10 @@ export class Keys {
   }
 
   /**
-   * Continues the active expiry scan across all databases. Call it only if this node is responsible for
-   * expiring keys.
-   * @param budget approximate work, in bucket cache lines of about 20 ns each; deleting an expired key counts
-   * as ten
+   * Continues the active expiry scan across all databases. Call this method only if this node is responsible
+   * for expiring keys.
+   * @param budget approximate amount of work; scanning one cache line of a hash bucket (about 20 ns) costs 1,
+   * and deleting an expired key costs 10
    */
   expireCycle(budget: number): { readonly expired: number; readonly examined: number } {
     const expired = this.memory.wasm.expireCycle(budget);
@@ -578,8 +585,8 @@ export class Keys {
   }
 
   /**
-   * Evicts keys until at most `ceiling` bytes are in use or `steps` steps have run. A key takes one or two
-   * microseconds.
+   * Evicts keys until at most `ceiling` bytes are in use or `steps` steps have run. Evicting one key takes
+   * one or two microseconds.
    * @returns false if memory usage is still above `ceiling` and no key can be evicted
    */
   evict(ceiling: number, steps: number): boolean {

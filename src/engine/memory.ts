@@ -1,8 +1,9 @@
-// Wraps one instance of the engine (the WebAssembly module): its linear memory, and the state block through
-// which the host and the engine exchange values.
+// Wraps one instance of the engine (the WebAssembly module): its linear memory, and its state block. The
+// state block is a set of fields at fixed addresses (the STATE_ constants) through which TypeScript and the
+// engine exchange values.
 //
 // Growing linear memory replaces its buffer, and `refresh` then recreates the typed-array views. Never keep a
-// view across an engine call: read it from this object again.
+// view across an engine call: read the view from this object again.
 import * as abi from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
@@ -23,7 +24,8 @@ export interface EngineEvent {
   readonly slot: number;
   readonly key: Uint8Array;
   /**
-   * Length of the reply arena when the event occurred; undefined if a TypeScript handler raised the event.
+   * Number of bytes in the reply buffer (see arena.ts) when the event occurred; undefined if a TypeScript
+   * handler raised the event.
    */
   readonly replyOffset: number | undefined;
 }
@@ -90,8 +92,8 @@ export class Memory {
   }
 
   /**
-   * Resizes a block to `length` bytes, preserving the first `keep`, and returns its new address. Throws
-   * OUT_OF_MEMORY, in which case `ptr` remains valid.
+   * Resizes a block to `length` bytes, preserving the first `keep` bytes, and returns the block's new
+   * address. Throws OUT_OF_MEMORY, in which case `ptr` remains valid.
    */
   resize(ptr: number, keep: number, length: number): number {
     const moved = this.wasm.resize(ptr, keep, length) >>> 0;
@@ -120,7 +122,7 @@ export class Memory {
     this.setU32(abi.STATE_EVENTS_WANTED, isWanted ? wanted | bit : wanted & ~bit);
   }
 
-  /** Returns true if an event (an EVENT_ constant) is currently recorded. */
+  /** Returns true if recording is enabled for an event (an EVENT_ constant). */
   isEventEnabled(kind: number): boolean {
     const modified = isChange(kind) ? 1 << (abi.CLASS_MODIFIED >>> 8) : 0;
     return (this.getU32(abi.STATE_EVENTS_WANTED) & ((1 << (kind >>> 8)) | modified)) !== 0;

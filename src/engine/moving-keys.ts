@@ -1,5 +1,5 @@
-// The keys of one MIGRATE command, which the engine tracks in a block of linear memory (see
-// assembly/rdb/movingkeys.ts). The owner must call `close` to free the block.
+// Tracks the keys of one MIGRATE command. The engine (the WebAssembly module) keeps their state in a block of
+// linear memory (see assembly/rdb/movingkeys.ts). The caller must call `close` to free the block.
 import {
   MIGRATE_DELETED,
   MIGRATE_SENT,
@@ -13,8 +13,10 @@ import { recordBytes } from "./record.ts";
 import { orThrow } from "./refused.ts";
 
 /**
- * Result of a `pack` step: "all" keys are written, "more" remain, or the next value is "long" and must be
- * serialized separately, in steps.
+ * Result of `pack`:
+ * - "all": all keys have been serialized.
+ * - "more": more keys remain.
+ * - "long": the next key has a large value, which the caller must serialize separately and incrementally.
  */
 export type Packed = "all" | "more" | "long";
 
@@ -58,7 +60,7 @@ export class MovingKeys {
     return outcome === MOVING_LONG ? "long" : "more";
   }
 
-  /** Output of the last step, valid until the next engine call. */
+  /** Output of the last `pack` or `packWithoutPayload` call, valid until the next engine call. */
   get packed(): Uint8Array {
     return recordBytes(this.memory);
   }

@@ -1,5 +1,5 @@
-// The engine's RDB functions: checksums, LZF compression, and the serialization of values for DUMP, RESTORE
-// and snapshots.
+// Wraps the RDB functions of the engine (the WebAssembly module that contains the keyspace): checksums, LZF
+// compression, and the serialization of values for DUMP, RESTORE and snapshots.
 import {
   REFUSED_OUT_OF_MEMORY,
   STATE_SKIP_CHECKSUM,
@@ -22,7 +22,8 @@ const SCRATCH = 8192;
 
 export class Rdb {
   /**
-   * Allocated once, so that computing a checksum never grows linear memory and invalidates views of the data
+   * Address of the buffer into which `crc64` copies its input. The buffer is allocated only once: an
+   * allocation in `crc64` could grow linear memory, which would invalidate the caller's views of the data
    * being written.
    */
   readonly #scratch: number;
@@ -89,9 +90,10 @@ export class Rdb {
   }
 
   /**
-   * Loads keys from the start of the slice until it reaches a record that needs special handling. Does not
-   * throw and records no key events.
+   * Fast path of RDB loading. Loads keys from the start of the slice, and stops at the first RDB record that
+   * the caller must handle itself. Does not throw and records no key events.
    * @param liveFromMs keys that expire before this time are left for the caller to handle
+   * @returns the number of bytes consumed and the number of keys loaded
    */
   loadKeys({ ptr, length }: Slice, database: number, liveFromMs: number): { taken: number; count: number } {
     const { memory } = this;
@@ -133,8 +135,8 @@ export class Rdb {
 
   /**
    * Starts an incremental DUMP (see SteppedDump) of a key in the selected database. Returns undefined if the
-   * key does not exist. The caller is responsible for hit counting, the access clock and expiry. Throws
-   * OUT_OF_MEMORY.
+   * key does not exist. Does not count a keyspace hit, update the key's access time or check its expiry: the
+   * caller must do that. Throws OUT_OF_MEMORY.
    */
   beginDump(key: Slice): SteppedDump | undefined {
     const found = this.memory.wasm.rdbDumpBegin(this.memory.slotOf(key), key.ptr, key.length);

@@ -1,5 +1,5 @@
-// Reads the engine's propagation record: RESP commands in linear memory that are sent to replicas and the AOF
-// instead of the original request.
+// Reads the propagation record of the engine (the WebAssembly module). The record is a buffer of RESP
+// commands in linear memory. These commands are sent to replicas and the AOF instead of the original request.
 import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";

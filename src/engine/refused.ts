@@ -1,4 +1,5 @@
-// Maps the engine's REFUSED_ error codes to the error replies that clients receive.
+// Maps the error codes of the engine (the WebAssembly module), which are negative REFUSED_ constants, to the
+// error replies that clients receive.
 import * as abi from "../../assembly/abi.ts";
 import type { Args } from "./args.ts";
 import type { Memory } from "./memory.ts";
@@ -206,8 +207,9 @@ const errorsWithArguments = new Map<number, (first: string, second: string) => R
 ]);
 
 /**
- * Returns the error for a REFUSED_ code that the current request just returned, if its message includes
- * arguments. Otherwise returns undefined.
+ * Returns the error for a REFUSED_ code whose message quotes arguments of the current request. Returns
+ * undefined for any other code. Call this function right after the failed engine call, whose result fields
+ * contain the indexes of the arguments.
  */
 export function refusalWithArguments(code: number, memory: Memory, args: Args): ReplyError | undefined {
   const { ptr, length } = memory.result();

@@ -1,5 +1,6 @@
-// The parts of the engine's linear memory in which requests are decoded: an input arena that contains one
-// chunk from a socket, and the argv table with the address and length of each argument.
+// Manages the two areas of WebAssembly linear memory in which requests are decoded. The input arena contains
+// one chunk of bytes from a socket. The argv table contains the address and length of each argument of the
+// current request.
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../../assembly/abi.ts";
 import type { RequestMemory } from "../resp/decoder.ts";
 import { ReplyError } from "../resp/errors.ts";

@@ -1,5 +1,5 @@
-// Scratch space in the engine's linear memory, for passing a JavaScript buffer to one engine call. The space
-// is preallocated, so short buffers fit even when memory is full.
+// Scratch space in the linear memory of the engine (the WebAssembly module), for passing a JavaScript buffer
+// to one engine call. The space is preallocated, so short buffers fit even when memory is full.
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 

@@ -1,5 +1,5 @@
-// Reads diagnostic statistics about the engine's heap, hash tables and listpacks (see assembly/host/stats.ts
-// and listpacks.ts).
+// Reads diagnostic statistics about the heap, hash tables and listpacks of the engine (the WebAssembly
+// module). See assembly/host/stats.ts and listpacks.ts.
 import { STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import type { Memory } from "./memory.ts";
 
@@ -28,7 +28,7 @@ export interface TableShape {
   readonly buckets: number;
   /** Number of elements in the fullest bucket. */
   readonly longest: number;
-  /** Histogram of bucket sizes: the number of buckets with 1, 2, 3 and more cache lines. */
+  /** Histogram of bucket sizes: the number of buckets that occupy 1 cache line, 2 cache lines, and so on. */
   readonly byLines: readonly number[];
 }
 

@@ -1,4 +1,5 @@
-// Serializes the keys of one slot in RDB format, in small steps, for a snapshot. See
+// Serializes the keys of one hash slot in RDB format for a snapshot. The work is split into small steps, so
+// that requests can run in between. The engine (the WebAssembly module) does the encoding: see
 // assembly/rdb/slotwriter.ts.
 import { RDB_SLOT_INSIDE, RDB_SLOT_LONG, RDB_SLOT_WHOLE } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
@@ -7,7 +8,7 @@ import type { GrowingBytes } from "../resp/growing-bytes.ts";
 import type { Memory } from "./memory.ts";
 import type { Bytes, Scratch } from "./scratch.ts";
 
-/** Bytes written per step, which takes about 100 microseconds. */
+/** Approximate number of bytes written per step. A step of this size takes about 100 microseconds. */
 const PIECE = 65536;
 
 export class SlotWriter {
@@ -40,8 +41,8 @@ export class SlotWriter {
   }
 
   /**
-   * Writes a key out of order because it is about to change.
-   * @param out receives the key's entry, unless it has already been written
+   * Writes a key out of order because the key is about to change.
+   * @param out receives the key's RDB entry, unless the key has already been written
    * @returns true if the key may be modified now; false if its value is large and must be written with
    * `beginLargeValue`
    */

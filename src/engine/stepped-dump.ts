@@ -36,10 +36,11 @@ export class SteppedDump {
   }
 
   /**
-   * Serializes the next chunk and updates `state` and `length`. Call it only while `state` is "open". Throws
-   * OUT_OF_MEMORY, after which only `close` may be called.
-   * @param budgetBytes approximate chunk size; a larger string is always processed at least 64 KiB at a time.
-   * 65536 takes about 0.25 ms for a list or string, and about 1 ms for a large hash table.
+   * Serializes the next chunk and updates `state` and `length`. Call this method only while `state` is
+   * "open". Throws OUT_OF_MEMORY, after which only `close` may be called.
+   * @param budgetBytes approximate chunk size. A string that exceeds the budget is processed at least 64 KiB
+   * at a time. A budget of 65536 takes about 0.25 ms for a list or string, and about 1 ms for a large hash
+   * table.
    * @returns a new buffer, which is empty while a large string is being compressed or if the key is gone
    */
   step(budgetBytes: number): Uint8Array {

@@ -1,6 +1,6 @@
-// Incremental RESTORE: verifies the checksum of a DUMP payload and then decodes it, both in steps, so that a
-// value with millions of elements does not block other clients. The value is invisible until the caller
-// stores it.
+// Incremental RESTORE: verifies the checksum of a DUMP payload and then decodes the payload. Both phases run
+// in steps, so that a value with millions of elements does not block other clients. The value is invisible to
+// clients until the caller stores it.
 import {
   RDB_PAYLOAD_CHECKSUM,
   RDB_PAYLOAD_FOOTER,
@@ -37,7 +37,7 @@ export class SteppedRestore {
   #refusal: ReplyError | undefined;
 
   /**
-   * @param payload `key` and `payload` must stay valid until `isDone`
+   * `key` and `payload` must stay valid until `isDone` is true.
    * @param expireAtMs 0 for no expiry
    */
   constructor(
@@ -48,9 +48,9 @@ export class SteppedRestore {
   ) {}
 
   /**
-   * Runs one step. Error replies are not thrown here, but later by `take`.
-   * @param budgetBytes bytes of elements to decode, unless a single element is larger; checksums and strings
-   * get a multiple of it
+   * Runs one step. If the payload is rejected, the error reply is saved for `take` to throw.
+   * @param budgetBytes number of payload bytes to decode, unless a single element is larger. For the checksum
+   * and for a large string, the budget is multiplied by FAST_BUDGET_FACTOR.
    */
   step(budgetBytes: number): void {
     try {
@@ -104,8 +104,8 @@ export class SteppedRestore {
     const { payload } = this;
     const left = payload.length - RDB_PAYLOAD_FOOTER - this.#at;
     const rest = { ptr: payload.ptr + this.#at, length: left };
-    // A string can be decoded only from its complete encoding, so pass the whole rest and limit the work with
-    // the budget.
+    // A string can be decoded only from its complete encoding. Pass all remaining bytes of the payload, and
+    // let the budget limit the work.
     if (this.#isText && incoming.readLong(rest, Math.min(budgetBytes * FAST_BUDGET_FACTOR, UNLIMITED))) {
       this.isDone = incoming.needed === 0;
       return;

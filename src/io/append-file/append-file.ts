@@ -1,6 +1,6 @@
 // An append-only file with all-or-nothing appends and several fsync modes. If a write fails partway, the
-// partial data is truncated, so the file always ends at an append boundary. Small appends can be made durable
-// through a journal (sync-journal.ts).
+// partial data is truncated, so that the file ends at an append boundary. Small appends can be made durable
+// by copying them to a journal: a companion file that is faster to sync (see sync-journal.ts).
 import { close, closeSync, fstatSync, ftruncateSync, openSync, truncateSync, writeSync } from "node:fs";
 import { asDiskError, attempt, DiskError, NO_FILE, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
@@ -10,7 +10,7 @@ import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
 import { SyncJournal } from "./sync-journal.ts";
 
-/** Polling interval for an fsync that outlasted its blocking wait. */
+/** Interval for polling an fsync that is still running when the blocking wait of `syncWithin` times out. */
 const POLL_INTERVAL_MS = 1;
 
 export class AppendFile implements Resource {
@@ -39,7 +39,7 @@ export class AppendFile implements Resource {
     private readonly isDurable: boolean,
   ) {
     refusePipe(path);
-    if (isNew) remove(journalOf(path)); // left over from a deleted file with the same name
+    if (isNew) remove(journalOf(path)); // remove any journal left over from a deleted file with the same name
     this.#file = attempt(path, () => {
       if (isNew) closeSync(openSync(path, "w", 0o644)); // Deno cannot truncate and open for appending in one call
       return openSync(path, "a+", 0o644);
@@ -94,9 +94,10 @@ export class AppendFile implements Resource {
   }
 
   /**
-   * Like `sync`, but blocks for up to `maxWaitMs` before continuing in the background. A timeout costs a few
-   * microseconds. The wait is unlimited with Infinity, and on systems that do not support a timeout. Small
-   * appends are synced through the journal, which is faster; the first call creates it.
+   * Like `sync`, but first blocks for up to `maxWaitMs`. If the fsync takes longer, it continues in the
+   * background. Waiting with a time limit costs a few extra microseconds. The wait is unlimited if
+   * `maxWaitMs` is Infinity or the system does not support a limit. Small appends are synced through the
+   * journal, which is faster. The first call creates the journal.
    */
   syncWithin(maxWaitMs: number, done: (problem: DiskError | undefined) => void): void {
     if (!this.isDurable) return this.sync(done);
@@ -118,8 +119,8 @@ export class AppendFile implements Resource {
   }
 
   /**
-   * Call periodically. If the journal file was deleted externally, its data is marked as unsynced so that it
-   * is synced again.
+   * Checks whether another process has deleted the journal file. If so, the bytes that were durable only in
+   * the journal count as unsynced again. Call this method periodically.
    */
   checkJournal(): void {
     if (this.isSyncing || this.#journal?.isDeleted !== true) return;
@@ -151,8 +152,8 @@ export class AppendFile implements Resource {
   }
 
   /**
-   * Registers an fsync of the current content and returns its completion callback.
-   * @param isMainFile true if this file is synced, false if the journal is
+   * Records that an fsync of the current content is starting, and returns the callback for its completion.
+   * @param isMainFile true for an fsync of this file, false for an fsync of the journal
    */
   #beginSync(
     isMainFile: boolean,
@@ -167,7 +168,7 @@ export class AppendFile implements Resource {
         this.syncedBytes = Math.max(this.syncedBytes, size);
         if (isMainFile) this.#mainSyncedBytes = Math.max(this.#mainSyncedBytes, size);
       }
-      if (this.#isClosed && !this.isSyncing) this.#closeLater(); // even if the fault domain has failed
+      if (this.#isClosed && !this.isSyncing) this.#closeLater(); // outside `notify`, which is skipped after the node has crashed
       notify(error);
     };
   }
@@ -180,7 +181,7 @@ export class AppendFile implements Resource {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#domain?.disown(this);
-    this.#removeJournal(); // now, before the file can be reopened with a new journal
+    this.#removeJournal(); // remove the journal now, before the file can be reopened with a new journal
     if (!this.isSyncing) this.#closeLater();
   }
 
@@ -198,7 +199,7 @@ export class AppendFile implements Resource {
     close(this.#takeFile(), () => {});
   }
 
-  /** Removes the journal, unless the file has data that is not yet durable without it. */
+  /** Removes the journal, unless some appended bytes have not yet been synced in the file itself. */
   #removeJournal(): void {
     if (this.#mainSyncedBytes < this.sizeBytes) return;
     this.#journal?.remove();

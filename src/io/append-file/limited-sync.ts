@@ -12,7 +12,8 @@ const CALLS: Readonly<Record<string, Readonly<Record<"setup" | "getEvents" | "su
   arm64: { setup: 0, getEvents: 4, submit: 2 },
 };
 /**
- * Bun only: older Deno versions use their own file numbers, which the kernel would map to the wrong files.
+ * Used only under Bun. The descriptors that older Deno versions return are not the kernel's file descriptors,
+ * so the kernel would sync the wrong files.
  */
 const calls = runtimeName === "Bun" && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
@@ -31,12 +32,12 @@ const MAX_INTERRUPTS = 10;
 
 /** False if asynchronous I/O is unsupported, or `io_setup` has failed. */
 let canSync = calls !== undefined;
-/** Finished instances, kept for reuse. */
+/** Idle `WaitableSync` instances, kept for reuse. */
 const spare: WaitableSync[] = [];
 
 /**
- * Starts an fdatasync. The caller must call `wait` until it has finished. Returns undefined if asynchronous
- * I/O is unavailable.
+ * Starts an fdatasync. The caller must call `wait` on the result repeatedly until the sync has finished.
+ * Returns undefined if asynchronous I/O is unavailable or the kernel rejects the request.
  */
 export function beginSync(file: number): WaitableSync | undefined {
   const sync = spare.pop() ?? WaitableSync.open();
