@@ -1,5 +1,5 @@
-// Test fixture: one cluster state machine without a network. It collects replies and effects, so that tests
-// can check single decisions.
+// Test fixture: one cluster state machine without a network. The fixture collects the state machine's effects
+// (send, connect, persist and so on), so that tests can check single decisions.
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import { createMachine, type ClusterMachine } from "../../../src/cluster/machine.ts";
 import { parseNodesConf } from "../../../src/cluster/nodes-conf.ts";

@@ -10,7 +10,7 @@ import { emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
 import { feed } from "../../support/frames.ts";
 
-// The test with thousands of nodes is slow on a busy machine.
+// The test of the node table's limit creates thousands of nodes, which is slow on a busy machine.
 setDefaultTimeout(30_000);
 
 const UNKNOWN_ID = "1".repeat(40);

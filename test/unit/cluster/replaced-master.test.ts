@@ -1,4 +1,5 @@
-// Tests what a master does with its slots and keys after its replica was promoted in its place.
+// Tests what a master does with its slots and keys after its promoted replica, or another master, has claimed
+// its slots.
 import { expect, test } from "bun:test";
 import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";

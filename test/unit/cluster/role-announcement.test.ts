@@ -1,6 +1,6 @@
-// A master that loses its last slot becomes a replica of the new owner, but delays announcing its new role. A
-// peer that learned of the role before the new owner's claim would see the slot as unassigned and report the
-// cluster as down.
+// Tests that a master that loses its last slot becomes a replica of the new owner, but delays announcing its
+// new role. A peer that learned of the new role before the new owner's claim would see the slot as unassigned
+// and report the cluster as down.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../../src/cluster/node.ts";
 import { ScriptedNode } from "./scripted-node.ts";

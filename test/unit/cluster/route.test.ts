@@ -22,7 +22,7 @@ const keys = (present: number, missing: number): Partial<RouteRequest> => ({
 
 function up(text = THREE_MASTERS, options: Partial<ClusterOptions> = {}): OneNode {
   const node = new OneNode(text, options);
-  node.wait(2200); // the startup delay of a restarted master with slots whose peers do not respond
+  node.wait(2200); // wait out the startup delay, which applies to a restarted master whose peers do not respond
   expect(node.state.ok).toBe(true);
   return node;
 }

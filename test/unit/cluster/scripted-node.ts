@@ -73,8 +73,8 @@ export class ScriptedNode extends OneNode {
   }
 
   /**
-   * Returns the slotmesh-specific messages of this kind sent since the last call. Clears all pending `send`
-   * effects.
+   * Returns the slotmesh-specific messages of this kind that the node has sent since the last call. Also
+   * discards all other pending `send` effects.
    */
   takeExtensions(kind: keyof typeof KINDS): SentMessage[] {
     return this.take("send").flatMap(({ link, message: { body } }) => {
@@ -105,7 +105,7 @@ export function pong(gossip: readonly GossipEntry[]): Body {
   return { type: "pong", gossip, extensions: {} };
 }
 
-/** Returns a PONG with one gossip entry. */
+/** Returns a PONG with one gossip entry, which reports that the node `id` has these flags. */
 export function report(id: string, flags: number, pongReceivedAtSec = 0): Body {
   const entry = {
     id,

@@ -57,7 +57,7 @@ test("the cached slot text and the routing table match the current state after a
   for (let round = 0; round < 200; round++) {
     const slot = anySlot(random);
     const what = random.below(8);
-    // A checkpoint rollback, as after a failed save of nodes.conf.
+    // In some rounds, take a checkpoint and roll back to it, as happens after a failed save of nodes.conf.
     const undo =
       what === 0 ? takeCheckpoint(state) : what === 1 ? takeSlotCheckpoint(state, slot) : undefined;
     if (what === 0 || what === 2) changeMany();

@@ -1,5 +1,5 @@
-// Tests copy-on-write of slot bitmaps. A node and a message may share a bitmap, and a change to one must not
-// affect the other.
+// Tests copy-on-write of slot bitmaps. A node and a bus message may share a bitmap, and a change to the
+// node's slots must not affect the message.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { adoptSlots, shareSlots } from "../../../src/cluster/slot-table.ts";

@@ -1,5 +1,5 @@
-// Tests the limit on handshakes from unknown peers. Without it, each MEET would allocate a node entry and a
-// connection.
+// Tests the limit on handshakes from unknown peers. Without the limit, each MEET would allocate a node entry
+// and a connection.
 import { expect, test } from "bun:test";
 import { FLAG_MASTER, type BusMessage } from "../../../src/cluster/bus/message.ts";
 import { A, OneNode, THREE_MASTERS } from "./one-node.ts";

@@ -1,6 +1,6 @@
 // Tests failures to save nodes.conf. A decision that must be durable (a vote, a new epoch, an operator's
-// change) is rolled back, and no further one is made until a save succeeds. Information received from peers
-// is kept.
+// change) is rolled back, and the node makes no further such decision until a save succeeds. Information
+// received from peers is kept.
 import { describe, expect, test } from "bun:test";
 import type { ClusterEffect } from "../../../src/cluster/events.ts";
 import type { Body, BusMessage } from "../../../src/cluster/bus/message.ts";
@@ -34,8 +34,8 @@ function serializeState(state: Readonly<ClusterState>): string {
 }
 
 /**
- * Reports to the state machine that the current step's save failed, as the server would. Returns the
- * resulting effects.
+ * Reports to the state machine, as the server would, that the save required by the last event or command has
+ * failed. Returns the resulting effects.
  */
 function fail(node: OneNode): readonly ClusterEffect[] {
   expect(node.effects.splice(0)[0]).toMatchObject({ type: "persist", sync: true });

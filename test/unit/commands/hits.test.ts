@@ -49,8 +49,8 @@ async function redisChanges(): Promise<number> {
 }
 
 /**
- * Creates an engine with Redis's default encoding thresholds, which affect the changes counted by PFDEBUG and
- * stream trimming.
+ * Creates an engine with Redis's default encoding thresholds. The thresholds affect how many changes PFDEBUG
+ * and stream trimming count.
  */
 function withDefaultLimits(): InProcess {
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
@@ -60,7 +60,7 @@ function withDefaultLimits(): InProcess {
   return ours;
 }
 
-/** Runs a request on redis-server and slotmesh, and returns how the counters of each changed. */
+/** Runs a request on redis-server and on slotmesh. Returns how much each server's counters changed. */
 async function countBoth(
   ours: InProcess,
   args: readonly Argument[],
@@ -76,9 +76,9 @@ async function countBoth(
 }
 
 /**
- * Commands that are not compared: they need a server, may look up any number of keys, or are random. BITFIELD
- * can extend a string without setting a field. slotmesh counts that as a change, so that it is propagated to
- * replicas.
+ * Commands that are not compared. Most of them need a server, may look up any number of keys, or are random.
+ * BITFIELD differs on purpose: it can extend a string without setting a field, and slotmesh counts that as a
+ * change so that the command is propagated to replicas.
  */
 const SKIPPED_COMMANDS = /^(BITFIELD|SELECT|FLUSHALL|RANDOMKEY|CONFIG|SCAN|SPOP|B[LRZ].*)$/i;
 

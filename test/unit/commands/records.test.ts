@@ -151,7 +151,7 @@ async function compareWithRedis(requests: readonly (readonly string[])[]): Promi
   const ours = new InProcess({ nowMs: Date.now(), shortcuts: true });
   await redis.ok("FLUSHALL");
   await redis.pipeline([...requests, END]);
-  const theirs = (await replica.round()).slice(1); // skip the FLUSHALL
+  const theirs = (await replica.round()).slice(1); // drop the propagated FLUSHALL
   // Compare request by request, so that a failure names the request that caused it.
   let at = 0;
   for (const request of requests) {

@@ -43,8 +43,8 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
 });
 
 /**
- * Commands whose arity allows fewer arguments than their documented syntax, as in Redis. They handle such
- * requests.
+ * Commands whose arity allows fewer arguments than their documented syntax, as in Redis. Their
+ * implementations handle such short requests.
  */
 const LOOSE_ARITY: ReadonlySet<string> = new Set(["cluster|migrateslots", "geohash", "geopos", "pfmerge"]);
 

@@ -1,4 +1,5 @@
-// api.ts is published as the package's type declarations, so it must match index.ts and have no imports.
+// Tests src/embed/api.ts. That file is published as the package's type declarations, so it must match the
+// library's exports and have no imports.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type * as api from "../../../src/embed/api.ts";

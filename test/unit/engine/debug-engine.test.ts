@@ -38,8 +38,8 @@ function populatedKeyspace(): Keyspace {
 }
 
 /**
- * Returns the address of the last occurrence of the bytes in engine memory, which skips the copy in the
- * request.
+ * Returns the address of the last occurrence of the bytes in engine memory. An earlier occurrence may be the
+ * copy in the request.
  */
 function addressOf(space: Keyspace, text: string | Uint8Array): number {
   const { bytes } = space.memory;

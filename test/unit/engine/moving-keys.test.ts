@@ -1,4 +1,5 @@
-// Tests the key list of a MIGRATE command. A short list is searched linearly, and a long list has an index.
+// Tests the list in which the engine tracks the keys of a running MIGRATE command. A short list is searched
+// linearly, and a long list has an index.
 import { expect, test } from "bun:test";
 import { Keyspace } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";

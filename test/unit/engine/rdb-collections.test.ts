@@ -60,8 +60,8 @@ class Fixture {
   }
 
   /**
-   * Loads a value incrementally, as from an RDB stream, in chunks of `size` bytes or as many as the loader
-   * needs.
+   * Loads a value incrementally, as from an RDB stream. Each chunk has `size` bytes, or more if the loader
+   * needs more to make progress.
    */
   load(value: readonly number[], size: number): void {
     const bytes = Uint8Array.from(value);
@@ -94,8 +94,8 @@ class Fixture {
 }
 
 /**
- * Returns up to `count` distinct strings. `longest` bounds their length in units of 5 bytes. The default fits
- * a listpack-encoded hash.
+ * Returns up to `count` distinct strings. `longest` bounds their length in units of 5 bytes. With the
+ * default, every string is short enough for a listpack-encoded hash.
  */
 const texts = (random: Random, count: number, longest = 13): string[] => [
   ...new Set(

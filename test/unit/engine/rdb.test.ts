@@ -189,8 +189,8 @@ describe("DUMP payloads", () => {
       incoming.abandon();
       return needed;
     };
-    // Lists, sets, hashes and sorted sets stored element by element, then encodings stored as a single
-    // string.
+    // Each pair is an RDB type and the bytes that precede the first string length. The last three types store
+    // the whole value as one string.
     for (const [type, head] of [
       [1, [1]],
       [2, [1]],
@@ -222,8 +222,8 @@ describe("DUMP payloads", () => {
         } catch (error) {
           expect(String(error)).toContain("Bad data format");
         }
-        // The reference decompressor reads zeros past the end, so it is more lenient. The engine must reject
-        // everything that the reference rejects.
+        // The reference decompressor reads zeros past the end of its input, so it is more lenient than the
+        // engine. The engine must reject everything that the reference rejects.
         if (expected === undefined) expect(found).toBeUndefined();
         else if (found !== undefined) expect(hex(found)).toBe(hex(expected));
       }),

@@ -32,7 +32,10 @@ class Fixture extends BigValues {
     return payload;
   }
 
-  /** Performs a random operation that could happen between two steps. Keys in `kept` are not deleted. */
+  /**
+   * Performs a random operation that could happen between two steps of a dump. Keys in `kept` are not
+   * deleted.
+   */
   disturb(keys: readonly string[], kept: ReadonlySet<string>): void {
     const { random, memory } = this;
     const key = random.pick(keys);
@@ -93,8 +96,8 @@ describe("an incremental DUMP", () => {
       for (let round = 0; round < 4 || (movedCount <= 1000 && round < 40); round++) {
         const fixture = new Fixture(random);
         const keys = Array.from({ length: 12 }, (_, i) => `{t}${i}`);
-        // Interleave each key with one that is then deleted. Memory becomes sparse, so defragmentation moves
-        // the remaining keys.
+        // After each key, create another key that is deleted below. Memory becomes sparse, so defragmentation
+        // moves the remaining keys.
         for (const key of keys) {
           fixture.fill(key);
           fixture.fill(`${key} gone`);
@@ -114,8 +117,8 @@ describe("an incremental DUMP", () => {
           const at = random.below(open.length);
           const { dump, pieces, budget, key } = open[at]!;
           fixture.memory.database = random.below(16);
-          // A small budget puts step boundaries at every position. It is slow, so use it only for the first
-          // steps.
+          // A small budget (bytes per step) puts step boundaries at every position. A small budget is slow,
+          // so use it only for the first 3000 steps.
           pieces.push(dump.step(steps++ < 3000 ? budget : Math.max(budget, 20_000)));
           fixture.memory.database = DATABASE;
           if (dump.state !== "open") open.splice(at, 1);

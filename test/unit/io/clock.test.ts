@@ -1,4 +1,5 @@
-// Tests periodic timers. Timers with the same period share one runtime timer.
+// Tests periodic timers. Timers with the same period share one runtime timer. A fault domain owns the timers
+// and sockets of one node, so that an error stops only that node.
 import { expect, test } from "bun:test";
 import { every, type Timer } from "../../../src/io/clock.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";

@@ -1,5 +1,6 @@
 // Tests Connection: received data is delivered in order, in chunks, and over several event-loop iterations if
-// the handler is slow. Also covers the send queue and graceful close.
+// the handler is slow. Also covers the send queue and graceful close. A fault domain owns the timers and
+// sockets of one node, so that an error stops only that node.
 import { expect, test } from "bun:test";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { connect, Connection, listen, openSockets } from "../../../src/io/sockets.ts";
@@ -102,7 +103,7 @@ test("no data is delivered after either side has closed the connection", async (
   const lengths = [own.all().length, gone.all().length];
   expect(lengths[0]).toBe(16_384);
   expect(lengths[1]).toBeLessThan(bytes.length);
-  // Let the already scheduled deliveries run. They must deliver nothing.
+  // Let the deliveries that are already scheduled run. They must deliver nothing.
   for (let i = 0; i < 3; i++) await new Promise((resolve) => void setImmediate(resolve));
   expect([own.all().length, gone.all().length]).toEqual(lengths);
 });

@@ -1,5 +1,5 @@
-// Tests the file system helpers. A path counts as missing only if it does not exist, not if checking it
-// fails.
+// Tests the file system helpers. A path counts as missing only if it does not exist. Any other failure to
+// check the path is an error.
 import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, unlink, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// Tests pausing a fault domain: no callback runs during the pause, and postponed callbacks run on resume.
+// Tests pausing a fault domain, which owns the timers, sockets and callbacks of one node. No callback runs
+// during the pause, and postponed callbacks run on resume.
 import { expect, test } from "bun:test";
 import { after, every, pause, soon } from "../../../src/io/clock.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";

@@ -29,7 +29,7 @@ function niceness(): Map<string, Set<number>> {
 test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized", async () => {
   compileSomething();
   const before = niceness();
-  await pause(300); // the thread scan is rate-limited, and another test may just have triggered it
+  await pause(300); // `deprioritizeJitThreads` is rate-limited, and another test may just have called it
   deprioritizeJitThreads();
   const after = niceness();
   expect([...(after.get("JITWorker") ?? [])]).toEqual([10]);

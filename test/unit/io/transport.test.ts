@@ -134,7 +134,7 @@ test("connections that are reset before accept do not break the listener", async
     accepted++;
     return undefined;
   });
-  // Connect from another process: within this one, each connection would be accepted before its reset.
+  // Connect from another process. Within this process, each connection would be accepted before its reset.
   const script = `
     const socket = (port) => new Promise((done) => Bun.connect({ hostname: "${HOST}", port, socket: {
       open: (each) => each.terminate(), close: done, data() {}, error() {}, connectError: done } }).catch(done));

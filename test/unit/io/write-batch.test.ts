@@ -79,7 +79,8 @@ test("writes to a single active peer are not batched, until a second peer become
   await endOfIteration();
   send(batch, a, "1");
   expect(a.written).toEqual(["0", "1"]);
-  // A periodic batched iteration detects the second peer. From then on, every iteration is batched.
+  // With a single peer, WriteBatch still batches an iteration now and then, and so detects the second peer.
+  // From then on, every iteration is batched.
   for (let i = 0; i < 100; i++) {
     send(batch, a, "a");
     send(batch, b, "b");

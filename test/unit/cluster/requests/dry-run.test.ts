@@ -1,5 +1,6 @@
-// Tests the dry run of an ownership transfer, which precedes the step that clients have to wait for. It must
-// give the same replies as the real requests and change nothing.
+// Tests the dry run of the ownership transfer that ends an atomic slot migration. The dry run happens first,
+// because clients have to wait during the real transfer. The dry run must give the same replies as the real
+// requests and change nothing.
 import { expect, test } from "bun:test";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import { dryRun } from "../../../../src/cluster/requests/dry-run.ts";

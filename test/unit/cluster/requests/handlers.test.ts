@@ -1,4 +1,4 @@
-// Tests the CLUSTER subcommands that change state: their effects, and their validation and error texts, which
+// Tests the effects and the argument validation of the CLUSTER subcommands that change state. The error texts
 // match redis-server 7.0.15.
 import { describe, expect, test } from "bun:test";
 import type { ClusterEffect } from "../../../../src/cluster/events.ts";

@@ -1,5 +1,6 @@
-// Tests the ownership transfer of an atomic slot migration in the cluster state machines of the source and
-// the target. The source freezes the slots (stops serving them) while the transfer is in progress.
+// Tests the ownership transfer that ends an atomic slot migration, as seen by the cluster state machines of
+// the source and the target. The source freezes the slots (stops serving them) while the transfer is in
+// progress.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/ownership-transfer.ts";
@@ -95,7 +96,7 @@ test("a source stops claiming frozen slots once its own epoch reaches the epoch 
   expect(claims()).toBe(true);
   expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch: 5 })).toEqual({ status: "OK" });
   expect(claims()).toBe(false);
-  // The target's claim still wins.
+  // The source's epoch has caught up, but the slots still go to the target.
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 5 });
   expect(node.state.slots.owner(0)?.id).toBe(B);
 });

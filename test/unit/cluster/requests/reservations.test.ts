@@ -1,5 +1,5 @@
 // Tests epoch reservations: before the target of an atomic slot migration takes the slots, a majority of
-// masters must vote for its new epoch.
+// masters must vote for the target's new epoch.
 import { describe, expect, test } from "bun:test";
 import { bitmapOf } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { byteText } from "../../../../src/resp/byte-text.ts";
@@ -11,7 +11,10 @@ const WAITING = { error: "ERR The masters have not voted yet" };
 
 const reservationText = (from: string, slots: readonly number[]): string => from + byteText(bitmapOf(slots));
 
-/** Returns node A. Its peers are slotmesh nodes, except that those in `foreign` are redis-servers. */
+/**
+ * Returns node A. Its peers are slotmesh nodes, except for the peers listed in `foreign`, which are
+ * redis-servers.
+ */
 function start(text = THREE_MASTERS, foreign: readonly string[] = []): ScriptedNode {
   const node = new ScriptedNode(text);
   for (const { id } of node.state.peers()) {
@@ -96,7 +99,10 @@ test("a node that takes slots back from a failed master yields to that master's 
 });
 
 describe("a master that is asked to vote for a reservation", () => {
-  /** Delivers B's reservation request for these slots of `from`. Returns true if A grants its vote. */
+  /**
+   * Delivers B's request to reserve an epoch for taking `slots` from the node `from`. Returns true if A
+   * grants its vote.
+   */
   function voteFor(node: ScriptedNode, from: string, slots: readonly number[], epoch = 4): boolean {
     node.effects = [];
     node.receiveExtension(B, "reserve", reservationText(from, slots), { currentEpoch: epoch });

@@ -1,6 +1,6 @@
-// Compares the two implementations of RESTORE: the engine's fast path and the TypeScript handler. For any
-// request, both must reply, store and propagate the same. The fast path must handle ordinary requests without
-// falling back to the handler.
+// Compares the two implementations of RESTORE: the fast path in the WebAssembly engine, and the TypeScript
+// handler. For any request, both must give the same reply, store the same value and propagate the same
+// commands. The fast path must handle ordinary requests without falling back to the handler.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../../assembly/abi.ts";
 import { InProcess, type InProcessOptions } from "../../../support/inprocess.ts";
@@ -62,7 +62,8 @@ class Both {
   }
 
   /**
-   * Checks that the request's bytes were not modified, because the handler and propagation read them again.
+   * Checks that the request's bytes were not modified. The fallback to the handler and the propagation to
+   * replicas read those bytes again.
    */
   #expectUnmodified(request: readonly Argument[]): void {
     const [engine, handler] = [this.engine, this.handler].map((side) => side.isAsSent(request));
@@ -241,8 +242,8 @@ describe("RESTORE's fast path and handler agree", () => {
   const long = names(200, 9);
   const many = Array.from({ length: 70_000 }, (_, i) => String(i % 100));
   /**
-   * Each row has a valid value, and a variant that is invalid at its end and so is rejected only after the
-   * rest was read.
+   * Each test case has a valid payload and a damaged variant. The damage is at the end, so RESTORE rejects
+   * the variant only after reading the rest.
    */
   const uncountedForms: readonly (readonly [what: string, value: number[], damaged: number[]])[] = [
     ["a short list", [18, 1, ...node(uncounted(short))], [18, 2, ...node(uncounted(short))]],
@@ -309,8 +310,8 @@ describe("RESTORE's fast path and handler agree", () => {
   ] as const) {
     test(`on every combination of TTL, options and existing key, on ${what}`, () => {
       const values = [stringPayload("text"), stringPayload("17"), payload(hashForms(pairs(["f"]))[0]!)];
-      // Reuse one pair of engines: with hundreds of engines in a process, each new one triggers a garbage
-      // collection.
+      // Reuse one pair of engines. Once a process has hundreds of engines, creating another engine triggers a
+      // garbage collection.
       const both = new Both({ keepsExpired });
       for (const made of before) {
         for (const ttl of ttls) {

@@ -6,7 +6,8 @@ import { parseWeight } from "../../../../src/commands/sort/order.ts";
 import { InProcess } from "../../../support/inprocess.ts";
 import { plain } from "../../../support/resp.ts";
 
-// The expected results are those of redis-server 7.0.15, sorting each value on its own.
+// A weight is the number by which SORT orders an element. The expected results come from redis-server 7.0.15,
+// where each value was sorted on its own.
 test.each([
   ["", 0],
   ["\0", 0],

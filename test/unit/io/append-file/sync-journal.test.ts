@@ -1,5 +1,6 @@
 // Checks that every synced byte of an AppendFile survives a machine crash, either in the file itself or in
-// its sync journal.
+// its sync journal. The journal is a companion file with copies of recent appends, which is synced in place
+// of the main file.
 import { expect, test as anyTest } from "bun:test";
 import {
   copyFileSync,
@@ -33,7 +34,7 @@ import { smallDisk } from "../../../support/small-disk.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
-/** No journal is used where the temporary directory is on NFS, FUSE or 9P. */
+/** Skips the tests if the temporary directory is on NFS, FUSE or 9P, where AppendFile uses no journal. */
 const test = anyTest.skipIf([0x6969, 0x65735546, 0x1021997].includes(statfsSync(tmpdir()).type));
 /** Offset of the journal's first record, and size of a record header in bytes. */
 const [FIRST_AT, HEAD] = [64, 24];
@@ -112,10 +113,10 @@ async function journaled(): Promise<AppendFile> {
 }
 
 /**
- * Creates a file and its journal as a machine crash leaves them: the last three records exist only in the
+ * Creates a file and its journal as a machine crash leaves them: the last three appends exist only in the
  * journal.
- * @param isSameRun keeps the current boot ID, as if a user had truncated the file and the machine had not
- * crashed
+ * @param isSameRun if true, the journal keeps the current boot ID, as if a user had truncated the file and
+ * the machine had not crashed
  */
 async function crashed(
   isSameRun = false,

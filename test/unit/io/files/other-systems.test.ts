@@ -1,4 +1,4 @@
-// File operations under the errors and rules of Windows, macOS and unusual mounts.
+// Tests file operations under the simulated errors and rules of Windows, macOS and unusual mounts.
 import { describe, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -42,7 +42,10 @@ async function replaceInEveryWay(path: string): Promise<void> {
   expect(fs.readFileSync(path, "utf8")).toBe("third");
 }
 
-/** Saves, rewrites and restarts a cluster node with an append-only file. */
+/**
+ * Starts a cluster node with an append-only file, saves an RDB, rewrites the AOF and stops the node. Then
+ * does the same again with the same directory.
+ */
 async function runNode(): Promise<void> {
   const directives = { dir: tempDir(scope), appendonly: "yes", appendfsync: "always", save: "" };
   for (const count of [1, 2]) {
@@ -136,7 +139,10 @@ describe("Windows", () => {
 describe("macOS under Bun", () => {
   const F_FULLFSYNC = 51;
 
-  /** Runs a function with `fcntl` replaced. Returns the commands that it received. */
+  /**
+   * Calls `run` on a simulated macOS, with `fcntl` mocked by `result`. Returns the commands that `fcntl`
+   * received.
+   */
   async function withFcntl(result: () => number, run: () => Promise<void>): Promise<unknown[]> {
     const fcntl = spyOn(libc as { fcntl(file: number, command: number): number }, "fcntl").mockImplementation(
       result,
@@ -153,7 +159,7 @@ describe("macOS under Bun", () => {
     const commands = await withFcntl(
       () => 0,
       async () => {
-        await replaceInEveryWay(newPath()); // three files and their directory
+        await replaceInEveryWay(newPath()); // three file syncs and three directory syncs
         const file = new AppendFile(newPath(), true, true);
         file.append([Buffer.from("one")]);
         file.syncNow();

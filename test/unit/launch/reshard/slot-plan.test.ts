@@ -165,8 +165,8 @@ test("in every plan, each slot has one owner and moves at most once, no master b
       if (role === "give") expect(takers.has(id), context).toBe(false);
       if (weight === 0) expect(slots, context).toEqual([]);
     }
-    // The tolerance is twice the average slot load, because the planner averages only over the masters that
-    // take part.
+    // The tolerance is twice the average load of all slots. The planner computes its own average only over
+    // the masters that take part, so the two averages can differ.
     const average = loadOf([range(0, SLOT_COUNT - 1)], loads) / SLOT_COUNT;
     expect(gainOfOneMore(ended, loads), context).toBeLessThanOrEqual(2 * average);
   }
@@ -187,7 +187,7 @@ function gainOfOneMore(masters: readonly Master[], loads: Float64Array): number 
     const own = giver.slots.flatMap(({ start, end }) => [...loads.subarray(start, end + 1)]);
     for (const taker of all) {
       if (giver === taker || giver.role === "take" || taker.role === "give") continue;
-      // Moving a load of `wanted` would balance the two. Moving twice as much would only reverse the
+      // Moving a load of `wanted` would balance the two masters. Moving twice as much would only reverse the
       // imbalance.
       const wanted =
         (byMaster.get(giver)! * taker.weight - byMaster.get(taker)! * giver.weight) /
