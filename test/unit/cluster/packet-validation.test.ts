@@ -148,7 +148,7 @@ test("gossip and MEET cannot grow the node table beyond its limit", () => {
   expect(node.cluster("meet 10.0.0.8 7008")).toBe("-ERR Too many known nodes");
 });
 
-test("a connection without messages from a known node times out, and a known peer's stays open", () => {
+test("a connection without messages from a known node times out, and a known peer's connection stays open", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 15_000 });
   receive(node, {}, ping()); // from B, on link -1
   for (const link of [-2, -3])

@@ -31,7 +31,7 @@ function replaced(isReplica: boolean, last: number): ScriptedNode {
   return node;
 }
 
-test("a master left with a slot that its promoted replica did not claim deletes its stale keys in the other slots", () => {
+test("a master whose promoted replica claims all slots but one stays a master and deletes its stale keys in the claimed slots", () => {
   const node = replaced(true, 5459);
   expect(isMaster(node.state.myself)).toBe(true);
   expect(node.state.slots.owner(SLOT)?.id).toBe(D);

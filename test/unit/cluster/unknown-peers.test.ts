@@ -26,7 +26,7 @@ function meet(number: number): BusMessage {
   return { header, body: { type: "meet", gossip: [], extensions: {} } };
 }
 
-test("a flood of MEETs starts a bounded number of handshakes, and more are accepted after those end", () => {
+test("a flood of MEETs starts a bounded number of handshakes, and new MEETs are accepted after the handshakes time out", () => {
   const node = new OneNode(THREE_MASTERS, { nodeTimeoutMs: 1000 });
   const receiveMeet = (number: number): number => {
     const event = { type: "received", link: LINK, message: meet(number) } as const;

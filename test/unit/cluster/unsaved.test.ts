@@ -152,7 +152,7 @@ function receive(
   node.effects.push(...node.machine.step({ type: "received", link, message }, node.nowMs));
 }
 
-test("a vote is not granted while nodes.conf cannot be saved, and is granted once it can", () => {
+test("a vote is not granted while nodes.conf cannot be saved, and is granted after a successful save", () => {
   const node = settled(THREE_MASTERS);
   const ask = (): void => receive(node, D, B, { type: "authRequest" }, { currentEpoch: 4 });
   ask();

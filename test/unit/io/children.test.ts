@@ -32,7 +32,7 @@ test("a script that cannot be started reports exit code 2, whatever the reason",
   expect(await exitOf(["/bin/true", "a".repeat(200_000)])).toEqual(unstarted);
 });
 
-test("a script does not inherit SLOTMESH_TETHERED, which would make a slotmesh that it starts exit with stdin", async () => {
+test("a script does not inherit SLOTMESH_TETHERED, which makes a slotmesh process exit when its stdin closes", async () => {
   process.env["SLOTMESH_TETHERED"] = "1"; // as in a sentinel started by `slotmesh cluster`
   try {
     expect(await exitOf([script('#!/bin/sh\nexit "${SLOTMESH_TETHERED:-0}"\n')])).toEqual({

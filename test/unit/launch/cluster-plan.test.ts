@@ -46,7 +46,7 @@ describe("flags", () => {
     expect(directives[0]).toBe("--hz 20");
   });
 
-  test("a node's own file includes the shared one and keeps what was added to it", () => {
+  test("a node's own configuration file includes the shared file and keeps directives that were added later", () => {
     const dir = tempDir(scope);
     const path = makeNodeConfiguration(dir, undefined);
     expect(readFileSync(path, "utf8")).toBe("");

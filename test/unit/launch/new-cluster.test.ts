@@ -35,7 +35,7 @@ test("all files describe the same complete cluster, each for its own node, with 
   expect(views.slice(0, 3).map(({ myself }) => myself.configEpoch)).toEqual([1, 2, 3]);
 });
 
-test("one node of each new pair connects at once, and the other only if no connection arrives", () => {
+test("one node of each pair connects at once, and the other node connects only if no connection arrives", () => {
   const machines = confsOf(6, 3).map((text, i) => {
     const options = { ...DEFAULT_OPTIONS, port: 7001 + i, busPort: 17_001 + i };
     const keyspace = { countKeysInSlot: () => 0, isEmpty: () => true };

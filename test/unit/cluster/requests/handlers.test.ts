@@ -111,7 +111,7 @@ test("changes that redis-cli makes node by node are saved, and propagate only wi
   }
 });
 
-test("opening or giving away a slot needs only a brief save; changing the epoch or role needs an fsync", () => {
+test("marking a slot as migrating or importing, or giving it away, is saved without waiting for fsync; a new epoch or role waits for fsync", () => {
   const first = (text: string, line: string): ClusterEffect | undefined => {
     const node = new OneNode(text);
     node.linkAll();

@@ -121,7 +121,7 @@ test("a restarted node remembers the slots that their owner no longer claims", (
   expect(formatNodesConf(node.state as never)).toEndWith("lastVoteEpoch 0 disowned 6000-6001\n");
 });
 
-test("keys of transferred slots that are loaded from an old file are deleted, unless the slot was opened since", () => {
+test("keys of transferred slots that are loaded from an old file are deleted, unless the slot was later marked as importing", () => {
   const node = start();
   freeze(node);
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 4 });

@@ -131,7 +131,7 @@ test("SHARDS lists each master with its replicas, their offsets and their health
   expect(online).toMatchObject({ id: D, replicationOffset: 99, health: "online" });
 });
 
-test("a solo node owns every slot in SLOTS and SHARDS, and reports none assigned in INFO", () => {
+test("a solo (unconfigured) node owns every slot in SLOTS and SHARDS, and reports no assigned slots in INFO", () => {
   const { state } = new OneNode("");
   expect(listSlots(state)).toMatchObject([{ start: 0, end: 16_383, nodes: [{ id: state.myself.id }] }]);
   expect(listShards(state)).toMatchObject([{ slots: [{ start: 0, end: 16_383 }] }]);

@@ -150,7 +150,7 @@ describe("a master that is asked to vote for a reservation", () => {
     }
   });
 
-  test("refuses those failover votes until every reservation for that master's slots has ended", () => {
+  test("refuses failover votes to a replica until every reservation for its master's slots has ended", () => {
     const node = start(THREE_MASTERS.replace(`slave ${B}`, `slave ${C}`));
     const ask = (from: string, epoch: number): void => {
       node.receiveExtension(from, "reserve", reservationText(C, [from === A ? 11_000 : 11_001]), {

@@ -78,7 +78,7 @@ test.if(process.platform === "linux")(
   },
 );
 
-test("a file closed during two syncs is released after the last", async () => {
+test("a file that is closed during two syncs is released after the last sync", async () => {
   const file = new AppendFile(path, false, true);
   file.append([bytes("x".repeat(100_000))]);
   const first = synced(file);
