@@ -13,8 +13,8 @@ import type { SimNode } from "./sim-node.ts";
 import type { WorldContext } from "./world-context.ts";
 
 /**
- * Returns whether the message carries a vote for another node or for its sender. Undefined if it carries no
- * vote.
+ * Returns "other" if the message carries a vote for another node, "self" if it carries its sender's vote for
+ * itself, and undefined if it carries no vote.
  */
 function voteIn({ header, body }: BusMessage): "other" | "self" | undefined {
   if (body.type === "authAck") return "other";
@@ -32,13 +32,14 @@ export class Invariants {
    * epoch before a replica is promoted, or before a node takes or reclaims slots in an atomic migration
    * (src/cluster/requests/reservations.ts). As in Redis, a node takes an epoch without a vote in these cases:
    *
-   * 1. `SETSLOT NODE` on an importing node, `BUMPEPOCH` and `FAILOVER TAKEOVER`. They reply immediately, and
-   *    the last two must work without a majority.
+   * 1. `SETSLOT NODE` on an importing node, `BUMPEPOCH` and `FAILOVER TAKEOVER`. These commands reply
+   *    immediately, and the last two must work without a majority.
    * 2. An atomic migration when most other masters are redis-servers, which vote only for replicas.
    * 3. Resolving an epoch collision, where the master with the smaller ID takes a new epoch. Only cases 1 and
    *    2 cause collisions.
    *
-   * Two nodes that do so concurrently may pick the same epoch, and keep it until they exchange heartbeats.
+   * Two nodes that take an epoch without a vote at the same time may pick the same epoch. Both keep that
+   * epoch until they exchange heartbeats.
    */
   allowsEpochCollisions = false;
   /** Set to true if a replaced master and its promoted replica may both vote. See two-majorities.test.ts. */
@@ -50,8 +51,8 @@ export class Invariants {
   constructor(private readonly world: WorldContext) {}
 
   /**
-   * Checks the messages of a node's last step just before they are sent. Their votes and epochs must be on
-   * disk by now.
+   * Checks the messages from the last step of a node's state machine, just before they are sent. Any vote or
+   * new epoch in the messages must be on disk by now.
    */
   onSend(node: SimNode): void {
     for (const message of node.outgoing.splice(0)) {
@@ -60,7 +61,7 @@ export class Invariants {
     }
   }
 
-  /** Checks a node's state after a step. */
+  /** Checks a node's state after a step of its state machine. */
   onStep(node: SimNode): void {
     const { state } = node.machine;
     const { currentEpoch, lastVoteEpoch, myself } = state;
@@ -76,7 +77,10 @@ export class Invariants {
     this.#checkRoutes(node);
   }
 
-  /** Records that a node took or reclaimed slots in an atomic migration, with a reserved epoch. */
+  /**
+   * Records that a node took or reclaimed slots in an atomic migration, using an epoch that a majority voted
+   * for.
+   */
   onSlotsTaken(node: SimNode): void {
     if (!this.allowsEpochCollisions) this.onEpochWon(node);
   }
@@ -100,9 +104,9 @@ export class Invariants {
   }
 
   /**
-   * Returns an error message if two nodes claim a watched slot with the same epoch. This is allowed
-   * temporarily, because SETSLOT NODE takes an epoch without a vote. The nodes must resolve it once they
-   * exchange heartbeats.
+   * Returns an error message if two nodes claim a watched slot with the same epoch. Such a collision is
+   * allowed temporarily, because SETSLOT NODE takes an epoch without a vote. The nodes must resolve the
+   * collision once they exchange heartbeats.
    */
   findCollision(): string | undefined {
     const claims = new Map<string, string>();
@@ -135,7 +139,7 @@ export class Invariants {
     // Ignore a packet with an outdated epoch.
     if (state.nodes.get(sender)?.configEpoch !== configEpoch) return;
     if (configEpoch === myself.configEpoch) {
-      if (myself.id > sender || state.saveError !== undefined) return; // the sender must resolve the collision, or this node once it can save
+      if (myself.id > sender || state.saveError !== undefined) return; // the sender has the smaller ID, or this node cannot save a new epoch yet
       if (deferredCollisions || mayBeReplaced(state)) return; // this node resolves the collision once its view is up to date
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)
@@ -152,8 +156,8 @@ export class Invariants {
   }
 
   /**
-   * Checks that an outgoing vote is on the voter's disk and is its only vote in that epoch, even across
-   * restarts.
+   * Checks that an outgoing vote is on the voter's disk, and that the voter has cast no other vote in that
+   * epoch, even before a restart.
    */
   #checkVote(node: SimNode, message: BusMessage): void {
     const vote = voteIn(message);
@@ -163,13 +167,14 @@ export class Invariants {
       this.world.fail(`${node.name} sent a vote that it had not saved`);
     const key = `${node.id}@${state.lastVoteEpoch}`;
     const before = this.#votes.get(key);
-    // A vote for itself may repeat, because it is implied by the request that goes to each peer.
+    // A node's vote for itself may be sent repeatedly, because the vote request to each peer implies that
+    // vote.
     if (before !== undefined && (before === "other" || vote === "other"))
       this.world.fail(`${node.name} voted twice at epoch ${state.lastVoteEpoch}`);
     this.#votes.set(key, vote);
   }
 
-  /** Checks that a node has saved an epoch that it created before it sends that epoch. */
+  /** Checks that a message carries no epoch that its sender created and has not saved yet. */
   #checkEpochSaved(node: SimNode, { header, body }: BusMessage): void {
     const text = node.syncedDisk;
     if (node.parsed?.text !== text) node.parsed = { text, conf: parseNodesConf(text) };
@@ -213,8 +218,8 @@ export class Invariants {
   }
 
   /**
-   * Checks open slots: a replica has none, the peer is a known node, and the direction agrees with the slot's
-   * owner.
+   * Checks open (migrating or importing) slots. A replica must have none. The other node of the migration
+   * must be known. A node must not import a slot that it owns, or migrate a slot that another node owns.
    */
   #checkOpen(node: SimNode): void {
     const { slots, myself, nodes } = node.machine.state;
@@ -232,8 +237,8 @@ export class Invariants {
   }
 
   /**
-   * Checks that the fast paths accept only requests that `route` would serve, and that the node serves only
-   * its own slots.
+   * Checks that the routing fast paths (`serveHere`, `servesAsking`) accept only requests that `route` would
+   * serve. Also checks that, without ASKING, a cluster member serves only its own slots.
    */
   #checkRoutes(node: SimNode): void {
     const { state, serveHere } = node.machine;

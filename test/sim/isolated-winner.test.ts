@@ -2,8 +2,9 @@
 // node learns of the result. The winner takes the slots whenever it returns. Until then the old master must
 // not acknowledge writes through its other replicas, because those writes would be lost.
 //
-// The protocol prevents this by fencing: a replica that has replied to a sibling candidate stops
-// acknowledging the old master's writes until it knows the outcome.
+// The protocol prevents this by fencing. Before an election, the candidate asks its siblings (the other
+// replicas of its master) for their offsets. A sibling that has replied is fenced: it stops acknowledging the
+// old master's writes until it knows the outcome of the election.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { competingCandidatesOf } from "../../src/cluster/failover/write-acks/fencing.ts";
 import { isMaster } from "../../src/cluster/node.ts";
@@ -19,8 +20,8 @@ const LONG_MS = 20_000;
 const stateOf = (world: World, name: string) => world.node(name).machine.state;
 
 /**
- * Runs a failover of m0 until the votes for r0 are in flight. m0 is still running (paused if "failed"), and
- * r3 is its other replica.
+ * Runs a failover of m0 until the votes for its replica r0 are in flight. r3 is another replica of m0. The
+ * process of m0 stays alive: in the "failed" case it is only paused.
  */
 function voted(how: "failed" | "manual", replicas = 6): Shards {
   const shards = startInSync(1, replicas);
@@ -115,8 +116,8 @@ describe("a candidate that crashes before it wins", () => {
 
 describe("a candidate that the master has removed from its in-sync replicas", () => {
   /**
-   * Returns a cluster in which r0 fenced r3 and then crashed. m0 has announced r3 as its only in-sync replica
-   * and has crashed too.
+   * Returns a cluster in which r0 fenced r3 and then crashed. m0 then announced r3 as its only in-sync
+   * replica and crashed too.
    */
   function leftOut(): Shards {
     const shards = voted("manual");

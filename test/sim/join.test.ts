@@ -1,5 +1,5 @@
 // Simulation tests of cluster membership: CLUSTER MEET, CLUSTER FORGET, restarts and address changes. They
-// check that, and how fast, all nodes converge on members, roles, slot owners and epochs.
+// check that all nodes converge on members, roles, slot owners and epochs within a time limit.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { formatNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { hasFailed } from "../../src/cluster/node.ts";
@@ -130,13 +130,13 @@ test("the number of messages during and after a join is bounded", () => {
   world.meetAll();
   world.runUntil("agreed", 500);
   world.run(500);
-  // Each of the 12 nodes sends each of its 11 peers at most one message per other node (10), plus a few
-  // PINGs.
+  // Each of the 12 nodes has 11 peers. It sends each peer at most one message about each of the 10 remaining
+  // nodes, plus up to 4 PINGs.
   expect(world.sentMessages).toBeLessThan(12 * 11 * (10 + 4));
   const before = world.sentMessages;
   world.run(10_000);
-  // When idle: one PING and one PONG per pair every half node timeout, plus one random PING per node and
-  // second.
+  // An idle node exchanges one PING and one PONG with each peer every half node timeout. It also pings one
+  // random peer per second.
   expect(world.sentMessages - before).toBeLessThan(12 * 11 * 2 * 11 + 12 * 10 * 2);
 });
 

@@ -1,5 +1,6 @@
-// Tests of the simulator's data checker (ledger.ts). It must allow a documented kind of data loss only when
-// the documented cause has occurred.
+// Tests of the simulator's data checker (ledger.ts). The checker must allow a documented kind of data loss
+// only when the documented cause has occurred. One such cause is a forced claim: an operator gives a slot to
+// another master without migrating its keys.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";

@@ -1,8 +1,11 @@
-// The simulator's data checker. For each key it tracks the set of versions that the key may have at the end
-// of a run. Normally that is only the last version written on the slot's owner.
+// The simulator's data checker. Every client write gives its key a unique version. For each key, the checker
+// tracks the set of versions that the key may have at the end of a run. Normally that is only the last
+// version written on the slot's owner.
 //
 // The set changes where data loss is by design. For example, replication is asynchronous, so a failover loses
-// the writes that the promoted replica had not received. That replica's dataset then becomes the reference.
+// the writes that the promoted replica had not received. That replica's versions then become the allowed
+// versions. Another cause is a forced claim: a master takes a slot without a migration or a vote, while
+// another master still claims the slot or has its keys (see forced-claims.ts).
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
@@ -19,11 +22,14 @@ export class Ledger {
   /** Masters that were replaced and have not learned of the failover yet. */
   readonly #replaced = new Set<SimNode>();
   /**
-   * Promoted replicas whose master completed an atomic import and crashed before any node received its claim.
-   * These replicas have the imported keys but do not own the slots.
+   * Promoted replicas whose master completed an atomic import and crashed before any node learned that it
+   * owned the slots. These replicas have the imported keys but do not own the slots.
    */
   readonly uninformed = new Set<SimNode>();
-  /** Slots that a promoted replica's master was importing. The importing state is not replicated, so nothing protects their keys. */
+  /**
+   * For each promoted replica, the slots that its master was importing. The importing state is not
+   * replicated, so the replica does not know that it must keep the keys of those slots.
+   */
   readonly #inheritedImports = new Map<SimNode, Set<number>>();
   #lastVersion = 0;
 
@@ -56,13 +62,14 @@ export class Ledger {
     const isAuthoritative = asking
       ? owner !== undefined && migrating?.get(slot) === node.id && !owner.keys.has(slot, key)
       : owner === node;
-    // A replaced master may still accept writes, which are lost when it learns of the failover.
+    // A replaced master may still accept writes. Those writes are lost when the master learns of the
+    // failover.
     const isReplaced = asking ? this.#replaced.has(node) : this.#isReplacedOwner(node, slot);
     if (isAuthoritative && !isReplaced) allowedVersions.clear();
     allowedVersions.add(version);
-    // The rest applies to deletions. A promoted replica of a migration's source does not know of the
-    // migration. A key that is deleted on that replica may therefore still exist on the target, and may
-    // reappear.
+    // The code below applies only to deletions. When the source of a migration fails over, its promoted
+    // replica does not know of the migration. A key that a client deletes on that replica may therefore still
+    // exist on the target, and may reappear.
     if (version !== undefined) return;
     for (const master of this.mastersWithKey(slot, key))
       if (master !== node && !this.#isReplacedOwner(master, slot))
@@ -70,14 +77,17 @@ export class Ledger {
   }
 
   /**
-   * Records that MIGRATE stored a key on the target. A target that was already replaced may lose the key,
-   * like any other write.
+   * Records that MIGRATE stored a key on the target. If a failover has already replaced the target, the key
+   * may be lost, like any other write to that node.
    */
   onKeyMigrated(target: SimNode, slot: number, key: string): void {
     if (this.#replaced.has(target)) this.allowedVersions(slot, key).add(undefined);
   }
 
-  /** Records that a node starts to replicate from a master, which replaces its dataset. */
+  /**
+   * Records that a node starts to replicate from a master. The master's dataset will replace the node's
+   * dataset.
+   */
   onReplicate(node: SimNode): void {
     if (this.forcedClaims.leave(node))
       for (const slot of this.#allowedVersions.keys()) this.#discard(node, slot);
@@ -87,7 +97,7 @@ export class Ledger {
     this.uninformed.delete(node);
   }
 
-  /** Runs an operator's request at a node, and records the slots that the request makes the node claim against another master. */
+  /** Runs an operator's request on a node. Records each slot for which the request causes a forced claim. */
   watchRequest<T>(node: SimNode, { type }: ClusterRequest, run: () => T): T {
     if (type !== "addSlots" && type !== "setSlot" && type !== "bumpEpoch") return run();
     const { configEpoch } = node.machine.state.myself;
@@ -101,7 +111,11 @@ export class Ledger {
     return result;
   }
 
-  /** After a forced claim, `fix` merges the keys of all parties, including keys that a client has deleted at another party. */
+  /**
+   * Allows deleted keys of the slot to reappear after a forced claim. `redis-cli --cluster fix` merges the
+   * keys of all competing masters, so a replaced master can bring back a key that a client has deleted on
+   * another master.
+   */
   #reviveDeleted(slot: number): void {
     for (const [key, allowedVersions] of this.#allowedVersions.get(slot) ?? []) {
       if (!allowedVersions.has(undefined)) continue;
@@ -111,20 +125,24 @@ export class Ledger {
     }
   }
 
-  /** A master is about to delete its keys of a slot that it lost. */
+  /** Records that a master is about to delete its keys of a slot that it lost. */
   onDeleteSlotKeys(node: SimNode, slot: number): void {
     if (this.forcedClaims.mayDiscard(node, slot)) this.#discard(node, slot);
   }
 
-  /** A node is about to replace its keys of a slot with those of an atomic migration or a full sync. */
+  /**
+   * Records that a node is about to replace its keys of a slot with the keys from an atomic migration or a
+   * full sync.
+   */
   onClearForImport(node: SimNode, slot: number): void {
     const isUnprotected = this.#inheritedImports.get(node)?.delete(slot) === true;
     if (isUnprotected && node.keys.countIn(slot) > 0) this.#discard(node, slot);
   }
 
   /**
-   * Records that a master drops its keys of a slot in a documented case of data loss. For each key whose
-   * version was allowed, the other masters' versions (or the key's absence) become allowed too.
+   * Records that a master drops its keys of a slot in a documented case of data loss. If the master had an
+   * allowed version of a key, the other masters' versions of that key become allowed too. If no other master
+   * has the key, its absence becomes allowed.
    */
   #discard(loser: SimNode, slot: number): void {
     for (const [key, allowedVersions] of this.#allowedVersions.get(slot) ?? []) {
@@ -148,7 +166,10 @@ export class Ledger {
     return owner;
   }
 
-  /** Records a promotion. The promoted replica's dataset becomes the reference for its slots. */
+  /**
+   * Records a promotion. The promoted replica's versions become the allowed versions of the keys in its
+   * slots.
+   */
   onPromoted(promoted: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined) return;
@@ -173,7 +194,8 @@ export class Ledger {
         if (!isOwner && !wasTarget && oldVersion === undefined) continue;
         const own = promoted.keys.get(slot, key);
         const others = this.mastersWithKey(slot, key).filter(
-          // The promoted replica of an import's target has the imported keys, but not the importing state.
+          // A master without the importing state may have a valid copy too: the promoted replica of an
+          // import's target has the imported keys, but not that state.
           (node) =>
             node !== promoted &&
             node !== old &&
@@ -185,7 +207,8 @@ export class Ledger {
         if (isOwner) allowedVersions.clear();
         for (const version of [own, oldVersion, ...versions])
           if (version !== undefined) allowedVersions.add(version);
-        // The key may end up absent if its only other copies are on masters that are allowed to delete them.
+        // If the promoted replica lacks the key, the key may end up absent when all other copies are on
+        // masters that are allowed to delete them.
         if (own !== undefined || (!isOwner && oldVersion === undefined)) continue;
         if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#replaced.has(node)))
           allowedVersions.add(undefined);
@@ -193,7 +216,10 @@ export class Ledger {
     }
   }
 
-  /** True for a replaced master that still claims the slot. It must discard these keys when it learns of the failover. */
+  /**
+   * Returns true for a replaced master that still claims the slot and is not part of a forced claim. Such a
+   * master must discard its keys of the slot when it learns of the failover.
+   */
   #isReplacedOwner(node: SimNode, slot: number): boolean {
     return this.#replaced.has(node) && claims(node, slot) && !this.forcedClaims.isParty(node, slot);
   }

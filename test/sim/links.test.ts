@@ -1,5 +1,6 @@
 // Simulation tests of cluster bus connections. Two slotmesh nodes share one connection, while a slotmesh node
-// and a redis-server use two, one per direction. This must hold again after connections break.
+// and a redis-server use two, one per direction. The nodes must return to these numbers after connections
+// break.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { bytesOf } from "../../src/resp/byte-text.ts";
 import { World } from "./world.ts";

@@ -55,8 +55,8 @@ export function* migrate(world: World, migration: Migration): Script<string> {
 }
 
 /**
- * Sends the keys to the target. Returns each key's error (undefined if stored), or undefined if the target
- * did not reply.
+ * Sends the keys to the target. Returns an array with one element per key: the error, or undefined if the key
+ * was stored. Returns undefined instead of an array if the target did not reply.
  */
 function* send(
   world: World,

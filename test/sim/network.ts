@@ -19,7 +19,10 @@ export class SimConnection implements BusConnection {
   handler: BusConnectionUser | undefined;
   /** The other end. */
   peer!: SimConnection;
-  /** False once the connection drops all data. Such a connection may still be open. */
+  /**
+   * False once the connection has been reset or silently dropped, after which all data is lost. The nodes may
+   * still consider such a connection open.
+   */
   isAlive = true;
   /** Earliest arrival time of the next data at the peer, which keeps the data in order. */
   nextArrivalAtMs = 0;
@@ -130,8 +133,8 @@ export class Network {
 
   /**
    * Ends all connections of a crashed node.
-   * @param isPowerFailure true for a power failure, which loses data in flight; otherwise the kernel still
-   * delivers it
+   * @param isPowerFailure true for a power failure, which loses the data in flight. If only the process was
+   * killed, the kernel still delivers that data.
    */
   dropAll(node: SimNode, isPowerFailure: boolean): void {
     for (const connection of node.connections) {
@@ -173,8 +176,8 @@ export class Network {
   }
 
   /**
-   * Runs a callback on a node after a delay, unless the node has crashed since. A paused node runs it when it
-   * resumes.
+   * Runs a callback on a node after a delay, unless the node has crashed since. A paused node runs the
+   * callback after resuming.
    */
   #later(
     { node, incarnation }: Pick<SimConnection, "node" | "incarnation">,

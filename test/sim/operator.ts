@@ -1,5 +1,6 @@
-// A model of how `redis-cli --cluster` migrates a slot key by key. It reads the topology once, sends one
-// request at a time and stops at the first error. A test can kill it between any two steps.
+// A model of how `redis-cli --cluster` (the tool) migrates a slot key by key. The tool reads the topology
+// once, sends one request at a time and stops at the first error. A test can kill the tool between any two
+// requests.
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { migrate } from "./migrate.ts";
@@ -13,7 +14,7 @@ const PIPELINE = 10;
 /** Interval for polling the reply to MIGRATE. */
 const POLL_MS = 1;
 
-/** Thrown when a step fails. It aborts the current operation. */
+/** Thrown when a request of the tool fails. It aborts the current operation. */
 export class StepFailed extends Error {}
 
 export interface MoveOptions {
@@ -22,8 +23,8 @@ export interface MoveOptions {
   /** Like --cluster-replace: overwrite keys that exist on the target. */
   readonly replace?: boolean;
   /**
-   * True when called by `fix`. Conflicting values are then recorded, and an unassigned slot is given to the
-   * target.
+   * True when called by the model of `redis-cli --cluster fix`. Keys with different values on the two nodes
+   * are then recorded in `world.conflicts`, and an unassigned slot is given to the target.
    */
   readonly fixing?: boolean;
   readonly pipeline?: number;
@@ -47,7 +48,9 @@ export function setSlot(slot: number, to: "importing" | "migrating" | "node", no
   return { type: "setSlot", slot, to, node: node.id };
 }
 
-/** Runs the steps until one fails. Returns the failure's message, or undefined on success. */
+/**
+ * Runs a script until it ends or throws StepFailed. Returns the failure's message, or undefined on success.
+ */
 export function* attempt(steps: Script): Script<string | undefined> {
   try {
     yield* steps;
@@ -150,7 +153,10 @@ function* send(
   }
 }
 
-/** Returns the responsive masters that `entry` knows, which is how the tool discovers the cluster. */
+/**
+ * Returns the responsive masters that the node `entry` knows. The tool discovers the cluster through such an
+ * entry node.
+ */
 export function knownMasters(world: World, entry: SimNode): SimNode[] {
   const known = entry.machine.state.nodes;
   return world.nodes.filter(

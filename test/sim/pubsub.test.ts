@@ -29,8 +29,8 @@ function subscribe(world: World, at: string, name: string, confirmed: () => void
 }
 
 /**
- * Maximum duration of a pause or partition. Longer faults would close links, and Redis also loses messages
- * then.
+ * Maximum duration of a pause or partition. A longer fault would close bus links, and Redis also loses
+ * messages when a link closes.
  */
 const SHORT_MS = 3000;
 
@@ -108,7 +108,7 @@ describe("a subscribing client", () => {
     subscribe(world, "m1", "news", () => (confirmedMs = world.nowMs));
     world.runUntil(() => confirmedMs > 0, 1300);
     expect(confirmedMs - askedMs).toBeGreaterThan(500);
-    // Publish first after resuming, before m0 processes any bus message.
+    // Make the PUBLISH the first event after m0 resumes, so that m0 has not yet learned of the subscription.
     world.node("m0").pausedEvents!.unshift(() => publish(world, "m0", "news", "late"));
     world.resume("m0");
     world.run(10);

@@ -20,8 +20,9 @@ export interface Change {
 }
 
 /**
- * A control record about an atomic slot migration. "arrived": the import is complete. "leaving": the target
- * may soon own the slots. "staying": the export has ended.
+ * A record in the replication stream about an atomic slot migration. "arrived": this shard's import of the
+ * slots is complete. "leaving": this shard is exporting the slots, and the target may soon own them.
+ * "staying": the export has ended, successfully or not.
  */
 export interface MigrationRecord {
   readonly note: "arrived" | "leaving" | "staying";
@@ -97,7 +98,10 @@ export class Replication {
     this.world.later(this.network.delay(), poll);
   }
 
-  /** Does nothing: asynchronous replication has no acknowledgements to fence. */
+  /**
+   * Does nothing. With `cluster-write-acks`, a fenced replica stops acknowledging writes, but asynchronous
+   * replication has no acknowledgements.
+   */
   fenceAcks(_node: SimNode, _on: boolean): void {}
 
   empty(node: SimNode): void {

@@ -1,5 +1,6 @@
-// Simulation tests of epoch reservations. The target of an atomic slot migration needs a majority vote for
-// its new epoch. No other node may get the same epoch, and no node may take slots without a majority.
+// Simulation tests of epoch reservations. The target of an atomic slot migration needs a new config epoch,
+// and reserves it by winning a majority vote of the masters. No other node may get the same epoch, and no
+// node may take slots without a majority.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";

@@ -50,7 +50,8 @@ function injectOperatorError(world: World, random: Random, slots: readonly numbe
   random.weighted<() => void>([
     [1, () => () => world.ask(name, { type: "failover", how: "force" })],
     [1, () => () => world.ask(name, { type: "bumpEpoch" })],
-    // Never forget a node that is down: fix would reassign its slots, which loses their keys.
+    // Never forget a node that is down: `redis-cli --cluster fix` would reassign its slots and lose their
+    // keys.
     [1, () => () => isTargetAwake && world.ask(name, { type: "forget", node })],
     [1, () => () => world.ask(name, { type: "reset", hard: false })],
     [1, () => () => world.ask(name, { type: "setSlot", slot, to: "importing", node })],
@@ -83,7 +84,10 @@ function runWithFaults(seed: number, injectFault: FaultInjector, extraScript?: E
   if (answered <= 20) world.fail(`only ${answered} requests succeeded`);
 }
 
-/** Each runs one seed, and throws an error that names the seed when a check fails. */
+/**
+ * The scenarios, by name. Each function runs one seed, and throws an error that names the seed when a check
+ * fails.
+ */
 export const SCENARIOS: Readonly<Record<string, (seed: number) => void>> = {
   faults: (seed) => runWithFaults(seed, injectAccident),
   "faults and operator errors": (seed) => runWithFaults(seed, injectOperatorError),

@@ -1,5 +1,5 @@
-// A simulated operator for the randomized tests. It keeps migrating slots key by key, and runs `fix` (fix.ts)
-// on slots that were left open.
+// A simulated operator for the randomized tests. It keeps migrating slots key by key. When a slot was left
+// open (migrating or importing), it runs `fix`, the model of `redis-cli --cluster fix` in fix.ts.
 import type { Random } from "../support/random.ts";
 import { fix, unreachableMasters } from "./fix.ts";
 import { attempt, knownMasters, moveSlot } from "./operator.ts";
@@ -7,16 +7,17 @@ import type { Script } from "./script.ts";
 import type { World } from "./world.ts";
 
 /**
- * Migrates random slots out of `slots` to random masters until it is stopped. Runs `fix` when a slot is open,
- * and sometimes at random.
+ * Keeps migrating a random slot from `slots` to a random master, until the script is stopped. Runs `fix` when
+ * a slot is open, and sometimes at random.
  */
 export function* reshard(world: World, random: Random, slots: readonly number[]): Script {
   for (;;) {
     yield random.between(0, 400);
     const entry = random.pick(world.nodes);
-    // Skip entry nodes that would mislead fix. A node that was reset is a one-node cluster, so fix would
-    // assign it every slot. A node with a stale view may still see a promoted replica as a replica, so fix
-    // would not notice that this master is down.
+    // `fix` reads the topology from the entry node, so skip nodes with a misleading view. A node that was
+    // reset is a one-node cluster, and `fix` would assign it every slot. A node with a stale view may still
+    // list a promoted replica as a replica. If that promoted node is down, `fix` would not notice the missing
+    // master.
     const { isCurrent, nodes } = entry.machine.state;
     if (!entry.isResponsive || !isCurrent || nodes.size < world.nodes.length / 2) continue;
     if (random.chance(0.15)) {

@@ -11,7 +11,8 @@ const TIMEOUT_MS = 2000;
 /**
  * Simulates a client's round trip to a node and runs `act` on the node. Partitions between nodes do not
  * affect clients.
- * @returns the result, or undefined if no reply arrived; `act` may still have run
+ * @returns the result of `act`, or undefined if no reply arrived. `act` may have run even if no reply
+ * arrived.
  */
 export function* call<T>(world: World, node: SimNode, act: () => T): Script<T | undefined> {
   yield world.network.delay();

@@ -1,5 +1,5 @@
-// The final phase of a resharding simulation: ends all faults, repairs the cluster with `fix` (fix.ts), and
-// checks that the nodes agree and that no key is lost.
+// The final phase of a resharding simulation: ends all faults, repairs the cluster, and checks that the nodes
+// agree and that no key is lost. The repair uses `fix`, the model of `redis-cli --cluster fix` in fix.ts.
 import { isMaster } from "../../src/cluster/node.ts";
 import { fix } from "./fix.ts";
 import { attempt } from "./operator.ts";
@@ -59,8 +59,8 @@ export function openSlots(world: World): string[] {
 }
 
 /**
- * Resolves the key conflicts that `fix` found, as an operator would: keeps the newest allowed version and
- * deletes the other.
+ * Resolves the keys that `fix` found with different values on two nodes, as an operator would. Keeps the
+ * newest version that the data checker (ledger.ts) allows, and deletes the other version.
  */
 function resolveConflicts(world: World): void {
   for (const { slot, keys, nodes } of world.conflicts.splice(0)) {
@@ -78,8 +78,8 @@ function resolveConflicts(world: World): void {
 }
 
 /**
- * Ends all faults and repairs the cluster. Fails unless the nodes agree, no slot is open and the ledger
- * accepts every key.
+ * Ends all faults and repairs the cluster. Fails unless the nodes agree, no slot is migrating or importing,
+ * and the data checker (ledger.ts) accepts every key.
  */
 export function repairAndVerify(world: World): void {
   endFaults(world);

@@ -19,11 +19,19 @@ export class SimNode {
   syncedDisk = "";
   /** Cache of the parsed `syncedDisk`. */
   parsed: { readonly text: string; readonly conf: NodesConf } | undefined;
-  /** The messages of the last step, until the invariants have checked them. */
+  /**
+   * The bus messages from the state machine's last step. They stay here until invariants.ts has checked them.
+   */
   readonly outgoing: BusMessage[] = [];
-  /** The currentEpoch after the last step. A restart resets it. */
+  /**
+   * The currentEpoch after the state machine's last step, kept to check that the epoch never decreases. A
+   * restart resets this field.
+   */
   epochSeen = 0;
-  /** Summary of the node's epoch and slots at the last check. The invariants use it to detect changes. */
+  /**
+   * Summary of the node's epoch and slots at the last invariant check. invariants.ts uses the summary to
+   * detect changes.
+   */
   claim = "";
   /** True if the cluster state has changes that are not yet saved and fsynced. */
   unsaved = false;
@@ -53,10 +61,14 @@ export class SimNode {
   /** State of the full sync from the master. */
   fullSync: "none" | "inProgress" | "complete" = "none";
   /**
-   * Name of the node whose dataset this node's dataset derives from. Either node may be ahead of the other.
+   * Name of the master from which this node's dataset was originally replicated, or this node's own name.
+   * Nodes with the same origin share a replication history, although their offsets may differ.
    */
   origin: string;
-  /** Until this time the node may be promoted with any data, because of FAILOVER FORCE or TAKEOVER. */
+  /**
+   * Until this virtual time, the invariants allow the node to be promoted without its master's data. FAILOVER
+   * FORCE and TAKEOVER set the time.
+   */
   forcedUntilMs = -1;
   /** Incremented whenever the replication link closes, which invalidates the changes in flight. */
   session = 0;
@@ -68,7 +80,8 @@ export class SimNode {
   masterSeenAtMs: number | undefined;
   writesPaused = false;
   /**
-   * Extra age that is reported for the last contact with the master. Tests set it to make the data look old.
+   * Milliseconds added to the reported time since the last contact with the master. Tests set this field to
+   * make a replica's data look old.
    */
   staleMs = 0;
   /** True if the replica receives nothing from its master. Tests set it to simulate lag. */

@@ -9,7 +9,10 @@ import {
 } from "../../src/cluster/bus/interest.ts";
 import { bytesOf, byteText } from "../../src/resp/byte-text.ts";
 
-/** Returns the bus subscription key for a name. A name that ends in `*` is a pattern. */
+/**
+ * Returns the key under which a subscription to `name` is advertised on the cluster bus. A name that ends in
+ * `*` is a pattern, and any other name is a channel.
+ */
 export const subscriptionKeyOf = (name: string): SubscriptionKey =>
   name.endsWith("*") ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), false);
 

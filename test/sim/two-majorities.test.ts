@@ -1,7 +1,7 @@
-// Simulation tests of the only case in which two replicas win the same epoch, in Redis's protocol as in
-// slotmesh. A replica wins an election, and the network is partitioned before some voters learn of the
-// result. Those voters still count the old master, while the other side counts the promoted replica. Each
-// side therefore has a majority.
+// Simulation tests of the only case in which two replicas win the same epoch. The case exists in Redis's
+// protocol too. A replica wins an election, and the network is partitioned before some voters learn of the
+// result. Those voters still count the old master as a voter, while the other side counts the promoted
+// replica. Each side can therefore form a majority in a later election.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { startShards, untilWriteAcked } from "./acked-chaos.ts";
@@ -15,7 +15,10 @@ const OPTIONS = { seed: 1, replicas: 3, delayMs: [10, 10], compact: true } as co
 
 const selfOf = (world: World, name: string) => world.node(name).machine.state.myself;
 
-/** Lets r0 replace m0 without m1 learning of it. Then m0 and m1 elect r2, while r0 and m2 elect r1. */
+/**
+ * Lets r0 replace m0, and partitions the network before m1 learns of the failover. Then m0 and m1 elect r2,
+ * while r0 and m2 elect r1.
+ */
 function split(world: World): void {
   world.invariants.allowsTwoWinners = true;
   world.run(2000);

@@ -1,6 +1,6 @@
-// Simulation tests of a master that takes an epoch without a vote (SETSLOT NODE, BUMPEPOCH) and crashes
-// before announcing it. Its replica is promoted and accepts writes. When the old master returns, its stale
-// data must not replace those writes.
+// Simulation tests of a master that takes a new config epoch without a vote (SETSLOT NODE, BUMPEPOCH) and
+// crashes before announcing that epoch. The master's replica is promoted and accepts writes. When the old
+// master returns, its stale data must not replace those writes.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";

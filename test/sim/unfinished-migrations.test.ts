@@ -1,6 +1,6 @@
 // Simulation tests of unfinished key-by-key migrations combined with ownership changes and failovers. No node
-// may delete keys that `redis-cli --cluster fix` still needs, and the nodes must agree on slot owners without
-// a fix.
+// may delete keys that `redis-cli --cluster fix` still needs, and the nodes must agree on slot owners even if
+// that command is never run.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { parseRequest } from "../../src/cluster/requests/request.ts";

@@ -12,8 +12,9 @@ export class WatchedMachine implements ClusterMachine {
   readonly serveHere: Uint8Array;
 
   /**
-   * @param outgoing filled with the messages that the last step sends
-   * @param onMessage called after the state machine has processed a message
+   * @param outgoing receives the messages that the state machine's latest step sends
+   * @param onMessage called after the state machine has processed a message. `deferredCollisions` is true if
+   * the node may have been replaced by a failover, and therefore postpones resolving epoch collisions.
    */
   constructor(
     private readonly machine: ClusterMachine,
@@ -36,7 +37,10 @@ export class WatchedMachine implements ClusterMachine {
     return effects;
   }
 
-  /** As in Redis, the reply to a MEET of a known node only ends the handshake. Its claims arrive with the next heartbeat. */
+  /**
+   * Returns true if the message is the reply to a MEET that was sent to an already known node. As in Redis,
+   * such a reply only ends the handshake. The sender's slots are processed with its next heartbeat.
+   */
   #endsRedundantHandshake(link: LinkId, { header }: BusMessage): boolean {
     const node = this.state.links.get(link)?.node;
     return node !== undefined && isInHandshake(node) && this.state.nodes.has(header.sender);

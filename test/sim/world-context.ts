@@ -1,5 +1,5 @@
-// The interface through which the simulator's components (network, replication and checkers) use the
-// simulation, which `World` in world.ts implements.
+// The interface through which the simulator's components (network, replication and checkers) access the
+// simulation. `World` in world.ts implements this interface.
 import type { ClusterEvent } from "../../src/cluster/events.ts";
 import type { SimNode } from "./sim-node.ts";
 
@@ -15,8 +15,8 @@ export interface WorldContext {
   /** Returns the node's wall clock in Unix milliseconds, including clock jumps. */
   clockOf(node: SimNode): number;
   /**
-   * Runs a callback on a node and checks the invariants. A paused node runs it when it resumes, and a crashed
-   * node drops it.
+   * Runs a callback on a node and checks the invariants. A paused node runs the callback after resuming, and
+   * a crashed node never runs it.
    */
   dispatch(node: SimNode, run: () => void): void;
   /** Passes an event to a node's cluster state machine and executes the effects. */

@@ -38,7 +38,10 @@ import { Network } from "./network.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;
-/** How long after FAILOVER FORCE or TAKEOVER the invariants allow a promotion with any data. */
+/**
+ * Time after FAILOVER FORCE or TAKEOVER during which the invariants allow a replica to be promoted without
+ * its master's data.
+ */
 const FORCED_MS = 6000;
 const DISK_FULL = "No space left on device";
 
@@ -58,8 +61,8 @@ export interface WorldOptions {
   readonly delayMs?: readonly [number, number];
   readonly options?: Partial<ClusterOptions>;
   /**
-   * True if all nodes support compact bus frames, false if none does. Default: every fourth node supports
-   * only Redis's format.
+   * True if all nodes support slotmesh's compact bus format, false if no node does. Default: every fourth
+   * node supports only Redis's format.
    */
   readonly compact?: boolean;
   /** Creates a replacement for the default replication model. See acked-streams.ts. */
@@ -104,7 +107,10 @@ export class World implements WorldContext {
   readonly replication: Replication;
   /** Connections to client ports, used by atomic slot migrations. */
   readonly streams: Streams<MigrationMessage>;
-  /** Keys that `fix` found with different values on two nodes. An operator must resolve them. */
+  /**
+   * Keys that the model of `redis-cli --cluster fix` found with different values on two nodes. An operator
+   * must resolve these conflicts.
+   */
   readonly conflicts: Conflict[] = [];
   readonly #transcript = new Transcript();
   readonly #queue = new EventQueue();
@@ -164,8 +170,8 @@ export class World implements WorldContext {
   }
 
   /**
-   * Runs until the condition is true and returns the elapsed milliseconds. Throws on timeout. "agreed" waits
-   * until `disagreement()` finds nothing.
+   * Runs until the condition is true and returns the elapsed milliseconds. Throws on timeout. The condition
+   * "agreed" is true when `disagreement()` returns undefined.
    */
   runUntil(condition: "agreed" | (() => boolean), withinMs: number): number {
     const startMs = this.nowMs;
@@ -215,8 +221,8 @@ export class World implements WorldContext {
   }
 
   /**
-   * Returns how the running nodes' views differ (members, roles, slot owners or health), or undefined if they
-   * agree.
+   * Returns a description of the first difference between the running nodes' views (members, roles or slot
+   * owners), or of a node that sees the cluster as down. Returns undefined if the cluster has converged.
    */
   disagreement(): string | undefined {
     const running = this.nodes.filter((node) => node.running);
@@ -278,8 +284,8 @@ export class World implements WorldContext {
 
   /**
    * Kills a node. Only its disk survives.
-   * @param isPowerFailure true for a power failure, which also loses writes without fsync and data in flight;
-   * default: random
+   * @param isPowerFailure true for a power failure, which also loses the disk writes that were not fsynced
+   * and the network data in flight. Default: chosen at random.
    */
   crash(name: string, isPowerFailure = this.random() < 0.5): void {
     const node = this.node(name);
@@ -346,7 +352,7 @@ export class World implements WorldContext {
     const waiting = node.pausedEvents ?? [];
     if (node.pausedEvents !== undefined) this.#note(name, "resumes");
     node.pausedEvents = undefined;
-    if (node.migrations.isBusy && this.random() < 0.5) node.migrations.tick(); // its timer may fire before the queued I/O
+    if (node.migrations.isBusy && this.random() < 0.5) node.migrations.tick(); // the migration timer may fire before the queued I/O
     for (const run of waiting) this.dispatch(node, run);
   }
 
@@ -469,8 +475,8 @@ export class World implements WorldContext {
   }
 
   /**
-   * Reports the replication status to the state machine. A real node does so on every tick. For speed, this
-   * skips unchanged reports, except while the link is down or `cluster-write-acks` is active.
+   * Reports the replication status to the state machine. A real node reports on every tick. For speed, the
+   * simulator skips an unchanged report, unless a replica's link is down or `cluster-write-acks` is active.
    */
   #reportReplication(node: SimNode): void {
     if (!node.isResponsive) return;

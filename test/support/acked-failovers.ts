@@ -1,6 +1,7 @@
 // Tests write durability across failovers. Masters are repeatedly killed or partitioned under a self-checking
 // workload. With `cluster-write-acks`, the promoted replica must have every acknowledged write, and a write
-// that was observed as lost must not reappear. Without it, the report shows how many writes were lost.
+// that was observed as lost must not reappear. Without that setting, the workload's report shows how many
+// writes were lost.
 import { Scope } from "./cleanup.ts";
 import type { Report } from "./cluster-load.ts";
 import { nodesOf } from "./cluster.ts";
@@ -15,8 +16,8 @@ export interface ShardOptions {
   /** The value of `cluster-write-acks`. */
   readonly requiredAcks: number;
   /**
-   * Replicas per master. With more than `requiredAcks`, a replica may lack acknowledged writes, so a failover
-   * candidate must consult its sibling replicas.
+   * Number of replicas per master. If there are more replicas than `requiredAcks`, a replica may lack
+   * acknowledged writes, so a failover candidate must consult the master's other replicas.
    */
   readonly replicas: number;
 }
@@ -47,7 +48,7 @@ class AckedFailovers {
     );
   }
 
-  /** Fails one random master. Returns when the cluster is healthy again. */
+  /** Kills or partitions one random master. Returns when the cluster is healthy again. */
   async injectFault(fault: Fault): Promise<void> {
     await this.cluster.withDiagnostics(`a master is ${fault}`, () => this.#injectFault(fault));
   }

@@ -2,8 +2,8 @@
 // servers in virtual time. Connections have delays and can break or be partitioned. Processes can crash and
 // restart from their saved state.
 //
-// After every step it checks three invariants per master and epoch: a sentinel votes at most once, at most
-// one sentinel leads the failover, and at most one replica is promoted.
+// After every step of a state machine, the simulator checks three invariants per master and epoch: a sentinel
+// votes at most once, at most one sentinel leads the failover, and at most one replica is promoted.
 import {
   readingOrder,
   readLine,
@@ -29,7 +29,7 @@ const START_MS = 1_700_000_000_000;
 const TICK_MS = 50;
 const REPLICATION_MS = 100;
 export const MASTER = "mymaster";
-/** Name and port offset of the optional second master. */
+/** Name of the optional second master. Its ports are `PORTS_APART` above those of the first master. */
 const OTHER_MASTER = "other";
 const PORTS_APART = 100;
 
@@ -39,8 +39,8 @@ export interface SentinelWorldOptions {
   /** Number of replicas per master. */
   readonly replicas: number;
   /**
-   * Number of monitored masters. Default: 1. The first master and its replicas are `s0`, `s1`, …, the second
-   * `t0`, `t1`, ….
+   * Number of monitored masters. Default: 1. The first master is named `s0` and its replicas `s1`, `s2`, ….
+   * The second master is named `t0` and its replicas `t1`, `t2`, ….
    */
   readonly masters?: 1 | 2;
   readonly quorum?: number;
@@ -419,8 +419,8 @@ export class SentinelWorld {
   }
 
   /**
-   * Runs `run` after a network delay, in order with the connection's earlier messages. Drops it if the
-   * connection is broken or partitioned.
+   * Calls `run` after a network delay, in order with the connection's earlier messages. Skips the call if the
+   * connection is broken or partitioned by then.
    */
   #transmit(connection: Connection, run: () => void): void {
     connection.readyAtMs = Math.max(connection.readyAtMs, this.nowMs + this.#delay());
