@@ -12,7 +12,7 @@ const takesOver = (world: World, name: string): (() => boolean) => {
   return () => isMaster(world.node(name).machine.state.myself);
 };
 
-test("a master keeps its slots during a long load", () => {
+test("a master keeps its slots while it takes a long time to load its dataset", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const world = new World({ seed, masters: 3, replicas: 3 });
     world.crash("m0");

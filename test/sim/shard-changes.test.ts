@@ -128,7 +128,7 @@ describe("the only copy of a key is kept", () => {
     }
   });
 
-  test("by a replica that received such an import in a full sync, restarted and was promoted", () => {
+  test("by a replica that received the keys of a re-imported slot in a full sync, restarted and was promoted", () => {
     const world = start();
     move(world, "m0", "m1");
     world.run(1000);
@@ -143,7 +143,7 @@ describe("the only copy of a key is kept", () => {
     expect(keyCount(world, "r0")).toBe(KEYS);
   });
 
-  test("by a master that loses power during such an import", () => {
+  test("by a master that loses power while it imports a slot back", () => {
     const world = start();
     move(world, "m0", "m1");
     world.run(1000);
@@ -236,7 +236,7 @@ describe("a returning node rejoins its own shard", () => {
     }
   });
 
-  test("although it restarts between the two claims", () => {
+  test("although it restarts after learning of only one of the two new slot owners", () => {
     const world = afterFailover(1);
     world.partition(["m0", "r0"]);
     world.restart("m0");

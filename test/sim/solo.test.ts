@@ -80,7 +80,7 @@ describe("keys in slots that other nodes own", () => {
   });
 });
 
-test("when several nodes join with keys in one slot, one node owns it and all keep their keys", () => {
+test("when several nodes join with keys in the same slot, one node owns the slot and all keep their keys", () => {
   for (let seed = 1; seed <= 100; seed++) {
     const world = createUnjoined(0, 3, seed);
     for (const node of world.nodes) node.keys.set(5, 1).set(1000 + node.port, 1);

@@ -165,7 +165,7 @@ describe("a master that was assigned a slot manually", () => {
     return world;
   }
 
-  test("transfers that slot with all others in a manual failover, however soon it follows", () => {
+  test("transfers that slot with its other slots in a manual failover, however soon the failover follows", () => {
     for (const offsetMs of OFFSETS) {
       const world = give(offsetMs);
       runCluster(world, "r0", "failover");

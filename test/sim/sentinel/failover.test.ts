@@ -37,7 +37,7 @@ test("the replica with the highest offset is promoted", () => {
   expect(world.master?.name).toBe("s2");
 });
 
-test("at equal offsets, a replica that has synchronized is preferred to one that never has", () => {
+test("at equal offsets, a replica that has synchronized is preferred to a replica that has never synchronized", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
   world.crash("s0");
   const [, empty, synchronized] = world.servers;
