@@ -1,6 +1,6 @@
-// Benchmark: latency for other clients, on the source and the target, during the atomic migration of a slot
-// with one 1 GiB hash. The slot migrates back and forth. The baseline is the latency in the idle period
-// before each migration.
+// Benchmarks the latency that other clients see on the source and target nodes during the atomic migration of
+// a slot with one 1 GiB hash. The slot migrates back and forth. The baseline is the latency in the idle
+// period before each migration.
 import { fileURLToPath } from "node:url";
 import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
@@ -86,7 +86,8 @@ async function moves(fieldBytes: number, bytes: number, rounds: number): Promise
   try {
     const masters = await Masters.start(scope, startSlotmesh);
     const [slot] = masters.slotsToMove(1, 1);
-    // Give the target a second slot, because a master that loses its last slot becomes a replica.
+    // Give the target node a slot of its own. Otherwise the return trip would take away its last slot, and it
+    // would become a replica.
     await migrateSlots(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);
     const key = `{${tagsFor([slot!])[0]}}`;
     const count = Math.floor(bytes / fieldBytes);

@@ -1,5 +1,5 @@
-// Memory layout and addressing of hash table buckets. The same table stores the keys of a slot and the
-// members of a large collection.
+// Memory layout and addressing of hash table buckets. One hash table implementation stores both the keys of a
+// hash slot and the members of a large collection. `record` is the address of a table's header (record.ts).
 //
 // A bucket is one 64-byte cache line (a "line") with pointers to up to twelve elements:
 //
@@ -7,12 +7,12 @@
 //   tag: 0 = empty; otherwise bits 0-6 come from the key's hash, and bit 7 is set if the key has an expiry
 //
 // One SIMD instruction compares all tags of a line, so a typical lookup reads only the table header, one line
-// and one element. Additional elements go to overflow lines, chained by `next`. A chain has no gaps: only its
-// last line can be partly filled.
+// and one element. Additional elements go to overflow lines, chained by `next`. Only the last line of a chain
+// can be partly filled.
 //
-// A small table stores its buckets in one block, which the table's `root` points to. A large table stores
-// them in segments of 256 buckets; `root` then points to an array of segment pointers and has its lowest bit
-// set.
+// A small table stores its buckets in one block, which the header's `root` field points to. A large table
+// stores its buckets in segments of 256; `root` then points to an array of segment pointers and has its
+// lowest bit set.
 import { TableRecord } from "./record";
 
 export const BUCKET_ENTRIES: u32 = 12;
@@ -44,7 +44,7 @@ export abstract class Bucket {
     store<u64>(bucket, 0, TAGS);
     store<u64>(bucket, 0, TAGS + 8);
   }
-  /** Returns a mask with bit n set if tag n equals `tag`. */
+  /** Returns a mask with bit n set if tag n equals `tag`, ignoring the expiry bit. */
   @inline static matches(bucket: usize, tag: u8): i32 {
     const tags = v128.and(v128.load(bucket, TAGS), i8x16.splat(0x7f));
     return i8x16.bitmask(i8x16.eq(tags, i8x16.splat(<i8>tag))) & LANES;

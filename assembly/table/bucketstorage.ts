@@ -1,6 +1,9 @@
-// Allocates and frees the bucket array of a hash table. A small table uses one block and a large table uses
-// fixed-size segments, so that a resize step never copies more than 32 KiB of buckets. The directory of
-// segments is also copied when it grows (16 KiB for a million buckets).
+// Allocates and frees the bucket array of a hash table. `record` is the address of the table's header
+// (record.ts).
+//
+// A small table uses one block and a large table uses fixed-size segments, so that a resize step never copies
+// more than 32 KiB of buckets. The directory (the array of segment pointers) is also copied when it grows; it
+// takes 16 KiB for a million buckets.
 import { Bucket, LINE, SEGMENT, SEGMENTED, SEGMENT_SHIFT } from "./bucket";
 import { alloc, free, resize, roundUp, sizeOf } from "../heap/heap";
 import { TableRecord } from "./record";
@@ -74,7 +77,10 @@ function addSegment(record: usize, directory: usize, index: u32): bool {
   return true;
 }
 
-/** Frees the storage beyond the first `buckets` buckets, if enough is unused to justify the copy. */
+/**
+ * Frees the storage beyond the first `buckets` buckets. A single block is shrunk only if enough of it is
+ * unused to justify the copy. A segment is freed once all of its buckets are unused.
+ */
 export function trimBuckets(record: usize, buckets: u32): void {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) {
@@ -93,7 +99,10 @@ export function trimBuckets(record: usize, buckets: u32): void {
   }
 }
 
-/** Frees the bucket array. All overflow lines must already have been freed. */
+/**
+ * Frees the bucket array. The overflow lines that are chained to the buckets (bucket.ts) must already have
+ * been freed.
+ */
 export function releaseBuckets(record: usize): void {
   const root = TableRecord.root(record);
   if (root == 0) return;

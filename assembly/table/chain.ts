@@ -1,5 +1,5 @@
-// Finds, appends and removes elements in a hash bucket's chain: its first cache line plus any overflow lines
-// (layout in bucket.ts).
+// Finds, appends and removes elements in a hash bucket. A bucket is a linked list (a "chain") of 64-byte
+// blocks ("lines"): the first line plus any overflow lines. The layout is in bucket.ts.
 //
 // A "cell" is the 4-byte word in a line that points to an element. Lines are 64-byte aligned, so a cell's
 // address also identifies its line.
@@ -45,7 +45,7 @@ export abstract class Chain {
 
 /**
  * Appends an element to a chain, adding an overflow line if the chain is full.
- * @param spare a preallocated line to use for overflow, or 0 to allocate one
+ * @param spare a preallocated line to use for overflow, or 0 to allocate a line when needed
  * @returns the line that received the element, or 0 if out of memory
  */
 export function appendToChain(first: usize, element: usize, tag: u8, spare: usize): usize {
@@ -68,8 +68,8 @@ export function appendToChain(first: usize, element: usize, tag: u8, spare: usiz
 export let removedLine: bool = false;
 
 /**
- * Removes and returns the element in `cell` of the chain that starts at `first`. The chain's last element
- * fills the gap.
+ * Removes and returns the element in `cell` of the chain that starts at `first`. The chain's last element is
+ * moved into the vacated cell.
  */
 export function takeFromChain(first: usize, cell: usize): usize {
   const element = Cell.element(cell);

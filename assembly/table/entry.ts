@@ -79,7 +79,7 @@ export abstract class Entry {
   @inline static setClock(entry: usize, clock: u32): void {
     store<u32>(entry, (load<u32>(entry) & 0xff) | (clock << 8));
   }
-  /** Resets the access clock to that of a newly created key. */
+  /** Sets the access clock to the value that a newly created key would get now. */
   @inline static stamp(entry: usize): void {
     Entry.setClock(entry, load<u32>(STATE_ACCESS_CLOCK));
   }

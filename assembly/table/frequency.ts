@@ -1,9 +1,10 @@
-// Redis's approximate access counter for the LFU eviction policies, stored in an entry's 24-bit access clock:
+// Implements Redis's approximate access counter for the LFU eviction policies. The counter is stored in the
+// 24-bit "access clock" field of each key (entry.ts):
 //
 //   | count u8 | time of the last update in minutes u16 |    (lowest bits first)
 //
-// The counter is logarithmic: the higher it is, the less likely an access is to increment it. It decays by
-// one every `lfu-decay-time` minutes. New keys start above zero, so that they are not evicted first.
+// The counter is logarithmic: the higher it is, the less likely an access is to increment it. It decreases by
+// 1 every `lfu-decay-time` minutes. New keys start above zero, so that they are not evicted first.
 import {
   LFU_INITIAL,
   LFU_LIMIT,

@@ -1,9 +1,12 @@
 // Grows and shrinks a hash table one bucket at a time (linear hashing).
 //
 // With n buckets, let p be the largest power of two <= n. A key belongs to bucket (hash mod 2p) if that
-// bucket exists, otherwise to bucket (hash mod p). Adding bucket n splits bucket n - p: the keys whose hash
-// has the bit of value p set move to the new bucket. Shrinking reverses this. Every resize step is small, so
-// there is never a pause for a full rehash.
+// bucket exists, otherwise to bucket (hash mod p). Adding bucket n splits bucket n - p: the keys for which
+// (hash & p) != 0 move to the new bucket. Shrinking reverses this. Every resize step is small, so there is
+// never a pause for a full rehash.
+//
+// A bucket is a linked list (a "chain") of 64-byte blocks ("lines"): the first line plus any overflow lines.
+// The layout is in bucket.ts.
 import { BUCKET_ENTRIES, Bucket, LINE, NEXT, TAGS, bucketAt } from "./bucket";
 import { reserveBucket, releaseBuckets, trimBuckets } from "./bucketstorage";
 import { appendToChain } from "./chain";
@@ -17,7 +20,7 @@ const SPARSE: u32 = 5;
 
 /** Adds a bucket if the load factor is too high. `isItem` is the element type (see element.ts). */
 export function growIfFull(record: usize, isItem: bool): void {
-  // The + 3 lets a table use all twelve positions of its first bucket before it gets a second one.
+  // The + 3 lets a table fill all twelve positions of its first bucket before a second bucket is added.
   if (TableRecord.count(record) > TableRecord.buckets(record) * FULL + 3) grow(record, isItem);
 }
 
@@ -36,8 +39,8 @@ function grow(record: usize, isItem: bool): void {
   const source = bucketAt(record, buckets - half);
   const target = bucketAt(record, buckets);
   touchElements(source);
-  // Preallocate as many overflow lines as the source has. The target cannot need more, so the split cannot
-  // fail midway.
+  // Preallocate as many overflow lines as the source bucket has. The target bucket cannot need more, so the
+  // split cannot fail midway.
   let spare: usize = 0;
   for (let line = Bucket.next(source); line != 0; line = Bucket.next(line)) {
     const fresh = alloc(LINE);
@@ -51,8 +54,8 @@ function grow(record: usize, isItem: bool): void {
   let kept: u32 = 0;
   let moved: u32 = 0;
   for (let line = source; line != 0; line = Bucket.next(line)) {
-    // Compact the remaining elements in place: clear each position as it is read, and write at or before that
-    // position.
+    // Compact the elements that stay in the source bucket in place. Each position is cleared as it is read,
+    // and an element that stays is written back at or before that position.
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const index = <u32>ctz(taken);
       const element = Bucket.entry(line, index);
@@ -86,7 +89,10 @@ function grow(record: usize, isItem: bool): void {
 /** `touchElements` stores its result here, so that the compiler does not remove the reads. */
 const SINK: usize = memory.data(8);
 
-/** Prefetches a chain's elements by reading one word of each, so that their cache misses overlap. */
+/**
+ * Prefetches a chain's elements by reading one word of each element, so that the CPU handles the cache misses
+ * in parallel.
+ */
 function touchElements(first: usize): void {
   let sink: u32 = 0;
   for (let line = first; line != 0; line = Bucket.next(line)) {

@@ -1,4 +1,5 @@
-// Iterates over the items of a collection's hash table, which must not change during the iteration:
+// Iterates over the items (members or fields, see item.ts) in the hash table of a large collection. `record`
+// is the address of the table's header. The table must not change during the iteration.
 //
 //   for (let at = MemberIterator.first(record); at != 0; at = MemberIterator.next(record, at))
 //     … MemberIterator.item(at) …
@@ -22,7 +23,8 @@ export abstract class MemberIterator {
   @inline static next(record: usize, position: u64): u64 {
     const cell = <usize>(<u32>position) + 4;
     const index = Cell.index(cell);
-    // A bucket line has no gaps, so the first empty tag marks its end.
+    // A bucket's cache line (bucket.ts) is filled from the start, so the first empty tag marks the end of its
+    // items.
     if (index < BUCKET_ENTRIES && load<u8>(Cell.line(cell) + index, TAGS) != 0) return position + 4;
     return nextLine(record, position);
   }
@@ -50,7 +52,10 @@ function bucketFrom(record: usize, index: u32): u64 {
 /** `touch` stores its result here, so that the compiler does not remove the reads. */
 const SINK: usize = memory.data(8);
 
-/** Prefetches the items of a bucket line by reading one word of each, so that their cache misses overlap. */
+/**
+ * Prefetches the items that one cache line of a bucket points to. Reads one word of each item, so that the
+ * CPU handles the cache misses in parallel.
+ */
 function touch(line: usize): void {
   let seen: u32 = 0;
   for (let i: u32 = 0; i < BUCKET_ENTRIES && load<u8>(line + i, TAGS) != 0; i++)

@@ -1,9 +1,11 @@
 // Hash table operations for a large set, hash or sorted set. The elements are items (item.ts), and `record`
 // is the address of the table's header (record.ts). The keyspace uses the same table structure.
 //
-// `findMember` saves its hash and position for a following insertion, replacement or removal of the same
-// member. Key lookups do not affect this state, because the keyspace saves its own. The header moves whenever
-// its entry moves, but must not move between a lookup and the operation that follows it.
+// `findMember` saves the member's hash and position for a following insertion, replacement or removal of that
+// member. Key lookups do not affect this saved state, because the keyspace has separate variables.
+//
+// The header is stored inside the collection's keyspace entry, so the header moves whenever the entry is
+// reallocated. The header must not move between a lookup and the operation that follows the lookup.
 import { Bucket, bucketOf } from "./bucket";
 import { createFirstBucket } from "./bucketstorage";
 import { Cell, Chain, appendToChain, takeFromChain } from "./chain";
@@ -19,8 +21,8 @@ import { TABLE_RECORD, TableRecord } from "./record";
 const BIG_TABLE: u32 = 16384;
 
 /**
- * Number of lookups in such tables (wraps around). The prefetcher uses it to decide whether to prefetch
- * members.
+ * Number of lookups in tables with at least BIG_TABLE members (wraps around). The prefetcher uses this
+ * counter to decide whether to prefetch members.
  */
 export let bigTableLookups: u32 = 0;
 
@@ -56,8 +58,8 @@ export function findHashed(record: usize, hash: u64, member: usize, length: u32)
 }
 
 /**
- * Inserts an item after `findMember` failed to find its member. Returns false and changes nothing if out of
- * memory.
+ * Inserts an item. The preceding `findMember` call must have been a miss for the item's member. Returns false
+ * and changes nothing if out of memory.
  */
 export function insertMember(record: usize, item: usize): bool {
   if (TableRecord.buckets(record) == 0 && !createFirstBucket(record)) return false;

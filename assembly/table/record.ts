@@ -1,10 +1,10 @@
-// The 16-byte header of a hash table, called its record. The keyspace has one per hash slot, and a large set,
-// hash or sorted set has one as its value. It needs no alignment.
+// Defines the 16-byte header of a hash table, called its record. The keyspace has one record per hash slot. A
+// large set, hash or sorted set stores a record in its value. A record needs no alignment.
 //
 //   | root u32 | count u32 | buckets u32 | spare u32 |
 //
 //   root   address of the buckets (see bucket.ts), or 0 if there are none
-//   spare  for a slot, the number of keys with an expiry; a collection may use it freely
+//   spare  for a hash slot, the number of keys with an expiry; a collection may use the field freely
 
 /** Size of a record in bytes. */
 export const TABLE_RECORD: u32 = 16;

@@ -1,6 +1,6 @@
-// Frees a deleted hash table incrementally. Buckets are freed from last to first and the header's bucket
-// count is decremented, so no other state is needed between steps. The table must not be used for lookups
-// once this has started.
+// Frees a deleted hash table incrementally. `record` is the address of the table's header. Buckets are freed
+// from last to first and the header's bucket count is decremented, so no other state is needed between calls.
+// The table must not be used for lookups once freeing has started.
 import { Bucket, SEGMENTED, bucketAt } from "./bucket";
 import { releaseBuckets, trimBuckets } from "./bucketstorage";
 import { free } from "../heap/heap";
@@ -29,7 +29,10 @@ export function releaseElements(record: usize, budget: u32, freeElement: FreeEle
   return freed;
 }
 
-/** Frees the elements and overflow lines of one bucket. Returns the number of elements freed. */
+/**
+ * Frees the elements of one bucket and the overflow lines chained to it (bucket.ts). Returns the number of
+ * elements freed.
+ */
 export function releaseChain(first: usize, freeElement: FreeElement): u32 {
   let freed: u32 = 0;
   for (let line = first; line != 0;) {

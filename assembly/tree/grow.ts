@@ -7,7 +7,10 @@ import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree, cellsBelow, createInner, createLeaf } from "./node";
 import { Path, adjustPathCounts, foundCell, foundLeaf, updateFirstCell } from "./search";
 
-/** Two leaves with more cells than this are split into three, because they would soon be full again. */
+/**
+ * If two leaves have more cells than this in total, they are split into three. Merely sharing the cells would
+ * soon leave both leaves full again.
+ */
 const MAX_REDISTRIBUTED_CELLS: u32 = 2 * LEAF_CELLS - 8;
 /** Scratch arrays for the scores and items of two leaves plus the new cell. */
 const SCORES: usize = memory.data(1000);
@@ -57,10 +60,10 @@ function addAtEnd(tree: usize, isLast: bool, score: f64, item: usize): bool {
 }
 
 /**
- * Distributes the new cell and the cells of one leaf or two siblings evenly, adding a leaf if they are too
- * full.
+ * Spreads the new cell and the cells of `left` and `right` evenly over those leaves. Adds a leaf if they
+ * would be too full.
  * @param first index of `left` in its parent
- * @param right 0 if `left` has no sibling
+ * @param right the sibling after `left`, or 0 if `left` has no sibling
  */
 function redistribute(tree: usize, first: u32, left: usize, right: usize, score: f64, item: usize): bool {
   const height = Tree.height(tree);
@@ -86,7 +89,7 @@ function redistribute(tree: usize, first: u32, left: usize, right: usize, score:
     const count = (total - from) / (leaves - i);
     fillLeaf(leaf, from, count);
     from += count;
-    // A new leaf is always last; `addChild` below adds it to the parent.
+    // The new leaf, if any, is the last one in this loop. `addChild` below adds it to the parent.
     if (leaf != fresh && height > 0) updateChildInfo(Path.node(height - 1), first + i, leaf);
   }
   if (first == 0 && height > 0) updateFirstCell(height - 1, Leaf.score(left, 0), Leaf.item(left, 0));
@@ -138,7 +141,10 @@ function linkAfter(leaf: usize, previous: usize, next: usize): void {
   if (next != 0) Leaf.setPrevious(next, leaf);
 }
 
-/** Preallocates one node for each inner node that a new leaf would split, plus a new root if needed. */
+/**
+ * Preallocates one node for each inner node that must split when a leaf is added, plus a new root if needed.
+ * Returns false if out of memory.
+ */
 function makeSpares(height: u32): bool {
   let level = height;
   while (level > 0 && Inner.count(Path.node(level - 1)) == INNER_CHILDREN) level--;
@@ -162,8 +168,9 @@ function takeSpare(): usize {
 }
 
 /**
- * Inserts a child into the inner node at level `levels` - 1 of the search path, splitting that node if it is
- * full. The cell counts in higher levels must already include the child's cells.
+ * Inserts a child into the inner node at level `levels` - 1 of the last search's path (level 0 is the root).
+ * Splits that inner node if it is full. The cell counts in its ancestors must already include the child's
+ * cells.
  */
 function addChild(
   tree: usize,

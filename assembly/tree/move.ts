@@ -17,7 +17,8 @@ export function movedItem(tree: usize, item: usize): void {
 }
 
 /**
- * Moves the leaf that contains `rank`, and its ancestors, out of slabs that defragmentation is emptying.
+ * Finds the leaf that contains the member at `rank`. Moves that leaf and its ancestors to new addresses if
+ * they are in heap slabs that defragmentation is emptying.
  * @returns the rank of the first member in the next leaf
  */
 export function relocatePath(tree: usize, rank: u32): u32 {

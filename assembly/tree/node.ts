@@ -6,9 +6,9 @@
 //   inner (1008 bytes)     | count u32 | unused u32 | 50 children u32 | 50 counts u32 | 50 scores f64 | 50 items u32 |
 //
 // A cell is a score and a pointer to the member's item (table/item.ts). For each child, an inner node stores
-// the number of cells in the subtree, so that a rank is a sum along one path, and the subtree's first cell,
-// which serves as the search key. Scores and items are in separate arrays, so a search by score reads only
-// scores.
+// the subtree's first cell, which serves as the search key. It also stores the number of cells in the
+// subtree, so a member's rank can be computed on the way from the root to its leaf. Scores and items are in
+// separate arrays, so a search by score reads only scores.
 import { alloc } from "../heap/heap";
 
 export const LEAF_CELLS: u32 = 62;

@@ -9,7 +9,7 @@ import { compare } from "../base/bytes";
 import { Item } from "../table/item";
 import { Inner, Leaf, Tree } from "./node";
 
-/** Space for 32 levels. Even a sparse tree with 2^32 cells has far fewer. */
+/** The saved path, with space for 32 levels. Even a sparse tree with 2^32 cells has far fewer levels. */
 const PATH: usize = memory.data(256);
 
 /**
@@ -62,8 +62,8 @@ export function searchScore(tree: usize, score: f64, isPast: bool): u32 {
 }
 
 /**
- * Like `searchScore`, but compares members when scores are equal. If `isPast` is true, stops after the member
- * itself.
+ * Like `searchScore`, but compares members when scores are equal. If `isPast` is true, finds the position
+ * just after the given member.
  */
 export function searchMember(tree: usize, score: f64, ptr: usize, length: u32, isPast: bool): u32 {
   kind = BY_SCORE_AND_MEMBER;
@@ -147,7 +147,8 @@ export function adjustPathCounts(levels: u32, n: i32): void {
 }
 
 /**
- * Updates the ancestors after the first cell of the subtree at depth `levels` of the saved path has changed.
+ * Records a subtree's new first cell in the subtree's ancestors. The subtree is at depth `levels` of the
+ * saved path.
  */
 export function updateFirstCell(levels: u32, score: f64, item: usize): void {
   for (let level = levels; level > 0;) {

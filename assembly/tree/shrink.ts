@@ -1,5 +1,8 @@
 // Rebalances the sorted set B+tree (tree.ts) after a removal. A leaf or inner node that is at most half full
 // is merged with a sibling if both fit in one node with space to spare. Empty nodes are freed.
+//
+// A "cell" is one element of a leaf: a score and a member pointer. The "search path" is the list of inner
+// nodes from the root (level 0) to the leaf, as saved by the last search (search.ts).
 import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree } from "./node";
 import { Path, updateFirstCell } from "./search";

@@ -1,5 +1,5 @@
-// Accessors for the arguments of the current request, which the host has written to the argv table (see
-// abi.ts).
+// Accessors for the arguments of the current request. The TypeScript host writes each argument's address and
+// length to the argv table in WebAssembly memory (see abi.ts).
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../abi";
 
 export abstract class Args {

@@ -1,8 +1,8 @@
-// Builds RESP commands in a growable buffer. It is mainly used for the commands that are propagated to
-// replicas and the AOF instead of the original request, and for the RESTORE commands that MIGRATE sends.
+// Builds RESP commands in a growable buffer. The buffer is mainly used for the commands that are propagated
+// to replicas and the AOF instead of the original request, and for the RESTORE commands that MIGRATE sends.
 //
-// A command that rewrites its propagation must reserve buffer space before its first change, and must set the
-// RECORDED bit in its result.
+// A command that is propagated in rewritten form must reserve buffer space before it modifies any data, and
+// must set the RECORDED bit in its return value.
 import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
 import { Bytes } from "../base/bytes";
 import { alloc, free, resize, sizeOf } from "../heap/heap";

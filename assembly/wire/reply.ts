@@ -1,7 +1,8 @@
-// Writes RESP replies to the reply arena, a growable buffer that the host sends to the client.
+// Writes RESP replies to the reply arena, a growable buffer whose contents the TypeScript host sends to the
+// client.
 //
-// The reply functions do not check capacity. A command calls `Reply.reserve` before its first change, so that
-// it can still fail cleanly when out of memory.
+// The reply functions do not check capacity. A command calls `Reply.reserve` before it modifies any data, so
+// that it can still fail cleanly when out of memory.
 import { STATE_PROTOCOL, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../abi";
 import { Bytes } from "../base/bytes";
 import { renderDouble } from "../base/doubletext";
@@ -50,8 +51,8 @@ export function reserveReply(length: u32): bool {
 }
 
 /**
- * Resizes the arena to `size` bytes, preserving the first `written`. Returns false and changes nothing if out
- * of memory.
+ * Resizes the arena to `size` bytes, preserving the first `written` bytes. Returns false and changes nothing
+ * if out of memory.
  */
 function moveArena(written: u32, size: u32): bool {
   const start = load<u32>(STATE_REPLY);

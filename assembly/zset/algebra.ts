@@ -81,8 +81,8 @@ export function intersectionSize(limit: i64): u32 {
 export function subtract(): bool {
   let others: u64 = 0;
   for (let i: u32 = 0; i < Sources.count(); i++) others += Sources.size(i);
-  // Pick the cheaper method: look up each member in all other inputs, or copy the first input and remove the
-  // others' members.
+  // Pick the cheaper method. `subtractEach` looks up each member of the first input in the other inputs.
+  // `subtractAll` copies the first input and removes the members of the other inputs.
   const done = (<u64>Sources.size(0) * Sources.count()) >> 1 <= others ? subtractEach() : subtractAll();
   return done && sortResult();
 }

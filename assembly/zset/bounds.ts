@@ -36,7 +36,7 @@ function readScore(index: u32, isPrefixed: bool): bool {
 }
 
 /**
- * Sets `firstRank` and `endRank` to the ranks of the parsed score range in the open sorted set (`Zset.open`).
+ * Converts the parsed score range to `firstRank` and `endRank`, for the sorted set selected with `Zset.open`.
  */
 export function scoreRanks(): void {
   setRanks(rankOfScore(lowScore, isLowOpen), rankOfScore(highScore, !isHighOpen));

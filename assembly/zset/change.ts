@@ -1,9 +1,10 @@
 // Creates and modifies sorted sets. A listpack is converted to a hashtable plus a tree when it exceeds
-// zset-max-listpack-entries members, or gets a member longer than zset-max-listpack-value bytes. It is never
-// converted back. A "record" is the header of that large encoding (see zset.ts).
+// zset-max-listpack-entries members, or gets a member longer than zset-max-listpack-value bytes. The sorted
+// set is never converted back. A "record" is the header of that large encoding (see zset.ts), and an "item"
+// is a heap block with one member and its score.
 //
-// An `entry` parameter must be the result of the most recent key lookup. Each modifying function returns the
-// entry, which may have moved.
+// An `entry` parameter is the keyspace entry (key and value) that the most recent key lookup returned. A
+// function that modifies an entry returns the entry's address, which may have changed.
 import {
   ENCODING_LISTPACK,
   ENCODING_RECORD,
@@ -27,8 +28,8 @@ export const SCORE_BYTES: u32 = 8;
 /** As in Redis, a listpack must stay below this many bytes. */
 const PACK_LIMIT: u32 = 1 << 30;
 /**
- * Upper bound on the bytes per member beyond its item: its cells in the tree and the hashtable, and a share
- * of their growth.
+ * Upper bound on the bytes that a member needs in addition to its item. Covers the references to the item in
+ * the tree and in the hashtable, and a share of the growth of both structures.
  */
 const MEMBER_OVERHEAD_BYTES: u32 = 64;
 /** Upper bound on the bytes of new tree nodes that one insertion may need. */
@@ -91,8 +92,8 @@ export function createZset(
 }
 
 /**
- * Adds a member. Must directly follow a failed `findScore` for it. Returns 0 if out of memory; the existing
- * members are then intact.
+ * Adds a member. Must be called directly after `findScore` has failed to find the member. Returns 0 if out of
+ * memory; the existing members are then intact.
  */
 export function addMember(entry: usize, member: usize, length: u32, score: f64): NewAddress {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) {
@@ -169,8 +170,8 @@ export function initRecord(record: usize): void {
 }
 
 /**
- * Adds a member to a record. Must directly follow a failed `findMember` for it. Returns false if out of
- * memory; nothing is changed then.
+ * Adds a member to a record. Must be called directly after `findMember` has failed to find the member.
+ * Returns false and changes nothing if out of memory.
  */
 export function addToRecord(record: usize, member: usize, length: u32, score: f64): bool {
   const item = createItem(member, length, SCORE_BYTES);
@@ -200,8 +201,8 @@ export function unpack(entry: usize): NewAddress {
 }
 
 /**
- * Builds a hashtable and tree from a listpack without duplicate members. Returns the record in scratch space,
- * which the caller must copy, or 0 if out of memory.
+ * Builds a hashtable and tree from a listpack that has no duplicate members. Returns the address of the new
+ * record, or 0 if out of memory. The record is in scratch space, so the caller must copy it.
  */
 export function recordFrom(lp: usize): usize {
   initRecord(FRESH);

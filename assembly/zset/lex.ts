@@ -1,10 +1,10 @@
 // Parses lexicographical ranges and converts them to rank ranges. A bound is `[member` (inclusive), `(member`
 // (exclusive), `-` or `+`.
 //
-// Redis defines the result only if all members have the same score. With mixed scores, its result for a
-// listpack is still deterministic: it scans from one end to the first member in range, and continues while
-// members are in range. This file does the same. For the large encoding it searches the tree, so with mixed
-// scores only the initial checks for an empty result match Redis.
+// Redis defines the result only if all members have the same score. With mixed scores, Redis's result for a
+// listpack is still deterministic: Redis scans from one end to the first member in range, and continues while
+// members are in range. This file does the same for a listpack. For a large sorted set, this file searches
+// the B+tree, so with mixed scores the result may differ from Redis's.
 import { Args } from "../wire/args";
 import { compare } from "../base/bytes";
 import { Zset, cellLength, cellMember, nextCell, previousCell, rankOfLex, readCell, seekCell } from "./zset";
@@ -38,7 +38,7 @@ function isLexBound(index: u32): bool {
 }
 
 /**
- * Sets `firstRank` and `endRank` to the ranks of the range in the open sorted set (`Zset.open`).
+ * Converts the range to `firstRank` and `endRank`, for the sorted set selected with `Zset.open`.
  * @param isReverse true if the iteration starts at the greatest member
  * @param skipped the number of members to skip at the start of the iteration (the LIMIT offset); must not be
  * negative
@@ -59,8 +59,8 @@ export function lexRanks(isReverse: bool, skipped: i64): void {
 }
 
 /**
- * Returns the number of members before a bound. A member equal to the bound is counted if the bound starts
- * with the character `past`.
+ * Returns the number of members before the bound in argument `index`. A member equal to the bound is counted
+ * only if the bound's prefix, `(` or `[`, equals `past`.
  */
 function lexRank(index: u32, past: u8): u32 {
   const ptr = Args.ptr(index);
@@ -83,8 +83,8 @@ function isEmptyRange(): bool {
 }
 
 /**
- * Returns true if the range overlaps the sorted set: the last member is not below it and the first member is
- * not above it.
+ * Returns true if the range overlaps the sorted set: the last member satisfies the lower bound and the first
+ * member satisfies the upper bound.
  */
 function overlapsRange(): bool {
   const count = Zset.count();
@@ -126,7 +126,7 @@ function walkForward(skipped: i64): void {
   const count = Zset.count();
   let rank: u32 = 0;
   for (goTo(0); !isAboveLow(); readCell()) {
-    rank++; // in bounds: the last member satisfies the lower bound
+    rank++; // cannot pass the end: the last member satisfies the lower bound
     nextCell();
   }
   if (!isBelowHigh() || skipped >= <i64>(count - rank)) return;
@@ -147,7 +147,7 @@ function walkForward(skipped: i64): void {
 function walkBackward(skipped: i64): void {
   let end = Zset.count();
   for (goTo(end - 1); !isBelowHigh(); readCell()) {
-    end--; // in bounds: the first member satisfies the upper bound
+    end--; // cannot pass the start: the first member satisfies the upper bound
     previousCell();
   }
   if (!isAboveLow() || skipped >= <i64>end) return;

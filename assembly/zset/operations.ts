@@ -96,7 +96,8 @@ function computeAndStore(which: u32, event: u32): i32 {
 }
 
 /**
- * Parses the request, whose numkeys is argument `at`, and computes `Result`. Returns 0 or a REFUSED_ code.
+ * Parses the request and computes the temporary sorted set `Result`. `at` is the index of the numkeys
+ * argument. Returns 0 or a REFUSED_ code.
  */
 function compute(which: u32, at: u32, isStore: bool): i32 {
   const refused = begin(which, at, isStore, false);

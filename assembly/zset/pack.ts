@@ -1,9 +1,9 @@
-// The listpack encoding of a small sorted set. As in Redis, it is a sequence of | member | score | pairs,
-// ordered by score and then by the member's bytes. An integral score is stored as an integer, and any other
-// score as text (base/doubletext.ts).
+// Implements the listpack encoding of a small sorted set. As in Redis, the listpack is a sequence of
+// member-score pairs, ordered by score and then by the member's bytes. An integral score is stored as an
+// integer, and any other score as text (base/doubletext.ts).
 //
 // A pair is identified by the address of its member element. Nothing here allocates: the caller resizes the
-// block before inserting and after removing.
+// listpack's heap block before inserting and after removing.
 import { compare } from "../base/bytes";
 import { parseDouble, parsedDouble } from "../base/double";
 import { renderDouble } from "../base/doubletext";

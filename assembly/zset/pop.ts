@@ -92,8 +92,9 @@ export function zmpop(): i32 {
 }
 
 /**
- * Pops from the key in argument `i`, and replies with the key and an array of pairs. Returns the command's
- * result, or 0 if the key does not exist.
+ * Pops from the key in argument `i`, and replies with the key and an array of member-score pairs. Returns 0
+ * if the key does not exist. Otherwise returns the value that `zmpop` should return: the number of popped
+ * members with the RECORDED bit set, or a REFUSED_ code.
  */
 function popNested(i: u32, count: i64, isMax: bool): i32 {
   const key = Args.ptr(i);
@@ -124,8 +125,9 @@ function popNested(i: u32, count: i64, isMax: bool): i32 {
 }
 
 /**
- * Replies with `count` member-score pairs of the open sorted set and removes them. Its key is argument `i`
- * and must be the most recent key lookup. Returns `count`, or a REFUSED_ code after a possibly partial reply.
+ * Replies with `count` member-score pairs of the sorted set selected with `Zset.open`, and removes those
+ * members. The sorted set's key is argument `i`, and the most recent key lookup must have been for that key.
+ * Returns `count`, or a REFUSED_ code if out of memory (the reply may then be partial).
  */
 function popCells(zset: usize, slot: u32, i: u32, count: u32, isMax: bool, isNested: bool): i32 {
   const all = Zset.count();

@@ -63,7 +63,8 @@ function replySeveral(): i32 {
   Zset.open(zset);
   isNested = withScores && pairsAreNested();
   const all = Zset.count();
-  // If the count covers the whole sorted set, return it from the highest score down, as Redis does.
+  // If the count is at least the size of the sorted set, return all members from the highest score down, as
+  // Redis does.
   if (count >= <i64>all) return replyCells(all - 1, all, true, withScores);
   const done = count < 0 ? replyRepeated(all, -count) : replyDistinct(all, <u32>count);
   return done ? 0 : REFUSED_OUT_OF_MEMORY;
@@ -106,15 +107,15 @@ function sampleInOrder(all: u32, size: u32): bool {
 }
 
 /**
- * Picks random ranks and skips repeats until `size` distinct ones are found. Efficient only if `size` is a
- * small part of `all`.
+ * Picks random ranks and skips repeats until `size` distinct ranks are found. Efficient only if `size` is a
+ * small fraction of `all`.
  */
 function sampleByRejection(all: u32, size: u32): bool {
   if (!Sample.begin(size)) return false;
   let isDone = true;
   for (let need = size; need > 0 && isDone;) {
     const rank = randomBelow(all);
-    // Make the rank look like the addresses that `Sample` usually stores: nonzero and a multiple of 8.
+    // `Sample` is a hash set designed for addresses, so convert the rank to a nonzero multiple of 8.
     if (!Sample.add((rank + 1) << 3)) continue;
     need--;
     seekCell(rank);

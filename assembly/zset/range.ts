@@ -1,6 +1,6 @@
 // ZRANGE and its variants, ZRANGESTORE, and the ZREMRANGEBY… commands. A range is given by rank, by score or
-// lexicographically. It is converted to a start rank and a count, and its members are then returned, stored
-// or removed.
+// lexicographically. The range is converted to a start rank and a count, and the members in the range are
+// then returned, stored or removed.
 import {
   EVENT_ZRANGESTORE,
   EVENT_ZREMRANGEBYLEX,
@@ -181,7 +181,7 @@ function readOptions(first: u32, allowsKind: bool, allowsScores: bool): i32 {
 }
 
 /**
- * Parses the bounds in arguments `first` and `first + 1`. In a reverse range by score or member, the upper
+ * Parses the bounds in arguments `first` and `first + 1`. In a reverse BY_SCORE or BY_LEX range, the upper
  * bound comes first.
  */
 function readRange(first: u32): i32 {
@@ -214,7 +214,7 @@ function replyRange(refusedOptions: i32): i32 {
   return replyCells(from, count, isReverse, withScores);
 }
 
-/** Resolves the range against the open sorted set, and sets `from` and `count`. */
+/** Converts the range to `from` and `count`, for the sorted set selected with `Zset.open`. */
 function findCells(): void {
   if (kind == BY_RANK) return findRanks();
   if (kind == BY_LEX) return findMembers();

@@ -8,8 +8,8 @@ import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
 import { lexRanks, readLexBounds } from "./lex";
 
 /**
- * Reserves one reply line and opens the sorted set at the key in argument 1. Returns 1 on success, 0 if the
- * key does not exist, or a REFUSED_ code.
+ * Reserves space for a one-line reply and selects (`Zset.open`) the sorted set at the key in argument 1.
+ * Returns 1 on success, 0 if the key does not exist, or a REFUSED_ code.
  */
 function openRead(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;

@@ -1,5 +1,5 @@
-// Writes members of the open sorted set (`Zset.open`) to the reply. With scores, RESP2 uses a flat array of
-// alternating members and scores, and RESP3 uses an array of [member, score] pairs.
+// Writes members of the sorted set selected with `Zset.open` to the reply. With scores, RESP2 uses a flat
+// array of alternating members and scores, and RESP3 uses an array of [member, score] pairs.
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../abi";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyDouble } from "../wire/reply";
 import { cellLength, cellMember, cellScore, nextCell, previousCell, readCell, seekCell } from "./zset";
@@ -38,7 +38,9 @@ export function replyElements(
   return true;
 }
 
-/** Replies with the member at the cursor. Returns false if out of memory. */
+/**
+ * Replies with the member at the iteration cursor (`seekCell` in zset.ts). Returns false if out of memory.
+ */
 export function replyCell(withScores: bool, isNested: bool): bool {
   readCell();
   if (!Reply.reserve(cellLength + 3 * MAX_LINE_BYTES)) return false;

@@ -1,6 +1,6 @@
 // The temporary sorted set in which ZRANGESTORE, ZUNION, ZINTER, ZDIFF and the geospatial STORE options build
-// their result. It is built outside the keyspace as a hashtable plus a tree. When stored, it becomes a
-// listpack if it is small enough.
+// their result. The result is built outside the keyspace as a hashtable plus a tree. When stored under a key,
+// the result is converted to a listpack if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD, EVENT_DEL, REFUSED_OUT_OF_MEMORY, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -25,7 +25,7 @@ const RECORD: usize = memory.data(24);
 let longest: u32 = 0;
 /**
  * True while Redis would be building this result directly as a listpack. A listpack stores a score of -0 as
- * 0, so `addResult` does the same.
+ * 0, so `addResult` converts -0 to 0 while this flag is true.
  */
 let isPackSoFar: bool = false;
 
@@ -42,8 +42,8 @@ export abstract class Result {
     isPackSoFar = false;
   }
   /**
-   * Declares that members are added one by one, as in Redis's ZRANGESTORE. `count` is their number, or 0 if
-   * unknown.
+   * Initialises `isPackSoFar` for a command that adds its members one by one, as Redis's ZRANGESTORE does.
+   * `count` is the number of members to come, or 0 if unknown.
    */
   static fillInOrder(count: u32): void {
     isPackSoFar = fitsPack(count, 0);
@@ -54,7 +54,10 @@ export abstract class Result {
   }
 }
 
-/** Adds a member that is not present yet, in sort order. Returns false if out of memory. */
+/**
+ * Adds a member to both the hashtable and the tree. The member must not be present yet. Returns false if out
+ * of memory.
+ */
 export function addResult(member: usize, length: u32, score: f64): bool {
   assert(findMember(RECORD, member, length) == 0);
   longest = max(longest, length);
@@ -62,14 +65,17 @@ export function addResult(member: usize, length: u32, score: f64): bool {
   return addToRecord(RECORD, member, length, isPackSoFar && score == 0 ? 0 : score);
 }
 
-/** Returns a member's item, or 0 if it is not present. It can then be added with `addUnsorted`. */
+/**
+ * Returns the item (the member and its score) for a member, or 0 if the member is not present. A missing
+ * member can then be added with `addUnsorted`.
+ */
 export function seekResult(hash: u64, member: usize, length: u32): usize {
   return findHashed(RECORD, hash, member, length);
 }
 
 /**
- * Adds a member to the hashtable only; `sortResult` adds it to the tree later. Must directly follow a failed
- * `seekResult` for it. Returns false if out of memory.
+ * Adds a member to the hashtable only; `sortResult` adds it to the tree later. Must be called directly after
+ * `seekResult` has failed to find the member. Returns false if out of memory.
  */
 export function addUnsorted(member: usize, length: u32, score: f64): bool {
   const item = createItem(member, length, SCORE_BYTES);
@@ -102,8 +108,8 @@ export function sortResult(): bool {
 /**
  * Stores the result under a key, replacing any value there, or deletes the key if the result is empty.
  * Replies with the number of members. Returns the number of changes or a REFUSED_ code.
- * @param index argument index of the key; the slot of argument 1 is taken from the request instead of being
- * computed
+ * @param index argument index of the key. If it is 1, the hash slot that was computed for the request is
+ * reused.
  */
 export function storeResult(event: u32, index: u32): i32 {
   const key = Args.ptr(index);
@@ -130,7 +136,8 @@ export function storeResult(event: u32, index: u32): i32 {
     free(fresh);
     return refuse();
   }
-  // A listpack is a copy, so free the result. Otherwise the entry now owns the hashtable and tree.
+  // A listpack is a copy of the result, so the hashtable and tree can be freed. Otherwise the new key owns
+  // them.
   if (isPacked) Result.drop();
   Events.changed(event, key, length);
   replyInteger(count);

@@ -1,8 +1,10 @@
-// The inputs of ZUNION, ZINTER and ZDIFF. An input is a sorted set, or a plain set whose members count as
-// score 1. Each input has a weight. Both kinds can be iterated, and searched for the current member
-// (set/member.ts).
+// Collects and reads the inputs of ZUNION, ZINTER and ZDIFF. An input is a sorted set, or a plain set whose
+// members all have score 1. Each input has a weight. Iterating over an input sets the "current member"
+// (set/member.ts), which can then be looked up in the other inputs.
 //
-//   input record (16 bytes): | entry u32 (0 if the key does not exist) | member count u32 | weight f64 |
+// Each input is described by 16 bytes:
+//
+//   | keyspace entry u32 (0 if the key does not exist) | member count u32 | weight f64 |
 import { ENCODING_LISTPACK, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, TYPE_SET, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -23,8 +25,8 @@ let records: usize = 0;
 let count: u32 = 0;
 
 /**
- * Iteration state: the input's entry, the position if it is a set, and the number of members left if it is a
- * sorted set.
+ * Iteration state. `currentSource` is the keyspace entry of the input. `setPosition` is the position in a
+ * plain set. `cellsLeft` is the number of members left in a sorted set.
  */
 let currentSource: usize = 0;
 let setPosition: u64 = 0;

@@ -96,8 +96,8 @@ export function rankOfScore(score: f64, isInclusive: bool): u32 {
 }
 
 /**
- * Returns the number of members that sort bytewise before `member`, or not after it if `isInclusive`. Assumes
- * that all scores are equal.
+ * Returns the number of members that sort bytewise before `member`. If `isInclusive`, `member` itself is also
+ * counted. Assumes that all scores are equal.
  */
 export function rankOfLex(member: usize, length: u32, isInclusive: bool): u32 {
   if (!isPacked) return searchLex(Zset.tree(value), member, length, isInclusive);

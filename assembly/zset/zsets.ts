@@ -40,8 +40,8 @@ let zset: usize = 0;
  */
 let isProcessed: bool = false;
 /**
- * The parsed score of the request's last pair. Most requests have only one pair, so this avoids parsing it
- * twice.
+ * The parsed score of the request's last pair, saved during validation. Most requests have only one pair, so
+ * this avoids parsing their score twice.
  */
 let lastScore: f64 = 0;
 /** The resulting score of the last processed member, for the INCR reply. */
@@ -71,7 +71,8 @@ function add(given: u32): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
-  // Adding one pair is atomic. For several, check memory up front so that the command cannot fail halfway.
+  // Adding a single pair either succeeds or changes nothing. With several pairs, check memory up front so
+  // that the command cannot fail halfway.
   if (Args.count() > first + 2 && !hasRoomForPairs(first)) return REFUSED_OUT_OF_MEMORY;
   let added: i32 = 0;
   let updated: i32 = 0;
@@ -150,8 +151,8 @@ function putPair(options: u32, i: u32): i32 {
     ? createZset(Args.slot(), Args.ptr(1), Args.length(1), member, length, score)
     : addMember(zset, member, length, score);
   if (done == 0) return REFUSED_OUT_OF_MEMORY;
-  // Look the new key up, because adding the next pair may resize its entry, which requires a preceding
-  // lookup.
+  // Adding the next pair may resize the key's entry, and resizing works only on the entry that was looked up
+  // last. So look up the new key now.
   if (isNew) find(Args.slot(), Args.ptr(1), Args.length(1));
   zset = done;
   newScore = score;
@@ -196,8 +197,8 @@ export function zrem(): i32 {
 }
 
 /**
- * Fires `event` after members were removed. If `isEmpty`, also deletes the key, which must be the most recent
- * key lookup.
+ * Fires `event` after members were removed. If `isEmpty`, also deletes the key. The most recent key lookup
+ * must have been for this key.
  */
 export function endRemoval(slot: u32, key: usize, length: u32, event: u32, isEmpty: bool): void {
   if (isEmpty) removeFound(slot);
