@@ -28,8 +28,8 @@ function elements(random: Random): Argument[] {
 
 /**
  * Returns a string with a HyperLogLog header and arbitrary registers. The string never ends in the middle of
- * a two-byte XZERO opcode: redis-server would read past the end of the string, and PFADD would keep that
- * byte.
+ * a two-byte XZERO opcode of the sparse encoding. redis-server would read the missing byte from beyond the
+ * end of the string, and PFADD would copy that byte into the value.
  */
 function damaged(random: Random): Buffer {
   const encoding = random.pick([0, 1, 1, 1, 1, 2, 255]);
@@ -48,8 +48,8 @@ function damaged(random: Random): Buffer {
 }
 
 /**
- * Returns a request on the corrupted key. PFADD gets only one element, because redis-server keeps the
- * elements that it added before it detected the corruption.
+ * Returns a request for the key that stores the corrupted HyperLogLog. PFADD gets only one element, because
+ * redis-server keeps the elements that it added before it detected the corruption.
  */
 function onDamaged(random: Random): readonly Argument[] {
   return random.weighted<readonly Argument[]>([

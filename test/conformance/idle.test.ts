@@ -31,8 +31,9 @@ const IDLE_CLIENTS: Readonly<Record<string, readonly (readonly (string | number)
 };
 
 /**
- * Returns the clients that are still connected after two later idle clients, one after the other, have timed
- * out.
+ * Connects the clients of `IDLE_CLIENTS` and returns the names of the clients that the server keeps open. To
+ * be sure that the timeout has passed, the function twice opens another idle connection and waits until the
+ * server closes it.
  */
 async function survivors(server: Server): Promise<string[]> {
   const clients = new Map<string, Client>();

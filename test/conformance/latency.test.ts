@@ -30,7 +30,7 @@ test("an event that reaches latency-monitor-threshold is reported until LATENCY 
   await expectAlike("LATENCY", "LATEST");
   await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 20);
   await expectAlike("DEBUG", "SLEEP", 0.03);
-  await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 0); // so that a busy machine adds no events
+  await expectAlike("CONFIG", "SET", "latency-monitor-threshold", 0); // disable the monitor, so that a busy machine adds no events
   expect(await expectAlike("LATENCY", "LATEST")).toContain("command");
   await expectAlike("LATENCY", "HISTORY", "command");
   await expectAlike("LATENCY", "HISTORY", "COMMAND");

@@ -1,9 +1,10 @@
-// Compares lexicographic ranges (BYLEX) on sorted sets whose scores are not all equal. Redis documents the
-// result as unspecified, but two cases are deterministic:
+// Compares lexicographic ranges (BYLEX) with redis-server on sorted sets whose scores are not all equal.
+// Redis documents the result as unspecified, but two cases are deterministic:
 //
 // - Any range of a small (listpack) sorted set.
-// - A range of a large sorted set that lies outside its first and last members. Read commands return nothing
-//   for it. ZREMRANGEBYLEX does not make that check, so it is tested only on small sets.
+// - A range of a large sorted set that lies before the first member or after the last member. Read commands
+//   check for such a range and return nothing. ZREMRANGEBYLEX does not check, so it is tested only on small
+//   sorted sets.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { conformance } from "./harness/conformance.ts";
@@ -11,7 +12,8 @@ import type { Step } from "./harness/step.ts";
 
 const small = (random: Random): string => `{z}${random.below(4)}`;
 /**
- * The large sorted set. Its first and last members start with `m`, and one member is too long for a listpack.
+ * Key of the large sorted set. The members with the lowest and the highest score start with `m`. One member
+ * is too long for a listpack, which forces the large encoding.
  */
 const big = "{z}big";
 
@@ -42,7 +44,8 @@ function rangeOf(random: Random, name: string, low: string, high: string): reado
 }
 
 /**
- * Returns the bounds of a range that is before the large set's first member, after its last member, or empty.
+ * Returns the bounds of a range that is empty, or that lies before the first or after the last member of the
+ * large sorted set.
  */
 const outside = (random: Random): readonly [low: string, high: string] =>
   random.pick([

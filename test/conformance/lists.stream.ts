@@ -19,7 +19,7 @@ const key = (random: Random): Argument =>
 /** Returns one of two keys that are repeatedly deleted and then filled by a single push. */
 const full = (random: Random): string => `{l}full${random.below(2)}`;
 
-/** Returns a list element. Most elements recur often. */
+/** Returns a list element. Most elements come from a small set of values, so lists contain duplicates. */
 function element(random: Random): Argument {
   return random.weighted<Argument>([
     [60, () => `e${random.below(15)}`],
@@ -32,8 +32,8 @@ function element(random: Random): Argument {
 }
 
 /**
- * Returns elements whose listpack is within a few bytes of a size at which the list's representation changes.
- * The last element makes up the remainder.
+ * Returns elements that together fill a listpack of about 1024, 4096 or 8192 bytes, give or take a few bytes.
+ * A list changes its representation at these sizes. The last element is sized to fill the remaining bytes.
  */
 function fill(random: Random): Argument[] {
   const bytes = random.weighted([
@@ -104,7 +104,10 @@ function popSeveral(random: Random, mode: Mode): Argument[] {
 const sameSlot = (random: Random): Argument[] =>
   Array.from({ length: random.between(1, 3) }, () => `{l}${random.below(7)}`);
 
-/** Returns a source key and a destination key, usually in the same slot and often equal. */
+/**
+ * Returns a source key and a destination key. The keys are usually in the same slot, and are often the same
+ * key.
+ */
 const two = (random: Random): Argument[] =>
   random.chance(0.9) ? [`{l}${random.below(6)}`, `{l}${random.below(6)}`] : [key(random), key(random)];
 

@@ -8,8 +8,9 @@ import { listStep } from "./lists.stream.ts";
 conformance("lists", listStep, { steps: 5000 });
 
 /**
- * The streams that have sent their initial configuration step. The node size is set only once, at the start,
- * because a list in redis-server keeps the limit that applied when it was created.
+ * The test runs that have sent their initial configuration request. Each run is identified by its random
+ * number generator. `nodesStep` sets the quicklist node size only at the start of a run, because a list in
+ * redis-server keeps the limit that applied when the list was created.
  */
 const begun = new WeakSet<Random>();
 
@@ -28,13 +29,13 @@ function nodesStep(random: Random, mode: Mode): Step {
   }
 }
 
-// A DUMP payload contains the quicklist nodes as they are stored, so this stream compares how lists are split
-// into nodes.
+// A DUMP payload contains the quicklist nodes as they are stored, so this test compares how the two servers
+// split lists into nodes.
 conformance("nodes of lists", nodesStep, { steps: 5000 });
 
 /**
- * Generates list steps with a varying QUICKLIST-PACKED-THRESHOLD. Redis stores larger elements in plain nodes
- * instead of listpacks.
+ * Generates a random list command, or occasionally changes DEBUG QUICKLIST-PACKED-THRESHOLD. Redis stores an
+ * element above that threshold in a quicklist node of its own instead of in a listpack.
  */
 function largeStep(random: Random, mode: Mode): Step {
   if (!begun.has(random) || random.chance(0.01)) {

@@ -34,8 +34,9 @@ const BUSY_REQUESTS = [
 ];
 
 /**
- * Runs a script on each server until it is busy, sends `BUSY_REQUESTS` and `finalRequests` from a second
- * client, and calls `release`. Returns each server's replies, including the script's own.
+ * Starts a script on each server and waits until the server replies BUSY. A second client then sends
+ * `BUSY_REQUESTS` and `finalRequests`. Finally `release` is called, which can let the script finish. Returns
+ * each server's replies, including the reply to the script.
  */
 async function repliesWhileBusy(
   script: string,
@@ -159,7 +160,8 @@ test("SIGTERM waits for a script that has written to finish, and all its writes 
   }
 });
 
-// An intended difference: redis-server keeps running these scripts until they are killed.
+// An intended difference: slotmesh aborts these scripts at the time limit, while redis-server keeps running
+// them until they are killed.
 test.each([
   ["within MULTI", "while true do end", true],
   ["in a callback from C code", "table.sort({1, 2}, function() while true do end end)", false],

@@ -1,5 +1,5 @@
-// Compares the Lua libraries cjson, cmsgpack, struct and bit with redis-server's: the results and errors of
-// random calls.
+// Compares the Lua libraries cjson, cmsgpack, struct and bit with redis-server. Random calls must return the
+// same results and raise the same errors.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -61,7 +61,7 @@ test("the limits on nesting depth and on the number of results are the same as i
 test("a call that would exhaust memory raises an error", async () => {
   const error = (before: string, call: string): Promise<string> =>
     subject.text("EVAL", `${before} return select(2, pcall(function() return ${call} end))`, 0);
-  await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // otherwise a busy machine reaches the time limit first
+  await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // disable the time limit, which a busy machine would reach before the memory limit
   const endless = "local t = {} for i = 1, 9 do t[i] = t end";
   expect(await error(endless, "cmsgpack.pack(t)")).toBe("not enough memory");
   expect(await error("cjson.encode_sparse_array(false, 0)", "cjson.encode({[2 ^ 31 - 1] = 1})")).toBe(

@@ -32,8 +32,8 @@ const INPUTS: readonly string[] = [
   // An argument that does not start with $.
   "*1\r\nPING\r\n", "*1\r\n:4\r\n", "*1\r\n*1\r\n$4\r\nPING\r\n", "*1\r\n+PING\r\n", "*1\r\n\r\n", "*2\r\n$4\r\nECHO\r\nx\r\n",
   "*1\r\n\xff\r\n", "*1\r\n'4\r\nPING\r\n",
-  // Missing or misplaced CRLF. The parser skips the two bytes after an argument or one byte after a CR
-  // without checking them.
+  // Missing or misplaced CRLF. The parser does not check the two bytes that follow an argument, or the byte
+  // that follows a CR. It only skips these bytes.
   "*1\r\n$4\r\nPINGxx", "*2\r\n$4\r\nECHO__$2\r\nhi__", "*1\r\n$3\r\nPING\r\n", "*1\r\n$5\r\nPING\r\n\r\n",
   "*1\rx$4\r\nPING\r\n", "*1\r\n$4\rxPING\r\n",
   // Inline requests.
@@ -45,7 +45,7 @@ const INPUTS: readonly string[] = [
   "\v\fPING\r\n", "ECHO a\vb\r\n", "HELLO 3 NOSUCH\r\n", "$4\r\nPING\r\n", "+PING\r\n", ":1\r\n", "%1\r\n", "-ERR\r\n",
   // HTTP requests.
   "GET / HTTP/1.1\r\n", "POST / HTTP/1.1\r\nHost: x\r\n\r\n", "Host: localhost\r\n", "post x\r\n", "HOST: x\r\n", "GET / HTTP/1.1\r\nHost: a\r\n\r\n",
-  // Requests before a protocol error or QUIT are executed. Requests after it are not.
+  // Requests that precede a protocol error or QUIT are executed. Later requests are ignored.
   `${PING}${PING}*1\r\n$-1\r\n${PING}`, `PING\r\n${PING}PING\r\n`, `${PING}*x\r\n`, `${request("ECHO", "a\r\nb")}ECHO "\r\n`,
   `${request("QUIT")}${PING}`, `QUIT\r\n${PING}`, `${request("quit", "now")}${PING}`,
   // Inline requests close to the size limit.

@@ -52,8 +52,9 @@ function draw(random: Random, mode: Mode): Step {
 /**
  * Rewrites a request to use the shared keys.
  *
- * PFADD is limited to one element. On shared keys, commands such as SETBIT can corrupt a HyperLogLog, and
- * redis-server keeps the elements that it added before it detected the corruption.
+ * PFADD is limited to one element. On the shared keys, commands such as SETBIT can corrupt a HyperLogLog.
+ * With several elements the servers could then diverge, because redis-server keeps the elements that it added
+ * before it detected the corruption.
  */
 function onSharedKeys(request: Request): Request {
   const isPfadd = /^pfadd$/i.test(String(request.args[0]));
@@ -70,8 +71,8 @@ function drawMixed(random: Random, mode: Mode): Step {
 }
 
 /**
- * Commands with an intended difference in differences.ts. That list matches single replies, so it cannot
- * apply inside EXEC.
+ * Commands whose replies differ from Redis's on purpose (see harness/differences.ts). These commands are left
+ * out of transactions, because an intended difference is not recognized inside an EXEC reply.
  */
 const DIFFERING: ReadonlySet<string> = new Set(["object", "lolwut"]);
 

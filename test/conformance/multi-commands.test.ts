@@ -38,8 +38,9 @@ const FORMS = [
 ]; // prettier-ignore
 
 /**
- * Commands excluded from the test of the whole command table. They would reconfigure or stop the servers, or
- * their result depends on a background job or on another server. `FORMS` covers their safe variants.
+ * Commands that the test of the whole command table skips. These commands would reconfigure or stop the
+ * servers, or their result depends on a background job or on another server. `FORMS` contains safe variants
+ * of some of these commands.
  */
 const EXCLUDED =
   /^(debug|migrate|replicaof|slaveof|shutdown|bgsave|bgrewriteaof|cluster\|.*|client\|(pause|kill)|config\|set|flushall)$/;
@@ -55,8 +56,8 @@ function dialogue(request: Words, protocol: 2 | 3, before: readonly Words[] = []
 }
 
 /**
- * Runs the transaction on a new connection and returns every byte received after the HELLO reply, which
- * contains the client ID.
+ * Runs `request` in a transaction on a new connection and returns the received bytes. The HELLO reply is left
+ * out, because it contains the client ID.
  */
 async function receivedBytes(server: Server, request: Words, protocol: 2 | 3): Promise<string> {
   const client = await Client.open(server.port);
@@ -105,8 +106,8 @@ class TransactionRunner {
 }
 
 /**
- * Reduces a value to its RESP type, or to its text if it is an error. Other contents can differ between
- * servers.
+ * Returns the text of an error, or the RESP type of any other value. The contents of other values can differ
+ * between servers.
  */
 function shapeOf(value: Value): unknown {
   if (value.kind === "error") return value.text;
@@ -118,8 +119,8 @@ function resultsOf({ value }: Reply): unknown {
 }
 
 /**
- * Returns three requests for a command: two with the minimum number of arguments, and one with an argument
- * too many or too few.
+ * Returns three requests for a command. Two have the minimum number of arguments. The third has one argument
+ * too many or too few, unless the command accepts any number.
  */
 function requestsOf({ id, fullName }: Row): string[][] {
   const name = fullName.split("|");
@@ -131,8 +132,8 @@ function requestsOf({ id, fullName }: Row): string[][] {
 }
 
 /**
- * Skipped on Node.js, where MEMORY PURGE cannot return memory to the operating system and replies with an
- * error.
+ * The command to skip when slotmesh runs on Node.js. There, MEMORY PURGE cannot return memory to the
+ * operating system and replies with an error.
  */
 const UNSUPPORTED = TESTED_RUNTIME === "node" ? "memory|purge" : "";
 
@@ -151,8 +152,8 @@ async function sameBytes({ theirs, ours }: ServerPair, protocol: 2 | 3): Promise
 }
 
 /**
- * Setup requests that reset the key `1` before each transaction. Some commands give that key a TTL of a
- * second or less, so it could otherwise have expired on one server and not yet on the other.
+ * Setup requests that reset the key named `1` before each transaction. Some commands give this key a TTL of a
+ * second or less. Without the reset, the key could have expired on one server but not yet on the other.
  */
 const DELETE_KEY: Words = ["DEL", "1"];
 const SET_KEY: Words = ["SET", "1", "v"];

@@ -1,6 +1,6 @@
-// Compares keyspace notifications with redis-server's. The notifications are received both by a separate
-// subscriber and by the client that makes the changes. A test checks that the scripts below cover the write
-// commands.
+// Compares keyspace notifications with redis-server. Each entry of `SCRIPTS` is a list of requests, and is
+// tested twice: with a separate subscriber, and with the writing client as the subscriber. Another test
+// checks that `SCRIPTS` covers the write commands.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { useServerPair } from "./harness/conformance.ts";
@@ -31,8 +31,8 @@ const requests = (text: string): readonly Words[] =>
     .filter(([name]) => commandTable.named(name!) !== undefined);
 
 /**
- * DUMP payload of a string. The value is chosen so that its checksum is pure ASCII, because these requests
- * are encoded as UTF-8.
+ * DUMP payload of a string. The string is chosen so that the payload's checksum is pure ASCII. Requests in
+ * this file are encoded as UTF-8, which would change any other byte.
  */
 const DUMPED = "\0\x02ha\n\0NVx\x11xK\x06d";
 
@@ -92,8 +92,9 @@ const SCRIPTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Commands for which redis-server sends notifications to the calling client both before and after the reply,
- * or inside it. slotmesh sends them all on one side, so the order cannot be compared.
+ * Commands for which redis-server sends some notifications to the calling client before the reply and some
+ * after it, or in the middle of the reply. slotmesh sends all notifications of a command either before or
+ * after the reply, so the order cannot be compared.
  */
 const NOTIFY_AROUND_REPLY: ReadonlySet<string> = new Set(
   `mget zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop lmove rpoplpush blmove brpoplpush spop sinterstore sunionstore
@@ -214,8 +215,8 @@ describe("notify-keyspace-events", () => {
     test(`'${value}'`, () =>
       expectSameDialogue(pair.servers, { listener: 2, writer: 2 }, async (group) => {
         await group.send("listener", ["PSUBSCRIBE", "__key*__:*"]);
-        // Reset to KEA first: when redis-server rolls back a rejected value, it loses the `n` flag if `A` is
-        // also set.
+        // Reset the directive to KEA first. After rejecting a value, redis-server restores the previous
+        // value, but loses its `n` flag if `A` is also set.
         await group.send("writer", choose("KEA"), choose(value), ["CONFIG", "GET", "notify-keyspace-events"]);
         await group.send(
           "writer",

@@ -98,8 +98,8 @@ test("BGSAVE writes a point-in-time snapshot", async () => {
   const client = await server.connect();
   const keys = Array.from({ length: 30_000 }, (_, i) => i);
   await client.pipeline(keys.map((key) => ["SET", `key:${key}`, "before".repeat(50)]));
-  // Send the writes in the same pipeline as BGSAVE, so that the first one runs before any slot has been
-  // saved.
+  // Send the writes in the same pipeline as BGSAVE, so that the first write runs before the snapshot has
+  // saved any keys.
   const after = keys.flatMap((key): [string, ...string[]][] => {
     if (key % 3 === 0) return [["SET", `key:${key}`, "after"]];
     return key % 3 === 1 ? [["DEL", `key:${key}`]] : [["SET", `new:${key}`, "after"]];
@@ -131,7 +131,7 @@ test("rdb_changes_since_last_save and rdb_saves match Redis's, including when FL
   for (const request of requests.split("; ")) {
     await expectEqual(pair, ...request.split(" "));
     isQueued = request === "MULTI" || (isQueued && request !== "EXEC");
-    if (isQueued) continue; // INFO would be queued, and its time fields would end up in the EXEC reply
+    if (isQueued) continue; // inside MULTI, INFO would be queued, and its time-dependent fields would make the EXEC replies differ
     const [expected, found] = await Promise.all(pair.map(counted));
     expect({ request, counted: found }).toEqual({ request, counted: expected });
   }

@@ -1,12 +1,12 @@
-// Generates random Lua scripts for EVAL. They use arithmetic, strings, patterns, tables, closures, errors and
-// commands, and return every kind of value. Most scripts run to completion. For the others, the error message
-// and line number are compared.
+// Generates random Lua scripts for EVAL. The scripts use arithmetic, strings, patterns, tables, closures,
+// errors and commands, and return every kind of value. Most scripts run to completion. If a script fails, the
+// test compares the error message and the line number.
 //
 // Not generated:
 // - table keys that are hashed by address, because their iteration order is unspecified;
-// - `error` with a table that has no string `err` field, which crashes redis-server;
-// - `table.insert` at a very distant index, which takes minutes on both servers;
-// - "0x" as a number and `log10` of a negative number, whose results depend on the C library.
+// - `error` called with a table that has no string `err` field, because this crashes redis-server;
+// - `table.insert` at a very distant index, because this takes minutes on both servers;
+// - "0x" as a number and `log10` of a negative number, because the results depend on the C library.
 import type { Random } from "../support/random.ts";
 import { type Argument, plain, type Reply } from "../support/resp.ts";
 import { sameBytes } from "./harness/compare.ts";

@@ -1,9 +1,9 @@
-// Compares Pub/Sub (channels, patterns and shard channels) with redis-server's. Each test runs the same
-// multi-connection dialogue on both servers, and every connection must receive the same bytes, with messages
-// and replies in the same order.
+// Compares Pub/Sub (channels, patterns and shard channels) with redis-server. Each test sends the same
+// requests to both servers over several connections. Every connection must receive the same bytes, with
+// messages and replies in the same order.
 //
-// The tests avoid cases where Redis's order depends on a hash table: several matching patterns of one client,
-// and unsubscribing from several channels without naming them.
+// The tests avoid two cases in which Redis's order depends on a hash table: a message that matches several
+// patterns of one client, and unsubscribing from several channels without naming them.
 import { describe, test } from "bun:test";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";

@@ -10,7 +10,7 @@ import { mixedStep } from "./mixed.stream.ts";
 /** Average number of steps between reloads. */
 const STEPS_PER_RELOAD = 500;
 
-/** Reloads the dataset and returns the key count, the reload's reply and the digest of every key. */
+/** Reloads the dataset and returns the key count, the reply to DEBUG and the digest of every key. */
 async function reloadAndDigest(client: Client, how: "RELOAD" | "LOADAOF"): Promise<string> {
   const done = await client.reply("DEBUG", how);
   const keys = (await keysOf(client)).toSorted(Buffer.compare);
@@ -20,7 +20,9 @@ async function reloadAndDigest(client: Client, how: "RELOAD" | "LOADAOF"): Promi
 
 const FROM_DUMP: Probe = { name: "DEBUG RELOAD", find: (client) => reloadAndDigest(client, "RELOAD") };
 
-/** Reloads from the AOF. The first use enables appendonly, which then stays on. */
+/**
+ * A test step that reloads the dataset from the AOF. The first use enables `appendonly`, which then stays on.
+ */
 const FROM_AOF: Probe = {
   name: "DEBUG LOADAOF",
   find: async (client) => {
@@ -33,15 +35,15 @@ const FROM_AOF: Probe = {
 };
 
 /**
- * Returns true if the step checks element order. A hashtable-encoded hash that is small enough is reloaded as
- * a listpack, with its fields in unspecified order.
+ * Returns true if the test step checks the order of elements. Such steps are skipped: a small hash in the
+ * hashtable encoding is reloaded as a listpack, with its fields in unspecified order.
  */
 const dependsOnOrder = (step: Step): boolean => isProbe(step) && step.name.endsWith("in order");
 
 /**
- * Returns true if the step, which may be a transaction, contains BITFIELD with OVERFLOW FAIL. redis-server
- * grows the string before the write. If the write then overflows, the string stays longer, but the change is
- * not written to the AOF.
+ * Returns true if the test step, which may be a transaction, contains BITFIELD with OVERFLOW FAIL.
+ * redis-server grows the string before the write. If the write then fails with an overflow, the string keeps
+ * its new length, but redis-server does not write this change to the AOF.
  */
 const mayBeMissingFromAof = (step: Step): boolean =>
   /bitfield .*fail/is.test(isProbe(step) ? step.name : step.args.map(String).join(" "));
@@ -55,7 +57,7 @@ function withReloads(reload: Probe, isExcluded: (step: Step) => boolean): Genera
   };
 }
 
-// The two kinds of reload are not mixed: after DEBUG RELOAD slotmesh writes a new AOF base file, while
-// redis-server keeps appending.
+// RDB reloads and AOF reloads are tested separately. After DEBUG RELOAD, slotmesh writes a new AOF base file,
+// while redis-server keeps appending to the existing AOF.
 export const fromDumpStep = withReloads(FROM_DUMP, dependsOnOrder);
 export const fromAofStep = withReloads(FROM_AOF, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));

@@ -26,7 +26,10 @@ beforeAll(async () => {
   }
 }, 60_000);
 
-/** Requests separated by "; ". `~` waits until keys with a TTL of `SHORT_MS` have expired. */
+/**
+ * The test cases. Each is a list of requests separated by "; ". `~` waits until keys with a TTL of `SHORT_MS`
+ * have expired.
+ */
 const scripts = [
   "MULTI; SET a 1; GET a; EXEC",
   "MULTI; GET a; EXEC",
@@ -67,7 +70,10 @@ const scripts = [
   ].map((store) => `SET d 1 PX ${SHORT_MS}; ~; ${store}; SET d 1; ${store}; ${store}`),
 ];
 
-/** Masks the timestamps of relative TTLs. Each server converts them to PXAT using its own clock. */
+/**
+ * Masks the timestamps that come from relative TTLs. Each server converts a relative TTL to PXAT using its
+ * own clock.
+ */
 const withoutTimes = (propagated: string): string =>
   propagated.replace(/PXAT\r\n\$13\r\n1\d{12}/g, "PXAT\r\n$13\r\n(soon)");
 

@@ -1,4 +1,5 @@
-// Redis 6 propagates SCRIPT LOAD, SCRIPT FLUSH and EVALSHA to its replicas. DEBUG REPLICATE makes Redis 7 send the same stream.
+// Tests that a slotmesh replica accepts SCRIPT LOAD, SCRIPT FLUSH and EVALSHA from its master. A Redis 6
+// master propagates these commands. The test uses DEBUG REPLICATE to make a Redis 7 master send them too.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { attachReplica, untilCaughtUp } from "../support/replication.ts";

@@ -1,6 +1,7 @@
-// Compares key extraction for cluster routing with redis-server's, for valid and malformed requests. Each
-// node owns all slots but one, so its reply shows whether it found a key in that slot or keys in several
-// slots. The requests are sent inside MULTI, where they are routed but not executed.
+// Compares with redis-server which arguments a cluster node treats as keys when it routes a request, for
+// valid and malformed requests. Each server is a single-node cluster with one unassigned slot. The error
+// reply therefore shows whether the server found a key in that slot, or keys in several slots. The requests
+// are sent inside MULTI, where they are routed but not executed.
 import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../support/random.ts";
 import { useServerPair } from "./harness/conformance.ts";

@@ -1,5 +1,5 @@
-// Compares with redis-server which keys a script may access in cluster mode. Both nodes own all slots but
-// one.
+// Compares with redis-server which keys a script may access in cluster mode. Each server is a single-node
+// cluster with one unassigned slot.
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import type { Argument } from "../support/resp.ts";

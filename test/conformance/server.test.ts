@@ -31,7 +31,10 @@ const VALUES = [
   "normal 1", "master 1 1 1", "normal -1 0 0", "a_b", "node-1.example",
 ] as const; // prettier-ignore
 
-/** Directives that could disconnect the test's own client. They are only given invalid values. */
+/**
+ * Directives whose valid values could disconnect the test's own client. These directives are only given
+ * invalid values.
+ */
 const DANGEROUS = new Set([
   "timeout",
   "maxclients",
@@ -87,7 +90,7 @@ function configStep(random: Random): readonly [readonly Argument[], Compare?] {
   ]); // prettier-ignore
 }
 
-/** Returns a step that compares the section headers of INFO, in order. */
+/** Returns a test step that compares the section headers of INFO, in order. */
 function sections(...asked: string[]): Step {
   return {
     name: `INFO ${asked.join(" ")}`,

@@ -1,5 +1,8 @@
 // Generates random set commands with all their options, on a few keys with a mix of integer and string
 // members. set-max-intset-entries is often low, so sets frequently convert from intset to hashtable.
+//
+// A probe is a test step that sends several requests and summarizes the replies as text. Both servers must
+// produce the same text.
 import type { Client } from "../support/client.ts";
 import type { Random } from "../support/random.ts";
 import { type Argument, plain, type Value } from "../support/resp.ts";
@@ -11,8 +14,8 @@ import { integer, key as anyKey, mangle, mixCase, value } from "./harness/values
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
 /**
- * Usually returns one of five keys in the same slot, so that multi-key commands combine existing sets. Other
- * keys may be missing or have another type.
+ * Returns a key. The key is usually one of five in the same slot, so that multi-key commands combine existing
+ * sets. Otherwise the key may be missing or have another type.
  */
 const key = (random: Random): Argument =>
   random.chance(0.85) ? `{s}${random.below(5)}` : random.chance(0.3) ? "{s}missing" : anyKey(random);
@@ -82,7 +85,8 @@ const POP_COUNTS = ["0", "1", "2", "3", "5", "8", "10", "11", "20", "100", "9223
 
 /**
  * Returns a probe for SPOP. The popped members are random, so the probe checks only that they were in the
- * set, are distinct and were removed. It then restores the set's members.
+ * set, are distinct and were removed. The probe then restores the set, so that both servers have the same
+ * members again.
  */
 function pop(random: Random): Probe {
   const name = `{s}${random.below(5)}`;
@@ -230,7 +234,8 @@ export function setStep(random: Random, mode: Mode): Step {
     [2, () => [["RENAME", `{s}${random.below(5)}`, `{s}${random.below(5)}`]]],
     [2, () => [["CONFIG", "SET", "set-max-intset-entries", random.pick(["0", "1", "3", "8", "8", "512"])]]],
   ]); // prettier-ignore
-  // Do not mangle SPOP: the result could be a valid request that pops different members on each server.
+  // Do not pass SPOP to `mangle`, which randomly corrupts a request. The result could be a valid SPOP that
+  // pops different members on each server.
   if (args[0] === "CONFIG" || args[0] === "SPOP") return { args };
   return { args: mangle(random, args), ...(compare === undefined ? {} : { compare }) };
 }

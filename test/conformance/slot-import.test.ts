@@ -1,6 +1,6 @@
 // Tests how an atomic slot migration is propagated to replicas (redis-server and slotmesh) and to the AOF.
-// They must have the same data as their master during an import, after the ownership transfer, when slots are
-// exported, and after a crash.
+// The replicas and the AOF must have the same data as the master during an import, after the ownership
+// transfer, when slots are exported, and after a crash.
 //
 // Imported keys stay in a staging database, invisible to clients, until the import is committed. A
 // redis-server replica has no staging database, so its DBSIZE includes these keys.
@@ -70,7 +70,10 @@ class Target {
     return target;
   }
 
-  /** Writes keys in the node's own slots. Writes to other slots are rejected and ignored. */
+  /**
+   * Writes up to 50 keys in the node's own slots. The node rejects the keys of other slots, and these errors
+   * are ignored.
+   */
   async fill(): Promise<void> {
     for (let i = 0; i < 50; i++) await this.client.reply("SET", `own:${i}`, i);
   }
@@ -104,8 +107,8 @@ async function dbSize(client: Client): Promise<number> {
 }
 
 /**
- * Waits until each client's DBSIZE is as expected. Unlike DEBUG DIGEST, DBSIZE distinguishes staged keys from
- * served keys.
+ * Waits until each client's DBSIZE is as expected. On slotmesh, DBSIZE excludes the keys in the staging
+ * database, whereas DEBUG DIGEST includes them.
  */
 async function expectSizes(clients: readonly Client[], sizes: readonly number[]): Promise<void> {
   await eventually(async () => {

@@ -2,10 +2,10 @@
 // and GET patterns refer to strings and hash fields that exist, are missing, or have the wrong type.
 //
 // Not generated:
-// - out-of-range numbers, because redis-server keeps the range error and then rejects valid numbers in later
-//   requests;
-// - an element that is a NUL byte, because ALPHA treats it as equal to the empty string and their order is
-//   unspecified.
+// - out-of-range numbers, because redis-server does not clear the range error and then rejects valid numbers
+//   in later requests;
+// - an element that is a NUL byte, because ALPHA treats it as equal to the empty string, so the order of the
+//   two is unspecified.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { sameCount } from "./harness/compare.ts";
@@ -21,8 +21,8 @@ type Draw = readonly [args: readonly Argument[], compare?: Compare];
 const key = (random: Random, kinds = "lsz"): string => `{t}${random.pick([...kinds])}${random.below(3)}`;
 
 /**
- * Usually returns a number, because one non-numeric element makes a numeric sort of the whole collection
- * fail.
+ * Returns an element, usually a number. A single non-numeric element makes a numeric sort of the whole
+ * collection fail.
  */
 function element(random: Random): Argument {
   return random.weighted<Argument>([
@@ -36,8 +36,8 @@ function element(random: Random): Argument {
 const WORDS = ["x", "w", "Word", "word", "", "10", "9", "ä"] as const;
 
 /**
- * Writes or deletes a key used by BY and GET: numbers in w_N, words in a_N, hashes in h_N. Some writes use
- * the wrong type.
+ * Returns a request that writes or deletes a key used by BY and GET. The keys w_N store numbers, a_N store
+ * words and h_N store hashes. Some writes use the wrong type.
  */
 function weight(random: Random): Draw {
   const n = random.between(-20, 20);
@@ -114,8 +114,8 @@ function sortStep(random: Random): Draw {
   return random.weighted<Draw>([
     [10, () => [[command, key(random), ...order(random), ...limit(random), ...gets(random), ...store]]],
     [4, () => unsorted(random)],
-    // With ALPHA, equal weights do not define an order. A list sorted without LIMIT keeps tied elements in
-    // their original order.
+    // With BY and ALPHA, the order of elements with equal weights is generally unspecified. Only a list that
+    // is sorted without LIMIT keeps such elements in their original order.
     [2, () => [[command, key(random, "l"), "BY", "a_*", "ALPHA", ...random.pick([[], ["DESC"]])]]],
     [1, () => [["SORT", key(random), "BY", "nosort", "STORE", key(random, "d")]]],
     [1, () => [[command, random.pick(["w_1", "h_1", "nosuch", "{t}none"]), ...order(random), ...store]]],
@@ -158,8 +158,8 @@ export function sortingStep(random: Random, mode: Mode): Step {
     [2, () => [["OBJECT", "ENCODING", key(random, "dlsz")]]],
     [20, () => sortStep(random)],
   ]); // prettier-ignore
-  // Do not mangle SADD: sets are recognized by their key name, so a set must not be created under another
-  // name.
+  // Do not pass SADD to `mangle`, which randomly corrupts a request. `readsSetUnsorted` recognizes sets by
+  // their key name, so a set must not be created under another name.
   const sent = args[0] === "SADD" ? [...args] : mangle(random, args).filter((arg) => String(arg) !== "\0");
   if (readsSetUnsorted(sent)) return { args: sent, compare: sameCount };
   return { args: sent, ...(compare === undefined ? {} : { compare }) };

@@ -57,7 +57,8 @@ const scored = (random: Random): Argument[] =>
   Array.from({ length: random.pick([1, 1, 1, 2, 3, 5]) }, () => [score(random), member(random)]).flat();
 
 /**
- * Returns score-member pairs, about as many as fit in a listpack or in one leaf of the large encoding's tree.
+ * Returns score-member pairs. Their number is close to the capacity of a listpack, or of one leaf of the tree
+ * that stores a large sorted set.
  */
 const many = (random: Random): Argument[] =>
   Array.from({ length: random.pick([7, 8, 9, 61, 62, 63, 127, 128, 129]) }, (_, i) => [
@@ -222,8 +223,8 @@ function scan(random: Random): Draw {
       : []),
   ];
   const cursor = random.chance(0.95) ? "0" : random.pick(["x", "18446744073709551616", "", " 0", "0x"]);
-  // Partial results depend on the hash table, so scan only with a COUNT that covers everything. Otherwise
-  // send an invalid cursor.
+  // The result of a partial scan depends on the hash table. Scan only if COUNT is large enough for the whole
+  // sorted set, and otherwise send an invalid cursor.
   return options.length === 0 || !String(options[0]).toLowerCase().startsWith("c")
     ? [["ZSCAN", key(random), "x"], sameScanReply]
     : [["ZSCAN", key(random), cursor, ...options], sameScanReply];
@@ -273,8 +274,8 @@ export function sortedSetStep(random: Random): Step {
     [1, () => [["CONFIG", "SET", random.pick(["zset-max-listpack-value", "zset-max-ziplist-value"]), random.pick(["0", "3", "16", "64", "64", "300"])]]],
     [8, () => [["ZADD", lexKey(random), ...members(random).flatMap((name) => ["0", name])]]],
   ]); // prettier-ignore
-  // Do not mangle CONFIG, ZSCAN or a ZADD to a `lexKey`: scans must stay comparable, and those keys must keep
-  // a single score.
+  // `mangle` randomly corrupts a request. Do not apply it to CONFIG, to ZSCAN or to a ZADD on a `lexKey`. A
+  // corrupted ZSCAN could be a partial scan, and all members of a `lexKey` must keep the same score.
   const isKept = args[0] === "CONFIG" || (args[0] === "ZADD" && String(args[1]).startsWith("{z}lex"));
   if (isKept || compare === sameScanReply) return { args, ...(compare === undefined ? {} : { compare }) };
   const mangled = mangle(random, args);
@@ -282,8 +283,8 @@ export function sortedSetStep(random: Random): Step {
 }
 
 /**
- * Returns false if the request is a lexicographic range on a key whose scores may differ, which has an
- * undefined result.
+ * Returns false if the request is a lexicographic range on a key whose scores may differ. The result of such
+ * a request is undefined.
  */
 function hasDefinedResult(args: readonly Argument[]): boolean {
   const words = args.map((arg) => String(arg).toLowerCase());

@@ -1,5 +1,6 @@
 // Generates random stream commands (XADD, XREADGROUP and others) with all their options, on a few keys and
-// IDs. The node size limits are often low, so a stream spans many listpack nodes.
+// IDs. The node size limits are often low, so a stream spans many listpack nodes. Some requests are mangled,
+// which means that their arguments are randomly corrupted.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { around, lengthOf, textOf } from "./harness/sizes.ts";
@@ -234,8 +235,8 @@ function pending(random: Random): Argument[] {
 }
 
 /**
- * Returns true if the request may auto-generate an ID. If mangled, such a request could create a stream with
- * a clock-based ID.
+ * Returns true if the request may auto-generate an ID. After mangling, such a request could create an ID from
+ * the clock, which would differ between the servers.
  */
 const autoGeneratesId = (args: readonly Argument[]): boolean => args.includes("*");
 
@@ -260,16 +261,16 @@ function timeDependentStep(random: Random): Step {
 }
 
 /**
- * Returns a probe that changes stream-node-max-bytes. If the limit shrinks, the probe runs FLUSHALL first,
+ * Returns a test step that changes stream-node-max-bytes. If the limit shrinks, the step runs FLUSHALL first,
  * because redis-server 7.0.15 can otherwise crash:
  *
- * 1. Redis preallocates each node with stream-node-max-bytes. When XADD finds the node full, it reallocates
- *    the node to its exact size but keeps the old address in a variable.
- * 2. The new node that this XADD creates may have to grow, and may be reallocated to that old address.
- * 3. XADD then concludes that the node pointer is unchanged and does not update it. The stream keeps pointing
- *    to the new node's first allocation, which has been freed.
+ * 1. Redis preallocates stream-node-max-bytes for each listpack node. When XADD finds the last node full, it
+ *    reallocates that node to its exact size, but keeps the old address in a variable.
+ * 2. The same XADD creates a new node. If the new node has to grow, it may be reallocated to the old address.
+ * 3. XADD compares the two addresses, concludes that the node has not moved, and does not update the stream.
+ *    The stream keeps pointing to the new node's first allocation, which has been freed.
  *
- * This cannot happen as long as new nodes are preallocated at least as large as earlier ones.
+ * This cannot happen as long as new nodes are preallocated at least as large as earlier nodes.
  */
 function resizeNodes(random: Random): Probe {
   const bytes = random.pick([1, 60, 200, 4096, 4096, 0]);
@@ -314,7 +315,8 @@ export function streamStep(random: Random): Step {
     [0.3, () => ["SET", ownKey(random), "text"]],
     [0.5, () => ["CONFIG", "SET", "stream-node-max-entries", random.pick(["1", "2", "5", "5", "10", "100", "0"])]],
   ]); // prettier-ignore
-  // Do not mangle DUMP: it could then name a set, whose payload has a different member order on each server.
+  // Do not mangle DUMP. A mangled DUMP could name a set, whose payload has a different member order on each
+  // server.
   if (args[0] === "CONFIG" || args[0] === "DUMP" || autoGeneratesId(args)) return { args };
   const mangled = mangle(random, args);
   return {

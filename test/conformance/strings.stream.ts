@@ -9,7 +9,10 @@ import { farSeconds, float, integer, key, keys, mangle, mixCase, value } from ".
 
 type Draw = readonly [args: readonly Argument[], compare?: Compare];
 
-/** Expiry times that some or all commands reject. If accepted, none expires partway through the test. */
+/**
+ * Expiry times that some or all commands reject. If a command accepts one of these times, the key expires
+ * either immediately or long after the test.
+ */
 const BAD_TIMES = [
   "0", "-1", "-5000", "abc", "", "1.5", " 100000", "9223372036854775807", "9223372036854775", "9223372036854776",
   "-9223372036854775808", "9223372036854775808", "99999999999999999999",
@@ -59,8 +62,8 @@ function getexOptions(random: Random): readonly Argument[] {
 }
 
 /**
- * Returns a string offset. Large offsets exceed the maximum string length, so SETRANGE never creates a value
- * of many megabytes.
+ * Returns a string offset. An offset is either small or beyond the maximum string length, so SETRANGE never
+ * creates a value of many megabytes.
  */
 function offset(random: Random): string {
   return random.weighted([

@@ -1,6 +1,6 @@
 // Tests which dump.rdb a replica has on disk after a full sync, depending on rdb-del-sync-files and
-// repl-diskless-load. The replica is killed and restarted without its master, so it has only the keys in that
-// file.
+// repl-diskless-load. The replica is then killed and restarted without its master, so its keys show what
+// dump.rdb contains.
 import { describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";

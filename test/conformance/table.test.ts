@@ -10,7 +10,10 @@ import type { Step } from "./harness/step.ts";
 import { mixCase, value } from "./harness/values.ts";
 
 const leaves = redis70Rows.filter((row) => row.subcommands.length === 0);
-/** Commands that reject some number of arguments. A command with arity -1 accepts any number. */
+/**
+ * Commands for which a request can have the wrong number of arguments. This excludes commands that accept any
+ * number, such as those with arity -1.
+ */
 const withArityErrors = leaves.filter(({ id, fullName }) => {
   const shortest = fullName.split("|").length;
   return commandTable.arity[id]! > 0 || !commandTable.acceptsCount(id, shortest);
@@ -37,8 +40,8 @@ function getKeysRequest(random: Random): readonly Argument[] {
 }
 
 /**
- * Suffixes that turn a command name into an unknown name. NUL is excluded: redis-server accepts a name
- * followed by NUL if it matches the client's previous command, and rejects it otherwise.
+ * Suffixes that turn a command name into an unknown name. NUL is excluded, because redis-server treats it
+ * inconsistently: a name followed by NUL is accepted only if the client's previous command had the same name.
  */
 const suffixes = ["x", "|", " ", "\x01"];
 

@@ -90,8 +90,8 @@ function* pairsOf(
 }
 
 /**
- * Fixed cases: LREM on a single-listpack list whose size is around the limit for storing it inline in its
- * keyspace entry.
+ * Fixed test cases for LREM. A small list is stored as one listpack in the same allocation as its key. These
+ * lists are close to the size limit for that layout.
  */
 const FIXED_CASES: Readonly<Record<string, readonly (readonly (string | number)[])[]>> = {
   ...Object.fromEntries(

@@ -57,8 +57,8 @@ test("a replica sends invalidations for a full sync, replicated writes and expir
     return group.transcript();
   }));
 
-// Not compared with Redis 7.0, which sends no invalidation here and leaves clients with stale values. Later
-// versions send one.
+// This test does not compare with redis-server. Redis 7.0 sends no invalidation when it loses a slot, which
+// leaves clients with stale values. Later Redis versions send the invalidation.
 test("a node sends invalidations for the keys of a slot that it loses", async () => {
   const flags = { "cluster-enabled": "yes" };
   const [loser, winner] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);

@@ -1,6 +1,6 @@
-// Compares client-side caching (CLIENT TRACKING) with redis-server's. Each test runs the same
-// multi-connection dialogue on both servers, and every connection must receive the same bytes, with pushes
-// and replies in the same order.
+// Compares client-side caching (CLIENT TRACKING) with redis-server. Each test sends the same requests to both
+// servers over several connections. Every connection must receive the same bytes, with pushes and replies in
+// the same order.
 import { describe, expect, test } from "bun:test";
 import { eventually } from "../support/eventually.ts";
 import { pickSeed, Random } from "../support/random.ts";
@@ -96,8 +96,8 @@ describe("invalidations caused by writes", () => {
       for (const who of ["reader", "old"])
         await group.send(who, ["CLIENT", "TRACKING", "ON", "REDIRECT", "$target"]);
       for (const write of WRITES) {
-        // Known difference: for an expiry in the past, redis-server sends the push before the reply and
-        // slotmesh sends it after.
+        // Skip a known difference. For an expiry time in the past, redis-server sends the invalidation before
+        // the reply, and slotmesh sends it after the reply.
         if (write.join(" ") === "EXPIRE k -1") continue;
         await group.send("reader", READ);
         await group.send("target", write);
@@ -388,7 +388,8 @@ describe("the tracking table", () => {
       await group.send("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
       await group.recordInfo("tracking_");
       await group.send("me", tracking("ON"), tracking("OFF"));
-      // The first request over the limit evicts up to 100 keys, and the next one up to 200.
+      // Once the table is over the limit, the first request evicts up to 100 keys from the table, and the
+      // next request up to 200.
       await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
       await group.recordInfo("tracking_");
       await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
@@ -485,8 +486,8 @@ describe("random requests", () => {
 
   function request(random: Random): Words {
     const key = (): string => random.pick(KEYS);
-    // BCAST with NOLOOP is tested separately: when two clients redirect to one connection, redis-server's
-    // order is unspecified.
+    // BCAST with NOLOOP is left out here and tested separately. If two such clients redirect to one
+    // connection, redis-server sends their invalidations in unspecified order.
     const option = (): readonly string[] =>
       random.pick([[], ["NOLOOP"], ["OPTIN"], ["OPTOUT"], ["BCAST"], ["BCAST", "PREFIX", "a"]]);
     return random.weighted<Words>([
@@ -527,14 +528,15 @@ describe("random requests", () => {
       const random = new Random(seed);
       const script = Array.from({ length: 400 }, () => ({
         who: random.pick(["x", "y", "z"]),
-        // End with PING to absorb a trailing CLIENT REPLY SKIP.
+        // End with PING, so that a trailing CLIENT REPLY SKIP suppresses the reply to PING and no later
+        // reply.
         requests: [...Array.from({ length: random.between(1, 4) }, () => request(random)), ["PING"]],
       }));
       const servers = mode === "alone" ? pair.servers : clustered.servers;
       const dialogue = async (group: ClientGroup): Promise<void> => {
-        // Mask the null of a flush invalidation. A connection can receive one for each of two clients, in
-        // each client's RESP version. Their order varies, because redis-server's cron rotates the client
-        // list.
+        // The invalidation for a flush contains a null instead of keys. If two clients redirect to one
+        // connection, that connection receives two nulls, each in its client's RESP version. Their order
+        // varies, because redis-server's cron rotates the client list, so mask the nulls.
         group.mask(/(invalidate\\r\\n)(?:_|\$-1)/g, "$1all");
         for (const { who, requests } of script) await group.send(who, ...requests);
       };

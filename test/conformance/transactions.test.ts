@@ -1,5 +1,5 @@
-// Compares MULTI, EXEC, DISCARD and WATCH with redis-server's. Each test runs the same multi-connection
-// dialogue on both servers, and every connection must receive the same bytes.
+// Compares MULTI, EXEC, DISCARD and WATCH with redis-server. Each test sends the same requests to both
+// servers over one or more connections. Every connection must receive the same bytes.
 import { describe, test } from "bun:test";
 import { pickSeed, Random } from "../support/random.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
@@ -103,8 +103,8 @@ describe("one connection", () => {
     test(lines, () =>
       same(async (group) => {
         // Send DEBUG SLEEP in its own write, because slotmesh, unlike Redis, uses one timestamp for all
-        // requests of a packet. Send the requests before it in a single write, so that a short TTL cannot
-        // expire between them on a busy machine.
+        // requests of a packet. Send the requests that precede DEBUG SLEEP in a single write, so that a short
+        // TTL cannot expire between these requests on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
           await group.pipeline("a", ...all(packet));
         await group.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);

@@ -1,6 +1,6 @@
-// Compares with redis-server which replication offset WAIT waits for. It is the master's offset after the
-// connection's previous command, even if that command was a read. Later writes by other clients do not count.
-// The replica is stopped with SIGSTOP, so its acknowledged offset stays fixed.
+// Compares with redis-server which replication offset WAIT waits for. WAIT uses the offset that the master
+// had after the connection's previous command, even if that command was a read. Later writes by other clients
+// do not count. The replica is stopped with SIGSTOP, so its acknowledged offset stays fixed.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -53,8 +53,8 @@ async function collectReplies(master: Server): Promise<unknown[]> {
     await note(await master.connect(), ["SET", "a", "b"], ["MULTI"], ["SET", "b", "c"], WAIT, ["EXEC"], WAIT);
     await note(writer, ["RPUSH", "l", "x"]);
     all.push(await popped);
-    // The only intended difference: a pop that serves a blocked client counts as that client's write. Redis
-    // 7.0 does not count it and returns 1 here, although no replica has the pop.
+    // The only intended difference: slotmesh counts the pop that serves a blocked client as a write by that
+    // client. Redis 7.0 does not, so its WAIT returns 1 here although no replica has received the pop.
     if (master.name !== "redis-server") expect(await popper.ask(...WAIT)).toBe(0);
   } finally {
     process.kill(replica.child.pid, "SIGCONT");

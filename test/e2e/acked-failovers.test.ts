@@ -1,5 +1,5 @@
-// Checks that a failover loses no acknowledged write with `cluster-write-acks`. Runs two failovers per kind
-// of fault; test/long runs many more.
+// Checks that a failover loses no acknowledged write when `cluster-write-acks` is set. Runs two failovers
+// with killed masters and two with partitioned masters. test/long/acked-failovers.test.ts runs many more.
 import { expect, test } from "bun:test";
 import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";

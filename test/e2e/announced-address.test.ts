@@ -57,7 +57,8 @@ test.each([
       );
     const file = (): string => readFileSync(join(server.dir, "nodes.conf"), "utf8");
     await untilBothReport("127.0.0.1");
-    // Do not announce another bus port: the peer would connect to it and lose its link to this node.
+    // Do not announce a different bus port. The peer would try to connect to that port and lose its link to
+    // this node.
     await client.ok("CONFIG", "SET", "cluster-announce-ip", "127.0.0.9", "cluster-announce-port", 7);
     await client.ok("CONFIG", "SET", "cluster-announce-hostname", "nine.example");
     await untilBothReport("127.0.0.9", 7, server.port + 10_000, ",nine.example");

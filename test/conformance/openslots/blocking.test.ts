@@ -1,5 +1,6 @@
-// Compares blocking commands with redis-server while their slot is opened for migration, assigned to the
-// target or deleted. Clients block on the source `a` or on the target `b`.
+// Compares blocking commands with redis-server while their slot is being migrated, assigned to the target or
+// deleted. Clients block on the source node `a` or on the target node `b`. A slot is "open" while it is
+// MIGRATING or IMPORTING. The syntax of the test scripts is defined in ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 import type { ScriptRunner } from "../harness/script-runner.ts";

@@ -21,8 +21,8 @@ beforeAll(async () => {
 interface Scenario {
   readonly responder: Responder;
   /**
-   * Arguments of each MIGRATE request. `$P` is the target's port and `$KEYS` is all keys, which are named 1,
-   * 2, 3 and so on.
+   * Arguments of each MIGRATE request. `$P` stands for the target's port. `$KEYS` stands for all key names:
+   * 1, 2, 3 and so on.
    */
   readonly requests: readonly string[];
   /** Number of keys. Default: 5. With hundreds of keys, the source sends them in more than one write. */
@@ -32,19 +32,24 @@ interface Scenario {
   /** Called between two MIGRATE requests. */
   between?(target: FakeTarget): void;
   /**
-   * Set if the number of attempts is not compared. slotmesh may detect that a cached connection is closed
-   * before using it, which leaves it one more attempt.
+   * Set if the number of connection attempts is not compared. slotmesh may notice that a cached connection is
+   * closed before sending on it. That connection then does not count as an attempt, so slotmesh makes one
+   * more attempt than redis-server.
    */
   readonly tries?: "vary";
 }
 
 const ALL = "127.0.0.1 $P '' 0 5000 KEYS 1 2 3 4 5";
 /**
- * MIGRATE with a short timeout. The target runs in this process and must send its replies within that time.
+ * Arguments of a MIGRATE with a short timeout. The fake target runs in the test process, so the test process
+ * must not stall for that long.
  */
 const SHORT_TIMEOUT = "127.0.0.1 $P '' 0 400 KEYS 1 2 3 4 5";
 const MANY = "127.0.0.1 $P '' 0 5000 KEYS $KEYS";
-/** Reply timeout. On a busy machine MIGRATE may make three attempts of five seconds each. */
+/**
+ * Time to wait for the reply to MIGRATE. On a busy machine MIGRATE may make three attempts of five seconds
+ * each.
+ */
 const REPLY_MS = 25_000;
 const rejectAsFull = (socket: Socket): void => void socket.end("-ERR max number of clients reached\r\n");
 const ok: Responder = () => "+OK\r\n";
@@ -181,12 +186,15 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 };
 
 /**
- * If this process stalls for this long, a MIGRATE with a short timeout may expire before the fake target
- * replies.
+ * Shortest pause of the test process that counts as a stall. During such a pause, a MIGRATE with a short
+ * timeout may time out before the fake target replies.
  */
 const STALL_MS = 200;
 
-/** Runs `work`, and runs it again if this process stalled meanwhile, which can happen on a busy machine. */
+/**
+ * Runs `work`, and repeats it until the test process does not stall during a run. Stalls happen on a busy
+ * machine.
+ */
 async function retryIfStalled<T>(work: () => Promise<T>): Promise<T> {
   for (;;) {
     let lastMs = performance.now();

@@ -1,6 +1,7 @@
-// Tests MIGRATE between two standalone servers. A pair of redis-servers is the reference for a slotmesh pair
-// and for both mixed pairs. Covers every option, the order of the argument checks, and the keys and events on
-// both servers afterwards.
+// Tests MIGRATE between two standalone servers. Each scenario runs on two redis-servers, which give the
+// expected result. It then runs on two slotmesh servers, and on one server of each kind in both directions.
+// The scenarios cover every option, the order of the argument checks, and the keys and events on both servers
+// afterwards.
 //
 // In the scripts, `a` is the source and `b` is the target. The script syntax is defined in
 // ../harness/script-runner.ts.

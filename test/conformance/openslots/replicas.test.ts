@@ -1,6 +1,7 @@
-// Compares slotmesh with redis-server during a key-by-key slot migration from master `a` to master `b`, whose
-// replicas are `ra` and `rb`. Covers READONLY clients of the replicas, MONITOR on all four nodes, CLUSTER
-// FORGET of the target, and a cluster that is down. A slot is "open" while it is MIGRATING or IMPORTING.
+// Compares slotmesh with redis-server during a key-by-key slot migration from master `a` to master `b`. Their
+// replicas are `ra` and `rb`. The tests cover READONLY clients of the replicas, MONITOR on all four nodes,
+// CLUSTER FORGET of the target, and a cluster that is down. A slot is "open" while it is MIGRATING or
+// IMPORTING. The syntax of the test scripts is defined in ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
@@ -84,9 +85,10 @@ scenario("the source forgets the target while the slot is open", async (runner, 
   ${OPEN}
   a: cluster forget $RB | cluster forget $B | cluster nodes | get {b}1 | get {b}2 | mget {b}1 {b}2 | cluster setslot 3300 node $B
   a: cluster setslot 3300 stable | get {b}2`);
-  // CLUSTER MEET brings a forgotten node back. Nothing else lifts the one-minute ban early.
+  // CLUSTER FORGET bans a node for one minute. Only CLUSTER MEET adds the node back before the ban ends.
   await cluster.link("a").ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("b").port);
-  // slotmesh propagates CLUSTER FORGET like Redis 7.2, so every node has forgotten the replica.
+  // slotmesh propagates CLUSTER FORGET to other nodes, like Redis 7.2, so the other three nodes must all meet
+  // `rb` again.
   for (const name of ["a", "ra", "b"] as const)
     await cluster.link(name).ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("rb").port);
   await cluster.untilAgreed();

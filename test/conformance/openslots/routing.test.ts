@@ -1,6 +1,6 @@
 // Compares request routing (ASK, MOVED, TRYAGAIN) with redis-server for the keys of an open slot: a slot that
-// is MIGRATING on the source `a` and IMPORTING on the target `b`. Keys with the hash tag {b} are in that
-// slot, 3300.
+// is MIGRATING on the source `a` and IMPORTING on the target `b`. The tests open slot 3300, which contains
+// the keys with the hash tag {b}. The syntax of the test scripts is defined in ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, OPEN } from "../harness/open-slots.ts";
 

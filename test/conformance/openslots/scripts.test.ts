@@ -1,6 +1,7 @@
-// Compares scripts and functions with redis-server for the keys of an open slot (MIGRATING on `a`, IMPORTING
-// on `b`). The declared keys route the script like any other request. The keys that it accesses are checked
-// on each `redis.call`.
+// Compares Lua scripts and functions with redis-server for the keys of an open slot (MIGRATING on node `a`,
+// IMPORTING on node `b`). A Lua script is routed by its declared keys, like any other request. The keys that
+// the script accesses are checked again on each `redis.call`. The syntax of the test scenarios is defined in
+// ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
@@ -8,7 +9,7 @@ const scenario = useMigrationScenarios(fileScope());
 
 const READ = "redis.pcall('mget', unpack(KEYS))";
 const USE = "redis.pcall(unpack(ARGV))";
-/** Values by placeholder name: `$read` in a test script is replaced with `VALUES.read`. */
+/** Lua source by placeholder name. For example, `$read` in a scenario is replaced with `VALUES.read`. */
 const VALUES = {
   read: `return ${READ}`,
   use: `return ${USE}`,

@@ -1,6 +1,8 @@
-// Compares CLUSTER SETSLOT and related commands with redis-server on the source `a` and the target `b` of a
-// slot migration, and on their replicas. Covers the errors and their order, the accepted changes, and the
-// output of CLUSTER NODES, SLOTS, SHARDS and INFO afterwards, including epochs.
+// Compares CLUSTER SETSLOT and related commands with redis-server. The commands run on the source `a` and the
+// target `b` of a slot migration, and on their replicas `ra` and `rb`. The tests cover the errors, the order
+// of the checks, the accepted changes, and the output of CLUSTER NODES, SLOTS, SHARDS and INFO afterwards,
+// including epochs. A slot is "open" while it is MIGRATING or IMPORTING. The syntax of the test scripts is
+// defined in ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios } from "../harness/open-slots.ts";
 

@@ -1,5 +1,7 @@
-// Compares sharded Pub/Sub with redis-server while the channel's slot migrates from `a` to `b`: which node
-// accepts SSUBSCRIBE and SPUBLISH, and which subscribers are unsubscribed by the server.
+// Compares sharded Pub/Sub with redis-server while the channel's slot migrates from node `a` to node `b`. The
+// tests check which node accepts SSUBSCRIBE and SPUBLISH, and which subscribers the server unsubscribes. A
+// slot is "open" while it is MIGRATING or IMPORTING. The syntax of the test scripts is defined in
+// ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { useMigrationScenarios } from "../harness/open-slots.ts";
 

@@ -1,6 +1,7 @@
 // Compares the side effects of a key-by-key slot migration with redis-server, on the source `a` and the
-// target `b`: WATCH, client tracking, keyspace notifications and the replication stream. Keys are moved
-// either with RESTORE-ASKING and DEL, or with MIGRATE, which does both.
+// target `b`: WATCH, client tracking, keyspace notifications and the replication stream. Keys are moved with
+// RESTORE-ASKING and DEL, or with MIGRATE. A slot is "open" while it is MIGRATING or IMPORTING. The syntax of
+// the test scripts is defined in ../harness/script-runner.ts.
 import { fileScope } from "../../support/cleanup.ts";
 import { listenToStream, type StreamListener } from "../../support/stream-listener.ts";
 import type { MigrationCluster, NodeName } from "../harness/migration-cluster.ts";
@@ -195,7 +196,8 @@ scenario("keys expire while the slot is open", async (runner, cluster) => {
   await runner.play(`
   a: watch {c}1 | set {c}2 x px 1 | debug sleep 0.01 | watch {c}2 | multi | ping | exec | dbsize | unwatch`);
   await recordStreams();
-  // Active expiry is enabled only now, because the order in which it deletes keys differs between servers.
+  // Active expiry stayed disabled until now, because each server would delete the expired keys in a different
+  // order.
   await runner.play(`
   a: debug set-active-expire 1
   b: debug set-active-expire 1`);

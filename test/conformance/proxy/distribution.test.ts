@@ -1,5 +1,5 @@
-// Checks that the proxy maps keys to the same shards as Twemproxy. Twemproxy runs in front of fake shards
-// that reply with their own index.
+// Checks that the proxy maps keys to the same shards as Twemproxy. Twemproxy runs in front of fake shards.
+// Each fake shard replies with its own index, which shows where Twemproxy sent a key.
 import { expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { join } from "node:path";

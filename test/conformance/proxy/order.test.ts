@@ -27,8 +27,9 @@ beforeAll(async () => {
 });
 
 /**
- * Stops the first shard with SIGSTOP, runs the actions in order, and resumes the shard. A round trip through
- * the proxy after each action ensures that the proxy has received what the action sent.
+ * Pauses the first shard with SIGSTOP, runs the actions in order, and resumes the shard. After each action,
+ * another client makes a round trip through the proxy. This ensures that the proxy has received the action's
+ * requests.
  */
 async function whileFirstShardStopped(...actions: readonly (() => unknown)[]): Promise<void> {
   const { pid } = shards[0]!.child;

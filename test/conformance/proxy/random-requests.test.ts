@@ -1,5 +1,5 @@
-// Sends random request sequences to the proxy in front of three redis-servers, standalone or as a cluster.
-// The replies must match those of a single redis-server byte for byte.
+// Sends random request sequences through the proxy to three redis-servers, which run either standalone or as
+// a cluster. The replies must match the replies of a single redis-server byte for byte.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";

@@ -30,8 +30,8 @@ test("the proxy refuses exactly the commands that its documentation lists", asyn
     for (const [why, names] of refused) if (text.includes(why)) names.push(fullName);
   }
   /**
-   * Returns the names as the page lists them. A container command replaces its subcommands if all but HELP
-   * are refused.
+   * Formats the command names as the README lists them. If all subcommands of a command except HELP are
+   * refused, the README lists only the parent command.
    */
   const shown = (names: readonly string[]): string[] => {
     const whole = table.commands.filter(({ subcommands }) => {

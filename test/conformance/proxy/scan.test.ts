@@ -14,8 +14,7 @@ const scope = fileScope();
 const KEYS = Array.from({ length: 3000 }, (_, i) => `key${i}`);
 
 /**
- * Runs a full SCAN iteration and returns the keys. @param between called before each SCAN request except the
- * first
+ * Runs a full SCAN iteration and returns the keys. Calls `between` before each SCAN request except the first.
  */
 async function scanAll(
   client: Client,
@@ -81,8 +80,10 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
       await from!.ok("MIGRATE", "127.0.0.1", nodes[first]!.port, `{${tag}}key-${name}`, 0, 5000);
     for (const each of [from!, to!]) each.close();
   };
-  // The proxy lists a slot separately if its owner changed in the second in which the scan began. A new proxy
-  // has only just learned all owners, so wait until that second is over.
+  // The proxy first scans the masters, and then lists the keys of each slot that has moved since the second
+  // in which the scan began. Bit 14 of the cursor marks this listing phase (see src/proxy/slot-scan.ts). A
+  // new proxy has only just learned the slot owners, so all slots count as moved. Wait until that second is
+  // over.
   const firstCursor = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
   const isListing = (cursor: bigint): boolean => ((cursor >> 14n) & 1n) === 1n;
   await eventually(

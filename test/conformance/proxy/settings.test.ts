@@ -1,5 +1,5 @@
-// Tests the settings of a proxy pool. Some tests also run Twemproxy with the same settings and compare the
-// results.
+// Tests the settings of a proxy pool, which is one listener and its shards in the proxy's configuration file.
+// Some tests also run Twemproxy with the same settings and compare the results.
 import { expect, test } from "bun:test";
 import { readFileSync, statSync } from "node:fs";
 import { connect } from "node:net";
@@ -130,7 +130,7 @@ test("a client's requests stay in order with multiple server_connections", async
   const long = "x".repeat(2_000_000);
   const writeAndRead = async (client: Client, n: number): Promise<unknown> => {
     const requests = KEYS.slice(0, 5).flatMap((key) => [
-      ["SET", `${key}-${n}`, long], // takes many reads, so a request on another connection would overtake it
+      ["SET", `${key}-${n}`, long], // the shard needs many socket reads for this request, so a request on another connection could overtake it
       ["STRLEN", `${key}-${n}`],
       ["SET", `${key}-${n}`, n],
       ["GET", `${key}-${n}`],
@@ -158,7 +158,8 @@ test.each(SOCKET_RUNTIMES)(
     const [greedy, other] = await Promise.all([proxy.connect(), proxy.connect()]);
     await other.ok("SET", "small", 1);
     await other.ok("SET", "large", "x".repeat(1_000_000));
-    // After many small replies, the proxy allows this client many requests in flight.
+    // The proxy allows a client more requests in flight if its replies have been small, so request many small
+    // replies first.
     for (let i = 0; i < 2; i++) await greedy.pipeline(Array.from({ length: 5000 }, () => ["GET", "small"]));
     greedy.pause();
     greedy.write("GET large\r\n".repeat(250));

@@ -1,5 +1,5 @@
-// Compares the proxy's `stats_port` output with Twemproxy's: the same field names, and the same values after
-// the same events.
+// Compares the statistics that the proxy and Twemproxy serve on `stats_port`. Both must report the same field
+// names, and the same values after the same events.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -66,8 +66,8 @@ test.skipIf(!hasNutcracker)(
           .toSorted(),
       );
     /**
-     * Polls until both proxies report the same changes, because Twemproxy updates its statistics with a
-     * delay. @param expected the prefix of one of the changes
+     * Polls until both proxies report the same counter changes, and one of the changes starts with
+     * `expected`. Polling is needed because Twemproxy updates its statistics with a delay.
      */
     const untilSameChanges = async (expected: string): Promise<void> => {
       let last: string[][] = [];

@@ -1,5 +1,6 @@
-// Generates test scripts for hashes around their size thresholds: the listpack limits on entry count and
-// value length, the size of the key's entry in the keyspace, integer encodings, and hash table growth.
+// Generates test scripts for hashes around the sizes at which their storage changes: the listpack limits on
+// entry count and value length, the size of the allocation that stores a key with its value, integer
+// encodings, and hash table growth. A test script is a list of requests (see script.ts).
 import type { Random } from "../../support/random.ts";
 import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";

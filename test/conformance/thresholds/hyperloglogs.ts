@@ -1,9 +1,13 @@
-// Generates test scripts for HyperLogLogs around the conversion from the sparse to the dense encoding.
-// `hll-sparse-max-bytes` is mostly set low, so that a few elements reach the limit.
+// Generates test scripts for HyperLogLogs around the conversion from the sparse to the dense encoding. A test
+// script is a list of requests (see script.ts). `hll-sparse-max-bytes` is usually set low, so that a few
+// elements reach the limit.
 import type { Random } from "../../support/random.ts";
 import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 
-/** Returns random elements. Each adds about three bytes to the sparse encoding until adjacent runs merge. */
+/**
+ * Returns random elements. While most registers are still zero, each element adds about three bytes to the
+ * sparse encoding.
+ */
 const elements = (random: Random, count: number): string[] =>
   Array.from({ length: count }, () => `e${random.below(100_000)}`);
 

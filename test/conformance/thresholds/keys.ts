@@ -1,5 +1,6 @@
 // Generates test scripts for the generic key commands, which rename, copy, overwrite, expire or delete whole
-// values. The values are lists, hashes, sets, sorted sets and strings around their size thresholds.
+// values. A test script is a list of requests (see script.ts). The values are lists, hashes, sets, sorted
+// sets and strings around the sizes at which their encoding changes.
 import type { Random } from "../../support/random.ts";
 import { hashes } from "./hashes.ts";
 import { lists } from "./lists.ts";

@@ -1,5 +1,6 @@
-// Generates test scripts for lists around their size thresholds: the size up to which a single listpack is
-// stored inline with its key, the byte and element limits of list nodes, and element lengths.
+// Generates test scripts for lists around the sizes at which their storage changes: the size up to which a
+// single listpack is stored inline with its key, the byte and element limits of quicklist nodes, and element
+// lengths. A test script is a list of requests (see script.ts).
 import type { Random } from "../../support/random.ts";
 import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import {
@@ -25,7 +26,7 @@ function elementsOf(random: Random, bytes: number): string[] {
     const taken = listpackBytes(element.length);
     if (used + taken > availableBytes - 2) break;
     elements.push(element);
-    used += taken; // an integer needs less space, which leaves the size just below the target
+    used += taken; // an overestimate for integers, so the listpack may end up slightly smaller than `bytes`
     if (style === 4 && elements.length >= 4) break;
   }
   if (availableBytes - used < 2) return elements;
@@ -60,7 +61,9 @@ function buildRequests(random: Random, key: string, elements: readonly string[])
   ]); // prettier-ignore
 }
 
-/** Returns an element to add. Most are small, and many have a length at a threshold. */
+/**
+ * Returns an element to add. Most elements are small, and many have a length at which the encoding changes.
+ */
 const operand = (random: Random, { parts }: Fixture): string =>
   random.weighted([
     [3, () => textOf(random, lengthOf(random, 80))],

@@ -1,6 +1,6 @@
-// Runs the generated threshold test scripts on redis-server and on slotmesh, and compares every reply.
-// Scripts are pipelined in batches. After each batch, both servers restore the DUMP payloads of both. If a
-// batch shows a difference, its scripts run again one by one to find the one that causes it.
+// Runs test scripts (lists of requests, see script.ts) on redis-server and on slotmesh, and compares every
+// reply. Scripts are pipelined in batches. After each batch, each server restores its own DUMP payloads and
+// the other server's. If a batch shows a difference, its scripts run again one by one to find the cause.
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
@@ -77,7 +77,10 @@ export class Runner {
     return failure ?? (await this.#restore(scripts, theirs, ours));
   }
 
-  /** Restores the DUMP payloads of both servers on both servers, and returns the first difference. */
+  /**
+   * Restores every DUMP payload, from either server, on both servers. Returns the first difference in the
+   * restored values, or undefined if there is none.
+   */
   async #restore(
     scripts: readonly Script[],
     theirs: readonly Reply[],
@@ -108,7 +111,10 @@ export class Runner {
     return findDifference(restores, restored, restoredOurs);
   }
 
-  /** Finds and records the scripts of a batch that fail on their own, using a fresh slotmesh server. */
+  /**
+   * Runs each script of a failed batch alone on a fresh slotmesh server, and records the scripts that fail.
+   * If none fails, records the failure of the batch.
+   */
   async #isolateFailures(scripts: readonly Script[], batchFailure: string): Promise<void> {
     const before = this.failures.length;
     await this.#restart();
@@ -129,8 +135,8 @@ export class Runner {
   }
 
   /**
-   * Runs a script one request at a time, because a server that crashes loses the replies that it has not sent
-   * yet.
+   * Runs a script one request at a time and returns the first difference. This finds the request that crashes
+   * a server. In a pipeline, a crash also loses the unsent replies to earlier requests.
    */
   async #compareStepwise(script: Script): Promise<string | undefined> {
     const requests = requestsOf(script);
@@ -164,8 +170,8 @@ function requestsOf({ settings, requests, dumped }: Script): readonly Request[] 
   return [
     { args: configSet(settings) },
     ...requests,
-    // The payloads may differ: a hash table has no defined order, and a list keeps the settings it was
-    // created with.
+    // The DUMP payloads are not compared. A hash table has no defined order, and a list in redis-server keeps
+    // the settings that it was created with.
     ...(dumped === undefined ? [] : [{ args: ["DUMP", dumped], compare: () => undefined }]),
   ];
 }

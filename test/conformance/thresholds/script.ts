@@ -19,13 +19,15 @@ export interface Fixture {
   /** Size of the value at `key`, taken from the generator's `sizes` or `rareSizes`. */
   readonly size: number;
   readonly build: readonly Args[];
-  /** The elements, fields or members of the value. */
+  /**
+   * Elements, fields or members that generated commands can refer to. Most or all are in the value at `key`.
+   */
   readonly parts: readonly string[];
 }
 
 /**
- * A command with a random result, such as SPOP: how to compare its replies, and which reads are still
- * deterministic afterwards.
+ * A command with a random result, such as SPOP. `compare` compares its replies, and `reads` are requests
+ * whose replies are still deterministic afterwards.
  */
 export interface NondeterministicCommand {
   readonly args: Args;
@@ -71,10 +73,16 @@ export const DEFAULTS: Settings = {
   "stream-node-max-bytes": "4096",
 };
 
-/** True for commands that may block on an empty key. The prefix also matches BITOP and BITFIELD. */
+/**
+ * Returns true for commands that may block on an empty key. The test is approximate: it also matches BITOP
+ * and BITFIELD.
+ */
 const isBlocking = (name: string): boolean => name.startsWith("b");
 
-/** Probabilities that a script changes the settings while its value exists, and that it dumps the value. */
+/**
+ * Probability that a script changes the settings before a command, and probability that a script ends with
+ * DUMP.
+ */
 const CONFIG_CHANGE_PROBABILITY = 0.15;
 const DUMP_PROBABILITY = 0.25;
 
@@ -89,8 +97,8 @@ export function generateScript(
   const requests: Request[] = [];
   const push = (...args: readonly Args[]): void => void requests.push(...args.map((one) => ({ args: one })));
   /**
-   * Appends a command and its reads. Returns false if the result is random, so that the servers' values may
-   * now differ.
+   * Appends a command and the requests that read the value back. Returns false if the command's result is
+   * random, because the servers' values may then differ.
    */
   const run = (name: string): boolean => {
     const generated = generator.commands[name]!(random, fixture);
@@ -105,8 +113,8 @@ export function generateScript(
   push(...neighbours(random, fixture), ...fixture.build);
   if (random.chance(0.2)) push(["PEXPIRE", fixture.key, 100_000_000]);
   const change = (): void => {
-    // Keep the stream node size constant while a stream exists. See `resized` in streams.stream.ts for the
-    // reason.
+    // Do not change stream-node-max-bytes while a stream exists, because lowering it can crash redis-server.
+    // See `resizeNodes` in ../streams.stream.ts.
     const { "stream-node-max-bytes": _, ...changed } = generator.settings(random);
     if (Object.keys(changed).length > 0 && random.chance(CONFIG_CHANGE_PROBABILITY)) push(configSet(changed));
   };
@@ -136,8 +144,8 @@ function readsOf(random: Random, generator: ScriptGenerator, fixture: Fixture): 
 }
 
 /**
- * Returns requests that delete the previous script's keys and write other keys of about the same size as the
- * tested value, so that it has neighbours in memory.
+ * Returns requests that delete the previous script's keys and write a few other keys, so that the tested
+ * value has neighbours in memory. Two of these keys are strings of about the same size as the tested value.
  */
 function neighbours(random: Random, { key, other, size }: Fixture): readonly Args[] {
   const near = (): string => textOf(random, Math.max(1, Math.min(size, 2000) + random.between(-16, 16)));

@@ -1,5 +1,6 @@
-// Generates test scripts for sets around their size thresholds: the integer widths and the entry limit of an
-// intset, the size of the key's entry in the keyspace, and hash table growth.
+// Generates test scripts for sets around the sizes at which their storage changes: the integer widths and the
+// entry limit of an intset, the size of the allocation that stores a key with its value, and hash table
+// growth. A test script is a list of requests (see script.ts).
 import type { Random } from "../../support/random.ts";
 import { sameShape } from "../harness/compare.ts";
 import type { Args, NondeterministicCommand, Fixture, ScriptGenerator } from "./script.ts";
@@ -64,7 +65,10 @@ const inputs = (random: Random, { key, other }: Fixture): string[] =>
 
 const store = (name: string) => (random: Random, fixture: Fixture): Args => [name, random.pick([fixture.key, fixture.other]), ...inputs(random, fixture)]; // prettier-ignore
 
-/** Returns an SPOP. The remaining members are random, and so is the resulting encoding. */
+/**
+ * Returns an SPOP request. The remaining members and the resulting encoding are random, so only SCARD is
+ * compared afterwards.
+ */
 function pop(random: Random, { key, size }: Fixture): NondeterministicCommand {
   const count = random.pick([[], [1], [size - 1], [size >> 1], [size], [size + 100], [6], [2]]);
   return { args: ["SPOP", key, ...count], compare: sameShape, reads: [["SCARD", key]] };

@@ -1,6 +1,7 @@
-// Generates test scripts for sorted sets around their size thresholds: the listpack limits on entry count and
-// member length, the size of the key's entry in the keyspace, scores encoded as integers or as text, tree
-// node capacity, and hash table growth.
+// Generates test scripts for sorted sets. A test script is a list of requests (see script.ts). The sorted
+// sets are close to the points at which their storage changes: the listpack limits on entry count and member
+// length, the size of the allocation that stores a key with its value, scores encoded as integers or as text,
+// tree node capacity, and hash table growth.
 import type { Random } from "../../support/random.ts";
 import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { around, integer, lengthOf, textOf } from "../harness/sizes.ts";
@@ -90,8 +91,8 @@ const target = (random: Random, fixture: Fixture): string =>
   lexical.has(fixture) || random.chance(0.6) ? fixture.other : fixture.key;
 
 /**
- * Returns a search radius in km. Read as geohashes, small scores are positions near longitude -180, latitude
- * -85.
+ * Returns a search radius in km. The geospatial commands interpret scores as geohashes, so the small scores
+ * used here are positions near longitude -180, latitude -85.
  */
 const radius = (random: Random): number => random.pick([0, 1, 1000, 50_000]);
 

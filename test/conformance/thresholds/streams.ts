@@ -1,5 +1,5 @@
-// Generates test scripts for streams around the entry and byte limits of a listpack node. Each stream has a
-// consumer group that has read half of the entries.
+// Generates test scripts for streams around the entry and byte limits of a listpack node. A test script is a
+// list of requests (see script.ts). Each stream has a consumer group that has read half of the entries.
 import type { Random } from "../../support/random.ts";
 import { around, textOf } from "../harness/sizes.ts";
 import type { Args, Fixture, ScriptGenerator } from "./script.ts";

@@ -1,5 +1,6 @@
-// Generates test scripts for strings around their size thresholds: the integer encoding, the 44-byte embstr
-// limit, the two layouts of a keyspace entry, the allocator's size classes, and spare capacity for appends.
+// Generates test scripts for strings around the sizes at which their storage changes: the integer encoding,
+// the 44-byte embstr limit, the two memory layouts of a key with its value, the allocator's size classes, and
+// spare capacity for appends. A test script is a list of requests (see script.ts).
 import type { Random } from "../../support/random.ts";
 import type { Args, Fixture, ScriptGenerator } from "./script.ts";
 import { around, INTEGERS, integer, lengthOf, textOf } from "../harness/sizes.ts";
@@ -27,7 +28,10 @@ function buildRequests(random: Random, key: string, value: string): Args[] {
   ]); // prettier-ignore
 }
 
-/** Returns a new value: about as long as the current one, an integer, or of a length at another threshold. */
+/**
+ * Returns a new value: a string about as long as the current value, an integer, or a string whose length is
+ * at another size threshold.
+ */
 const near = (random: Random, { size }: Fixture): string =>
   random.weighted([
     [3, () => textOf(random, Math.max(0, size + random.between(-5, 5)))],
@@ -36,7 +40,10 @@ const near = (random: Random, { size }: Fixture): string =>
     [0.1, () => textOf(random, lengthOf(random, 70_000))],
   ]);
 
-/** Returns text to append: a few bytes, a threshold length, the current length, or an integer. */
+/**
+ * Returns text to append: a few bytes, a string whose length is at a size threshold, a string as long as the
+ * initial value, or an integer.
+ */
 const added = (random: Random, { size }: Fixture): string =>
   random.weighted([
     [4, () => textOf(random, random.between(0, 5))],
