@@ -53,7 +53,8 @@ function formatSyntax({ command }: Row): string {
 
 function formatRow(row: Row): string {
   const { summary, since, deprecated } = row.command;
-  // In COMMAND DOCS, `!GET` marks an argument that has the same name as a command.
+  // In the texts of COMMAND DOCS, a `!` marks an argument that has the same name as a command, as in `!GET`.
+  // Remove the mark.
   const note =
     deprecated === undefined ? "" : ` Deprecated: use ${deprecated.replacedBy.replace("`!", "`")}.`;
   return tableRow([`\`${nameOf(row)}\``, formatSyntax(row), summary + note, since]);

@@ -1,9 +1,9 @@
 // Failure detection. A node marks a peer PFAIL on its own, when the peer is silent for the node timeout. It
 // marks the peer FAIL when a majority of the masters report the failure within a time window.
 //
-// This agreement is weak, because each node collects the reports separately and over time. Its only purpose
-// is that most voters agree about the failure when a replica requests their votes. Safety comes from votes
-// and epochs.
+// This is not a true consensus, because each node collects the reports separately and over time. It only
+// makes it likely that most voters agree about the failure when a replica requests their votes. The safety of
+// a failover comes from votes and epochs.
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
 import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
 import {
@@ -20,13 +20,14 @@ import {
 import type { StepContext } from "./step-context.ts";
 
 /**
- * In node timeouts: how long a failure report is valid, and how long a master with slots stays FAIL at least.
+ * Length of the time window, in node timeouts. A failure report is valid for this long, and a master with
+ * slots stays FAIL for at least this long.
  */
 const WINDOW_IN_TIMEOUTS = 2;
 
 /**
- * Time needed to read the messages that queued up during a process stall. In this period a replica ignores
- * FAIL messages about its master. It still detects a real failure, slightly later.
+ * Time needed to read the messages that queued up during a process stall. For this long after a stall, a
+ * replica ignores FAIL messages about its master. The replica still detects a real failure, slightly later.
  */
 const STALE_MESSAGES_MS = 1000;
 
@@ -79,11 +80,11 @@ export function suspectIfSilent(step: StepContext, node: ClusterNode): void {
 }
 
 /**
- * Called when a node's port refuses a connection, which means that its process has exited. With
- * cluster-fast-fail, marks the node PFAIL immediately if:
- * 1. it has sent data since this process started (otherwise it may still be starting), and
- * 2. a replica with data can replace it (otherwise a quick restart is the best outcome, and FAIL would
- *    prolong the outage).
+ * Called when a node's port refuses a connection, which means that the node's process has exited. With
+ * cluster-fast-fail, marks the node PFAIL immediately if both conditions hold:
+ * 1. The node has sent data since the local process started. Otherwise the node may still be starting.
+ * 2. The node has a replica with data that can replace it. Otherwise a quick restart is the best outcome, and
+ *    FAIL would prolong the outage.
  */
 export function suspectIfDead(step: StepContext, node: ClusterNode): void {
   const { state } = step;

@@ -28,9 +28,10 @@ export class Health {
   }
 
   /**
-   * Called after a long load, or after the process stalled for longer than the node timeout (it was stopped,
-   * or its host was suspended). A master may have been replaced meanwhile, so it waits for its peers as after
-   * a restart. It also reconnects all links, because the data buffered in them is outdated.
+   * Called after a long load of the data set, or after the process stalled for longer than the node timeout
+   * (the process was stopped, or its machine was suspended). A master may have been replaced meanwhile, so it
+   * waits for its peers as after a restart. The master also reconnects all links, because the data buffered
+   * in them is outdated.
    */
   onResume(step: StepContext): void {
     const { state } = step;
@@ -81,9 +82,9 @@ export class Health {
   }
 
   /**
-   * Returns true while a restarted master must not serve, because it may have lost its slots. The wait ends
-   * when every known node that has not failed has replied (a new owner would be among them), or after
-   * RESTART_DELAY_MS.
+   * Returns true while a restarted master must not serve, because another node may own its slots by now. The
+   * wait ends when every known node that has not failed has replied, because a new owner's reply would carry
+   * its claim. The wait also ends after RESTART_DELAY_MS.
    */
   #waitForPeers(step: StepContext): boolean {
     if (!this.#isWaitingForPeers) return false;

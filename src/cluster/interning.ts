@@ -1,10 +1,10 @@
-// String interning for node ids and addresses. Each heartbeat looks up and compares about a dozen of them.
-// Interned strings compare by reference, whereas two copies are compared character by character, usually with
-// CPU cache misses.
+// String interning for node ids and addresses. Handling one heartbeat looks up and compares about a dozen
+// such strings. The JavaScript engine compares interned strings by reference. It compares two separate copies
+// character by character, usually with CPU cache misses.
 
 /**
- * Twice the number of ids and addresses in the largest cluster (see state.ts). If a peer sends more, the
- * table is cleared.
+ * Limit on the size of the table, which is cleared when it is full. The limit is twice the number of ids and
+ * addresses in the largest allowed cluster (MAX_NODES in state.ts).
  */
 const MAX_STRINGS = 16_384;
 

@@ -1,7 +1,8 @@
-// Opens, shares and replaces cluster bus links. A node has two TCP connections with a redis-server, and each
-// side sends its PINGs on the connection that it opened. Two slotmesh nodes share one connection. If both
-// have connected, the connection opened by the node with the smaller id is kept. The other node switches to
-// it when the first packet arrives, and closes its own connection after delivering the data already sent.
+// Opens, shares and replaces cluster bus links (TCP connections). A node has two links with a redis-server,
+// and each side sends its PINGs on the link that it opened. Two slotmesh nodes share one link, which is then
+// called "shareable". If both nodes have connected, the link opened by the node with the smaller id is kept.
+// The node with the greater id switches to that link when the first packet arrives on it. That node then
+// closes its own link, after the data already sent has been delivered.
 import { type BodyType, FLAG_MEET, type Header } from "./bus/message.ts";
 import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
@@ -13,9 +14,9 @@ import type { StepContext } from "./step-context.ts";
 const CONNECT_DELAY_MS = 200;
 
 /**
- * Connects to a node, or waits for that node to connect. If the node has just become known or both nodes are
- * starting, it is probably connecting too. To avoid a duplicate connection, the node with the smaller id
- * connects immediately and the other waits.
+ * Connects to `node`, or waits for `node` to connect. If `node` has just become known or both nodes are
+ * starting, `node` is probably connecting too. To avoid a duplicate connection, the node with the smaller id
+ * connects immediately and the node with the greater id waits.
  */
 export function connectOrWait(step: StepContext, node: ClusterNode): void {
   if (node.linkCreatedAtMs !== 0) return step.openLink(node);
@@ -63,8 +64,8 @@ export function onLinkLost(step: StepContext, id: number, isRefused = false): vo
     if (wasStable) step.openLink(node);
     if (isRefused) suspectIfDead(step, node);
   } else if (link.isShareable) {
-    // The peer closed its link in favor of this node's. Its packets there are older but may have been read
-    // later, so request its current state.
+    // The peer closed its own link and switched to this node's link. Old packets from the closed link may
+    // have been read after newer packets, so request the peer's current state.
     ping(step, node);
   }
   if (node.inbound === id) node.inbound = undefined;
@@ -83,10 +84,11 @@ export function claimInbound(step: StepContext, link: Link, sender: ClusterNode,
   if (!link.inbound || link.node === sender) return;
   if (link.node !== undefined && link.node.inbound === link.id) link.node.inbound = undefined;
   const { inbound } = sender;
-  // Close only a link that the peer opened (negative id). Keep this node's own link: the packets on the new
-  // link may be older.
+  // Close the previous inbound link only if the peer opened it (negative id). Keep a link that this node
+  // opened, because the packets on the new link may be older than the packets on that link.
   if (inbound !== undefined && inbound !== link.id && inbound < 0) step.dropInbound(sender);
-  // The peer has received our MEET, so new links start with PING. Its own handshake may still be in progress.
+  // The peer has received this node's MEET, so new links start with PING. The peer's own handshake may still
+  // be in progress.
   dropFlags(sender, FLAG_MEET);
   link.node = sender;
   sender.inbound = link.id;
@@ -95,14 +97,14 @@ export function claimInbound(step: StepContext, link: Link, sender: ClusterNode,
   else step.openLink(sender); // in case this node was waiting for the peer to connect first
 }
 
-/** Switches to the link that the peer opened, and closes this node's own link to it. */
+/** Switches to the link that the peer opened, and closes the link that this node opened to the peer. */
 export function useInbound(step: StepContext, node: ClusterNode, link: Link): void {
   step.dropLink(node, true);
   node.link = link.id;
   node.linkUp = true;
   node.linkCreatedAtMs = step.nowMs;
-  // Skip the PING if the peer has just sent a packet and is known from nodes.conf. With a new peer, both
-  // sides need the gossip.
+  // Skip the PING if the peer has just sent a packet and is known from nodes.conf. A new peer is always
+  // pinged, because both sides need each other's gossip.
   const isRemembered = node.knownSinceMs === 0;
   const hasJustReceived = node.pingSentAtMs === 0 && link.lastReceivedAtMs === step.nowMs;
   if (!isRemembered || !hasJustReceived) ping(step, node);

@@ -1,23 +1,25 @@
-// Delayed deletion of the keys in slots that another node's claim has taken from this node. The keys must be
+// Deletes, after a delay, the keys in slots that this node has lost to another node's claim. The keys must be
 // deleted: clients are redirected to the new owner, and the keys would be stale if the slot came back.
 //
-// The delay is for `redis-cli --cluster fix`. It first assigns a slot to one node, and then opens the slot on
-// the other nodes to fetch their keys. The new owner's claim may arrive over the bus between these two steps.
-// The deletion is canceled if the slot becomes importing, returns to this node or becomes unassigned during
-// the delay.
+// The delay is for `redis-cli --cluster fix`. That tool first assigns a slot to one node. It then sets the
+// slot to importing on the other nodes, in order to fetch their keys. The new owner's claim may arrive over
+// the cluster bus between these two steps. The deletion is canceled if the slot becomes importing, returns to
+// this node or becomes unassigned during the delay.
 import { isMaster } from "./node.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * The delay, comfortably longer than the time between two steps of a fix. It is counted in ticks because a
- * stalled node has not yet read the commands sent during the stall.
+ * The delay in ticks of 100 ms, comfortably longer than the time between the two steps of `redis-cli
+ * --cluster fix`. Ticks do not advance while the process is stalled. This matters because a stalled node has
+ * not yet read the commands sent during the stall.
  */
 const KEEP_TICKS = 20;
 
 /**
- * Records that a promoted replica has taken slots from this master. The master was therefore offline, even if
- * its clock shows no gap (a suspended host). For the next KEEP_TICKS, any other claimant is also assumed to
- * have newer data, migrated from the promoted replica.
+ * Records that a promoted replica has taken slots from this master. This master must have been offline, even
+ * if its clock shows no stall (as on a suspended machine). For the next KEEP_TICKS, this master also treats
+ * its keys as outdated when any other node takes one of its slots, because that node may have migrated the
+ * slot from the promoted replica.
  */
 export function noteReplaced({ state }: StepContext): void {
   state.replacedTicks = KEEP_TICKS;
@@ -28,8 +30,9 @@ export function noteLost(step: StepContext, lost: readonly number[]): void {
 }
 
 /**
- * Replica: called once it has caught up with a master that lost this slot. If keys remain after the master
- * has had time to delete them, the master is keeping them and they are not stale (see stale-keys.ts).
+ * Called on a replica that has caught up with its master after the master lost this slot. Waits long enough
+ * for the master to delete the slot's keys. If keys remain after that, the master is keeping them on purpose,
+ * so they are not stale (see stale-keys.ts).
  */
 export function watchRemainingKeys({ state, keyspace }: StepContext, slot: number): void {
   if (keyspace.countKeysInSlot(slot) > 0) state.lostSlots.set(slot, 2 * KEEP_TICKS);

@@ -103,18 +103,19 @@ export function createMachine(
 }
 
 /**
- * An announcement is repeated once, 100 to 200 ms later, to peers that use two connections. Order across
- * connections is not guaranteed: an older PONG on the peer's connection may be read after the announcement
- * and undo it. That PONG may also be the packet that first makes this node known to the peer. Peers that
- * share one link need no repeat.
+ * Delay, in ticks, before an announcement is repeated. An announcement is an unsolicited PONG that reports a
+ * change of this node's state. It is repeated once, 100 to 200 ms later, to peers that use two connections,
+ * because packets on different connections can be read in any order:
+ * - An older PONG on the other connection may be read after the announcement, and undo it.
+ * - The peer may not know this node until it reads that older PONG, and so ignore the announcement.
  */
 const REPEAT_TICKS = 2;
 
 const MAX_LOGGED_WARNINGS = 100;
 
 /**
- * Number of ticks within which nodes that start together, and have never been connected, are expected to
- * connect.
+ * Number of ticks after `start` during which this node assumes that its peers may be starting too, and may be
+ * about to connect (see links.ts).
  */
 const START_TICKS = 3;
 
@@ -127,7 +128,8 @@ class Machine implements ClusterMachine {
   #ticks = 0;
   #healthPending = false;
   /**
-   * The effects and rollback of the last step, if it requested a synchronous save. Used if that save fails.
+   * The effects of the last step and the means to roll it back, if that step requested a synchronous save.
+   * Used if the save fails.
    */
   #unsaved:
     { readonly effects: readonly ClusterEffect[]; readonly venture: StepContext["rollback"] } | undefined;
@@ -306,8 +308,9 @@ class Machine implements ClusterMachine {
   }
 
   /**
-   * Rolls back the step's changes after its checkpoint and drops their effects. Earlier changes and effects
-   * are kept.
+   * Handles `saveFailed`. If the failed save was the last step's synchronous save (`ofStep`), rolls back the
+   * changes that the step made after its checkpoint. The effects from before the checkpoint are emitted
+   * again, and the later effects are dropped.
    */
   #onSaveFailed(reason: string, ofStep: boolean): void {
     const step = this.#step;
@@ -353,7 +356,7 @@ class Machine implements ClusterMachine {
     if (this.#clock.stalledMs > this.state.options.nodeTimeoutMs) this.#health.onResume(step);
     if (this.#clock.stalledMs > 0) {
       clearSiblingStatuses(step);
-      this.state.reservations.clear(); // the clock skipped the stall, so they may have expired
+      this.state.reservations.clear(); // the clock does not count the stall, so the reservations may have expired unnoticed
       this.state.delayedFails.clear(); // the failed nodes may have recovered during the stall
       ageElection(step, this.#clock.stalledMs);
       ageManual(step, this.#clock.stalledMs);
@@ -382,8 +385,8 @@ class Machine implements ClusterMachine {
   }
 
   /**
-   * Sends pending announcements and news. An announcement includes the news, so this sends at most one PONG
-   * per peer.
+   * Sends pending announcements, and news about newly met nodes. An announcement includes the news, so this
+   * sends at most one PONG per peer.
    */
   #announce(): void {
     const step = this.#step;

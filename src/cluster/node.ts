@@ -16,21 +16,21 @@ import { intern } from "./interning.ts";
 import { emptyBitmap } from "./bus/slot-bitmap.ts";
 
 /**
- * The replica of a failed master that this node voted for. For two node timeouts, this node denies votes to
- * its siblings.
+ * The replica of a failed master that the local node voted for. For two node timeouts, the local node denies
+ * its vote to that master's other replicas.
  */
 export interface PreferredCandidate {
   readonly id: NodeId;
   /** When this node first voted for a replica of that master. */
   readonly sinceMs: number;
-  /** The best-ranked sibling that was denied a vote and outranks this candidate. */
+  /** The best-ranked other replica that was denied a vote although it ranks above this candidate. */
   readonly nextCandidate?: NodeId;
 }
 
 export interface ClusterNode {
   /** Node id; a random placeholder during the handshake. */
   id: NodeId;
-  /** Small integer that identifies the node in the slot table; never 0. */
+  /** Small integer that identifies the node in the slot table (slot-table.ts); never 0. */
   readonly ordinal: number;
   flags: number;
   ip: string;
@@ -70,15 +70,21 @@ export interface ClusterNode {
   /** When the local node last voted for a replica of this master. */
   votedAtMs: number;
   /**
-   * When a replica of this master was last denied a vote because the local node had voted for its own
-   * replica.
+   * When a replica of this master was last denied a vote because the local node had recently voted for one of
+   * the local node's own replicas.
    */
   candidateDeferredAtMs: number;
   /** The replica of this master that the local node voted for. */
   votedFor: PreferredCandidate | undefined;
-  /** Transfers of this node's slots that the local node has voted for (see requests/reservations.ts). */
+  /**
+   * Atomic migrations of slots away from this node, for which the local node has voted (see
+   * requests/reservations.ts).
+   */
   pendingTransfers: readonly PendingTransfer[];
-  /** The last epoch in which the node declared that it has every acknowledged write. */
+  /**
+   * The last epoch in which the node, as a failover candidate, declared that it has every acknowledged write
+   * (cluster-write-acks).
+   */
   inSyncEpoch: number;
   replicationOffset: number;
   replicationOffsetAtMs: number;
@@ -88,11 +94,14 @@ export interface ClusterNode {
   link: LinkId | undefined;
   linkUp: boolean;
   linkCreatedAtMs: number;
-  /** During a handshake: the oldest link, which stays open while `link` retries. */
+  /** During a handshake: the oldest link, which stays open while the handshake is retried on `link`. */
   earlierLink: LinkId | undefined;
   /** The link that the node uses to send to the local node, once a packet has arrived on it. */
   inbound: LinkId | undefined;
-  /** True if the next heartbeat to the node must list the forgotten nodes, because it may still know them. */
+  /**
+   * True if the next heartbeat to the node must list the nodes removed by CLUSTER FORGET, because the node
+   * may still know them.
+   */
   needsForgottenList: boolean;
   /** The last gossip entry built for the node. */
   cachedGossip: GossipEntry | undefined;
@@ -105,7 +114,7 @@ export interface ClusterNode {
 
 export interface PendingTransfer {
   readonly id: NodeId;
-  /** The epoch that the target has reserved for the transfer. */
+  /** The epoch that the migration's target node (`id`) has reserved for the transfer. */
   readonly epoch: number;
   readonly votedAtMs: number;
 }
@@ -121,8 +130,8 @@ const NO_SLOTS = emptyBitmap();
 const NO_TRANSFERS: readonly PendingTransfer[] = [];
 
 /**
- * Creates a node record. A 1000-node cluster has a million records in total, so rarely used collections are
- * allocated lazily.
+ * Creates a node record. In a 1000-node cluster, each node keeps 1000 records, a million in total. Rarely
+ * used collections are therefore allocated lazily.
  */
 export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: number): ClusterNode {
   return {

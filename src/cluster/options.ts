@@ -80,8 +80,8 @@ export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
   /**
-   * Returns true if the AOF is enabled, so that a write may reach the disk before the nodes.conf journal
-   * does.
+   * Returns true if the AOF is enabled. A written key may then reach the disk before a change to nodes.conf
+   * that was saved without fsync.
    */
   isDurable?(): boolean;
   /**
@@ -90,8 +90,8 @@ export interface KeyspaceView {
    */
   replicationOffset?(): number;
   /**
-   * Returns the local subscriptions, as the same object until they change. Undefined = every Pub/Sub message
-   * is wanted.
+   * Returns the local Pub/Sub subscriptions. The same object is returned until the subscriptions change.
+   * Undefined means that this node wants every Pub/Sub message.
    */
   interest?(): Interest | undefined;
 }

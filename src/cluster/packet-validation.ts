@@ -5,8 +5,9 @@ import type { BusMessage } from "./bus/message.ts";
 import type { ClusterState } from "./state.ts";
 
 /**
- * Maximum distance by which a received epoch may exceed currentEpoch. A failover or collision adds only 1, so
- * a larger jump is invalid, and accepting it could exhaust the range of epochs.
+ * Maximum distance by which a received epoch may exceed currentEpoch. A failover or an epoch collision adds
+ * only 1, so a jump above this limit cannot be genuine. Accepting such jumps could exhaust the range of
+ * epochs.
  */
 export const MAX_EPOCH_JUMP = 2 ** 32;
 /** The largest epoch that a JavaScript number represents exactly. No node goes beyond it. */

@@ -1,5 +1,5 @@
 // Dispatches incoming cluster bus packets by type, like Redis's clusterProcessPacket. The protocol decisions
-// are in the modules that it calls.
+// are made in the modules that this file calls.
 import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleAuthRequest, handleElectionDenied } from "./failover/election.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
@@ -198,8 +198,8 @@ function replyToHeartbeat(
   learnOwnIp(step, link, type);
   if (sender === undefined && !admitPeer(step, link, header, type)) return;
   sendHeartbeat(step, link, "pong", sender);
-  // A PONG does not prove that the sender is known, because unknown peers get one too. Send a PING, or the
-  // sender repeats MEET on every new link.
+  // The PONG does not show the sender that this node knows it, because unknown peers get a PONG too. Send a
+  // PING as proof. Otherwise the sender repeats MEET on every new link.
   if (type === "meet" && sender !== undefined) ping(step, sender);
 }
 
@@ -215,8 +215,9 @@ function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void 
 }
 
 /**
- * Identifies the sender of a heartbeat on an outbound link.
- * 1. During a handshake, the node gets its real id, or is removed if that id is already known.
+ * Identifies the sender of a heartbeat on an outbound link. Returns undefined if the heartbeat must be
+ * ignored.
+ * 1. During a handshake, the link's node gets its real id, or is removed if that id is already known.
  * 2. Otherwise, an unexpected id means that another node now has this address.
  */
 function identify(

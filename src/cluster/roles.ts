@@ -10,11 +10,11 @@ import { isBeingReplaced, successorOf } from "./failover/successor.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * Makes this node a replica of `master`, and drops its slots and open migrations. The announcement is delayed
- * so that the new owner's claim arrives first. Otherwise a peer would see the slots as unassigned and reply
- * CLUSTERDOWN to its clients.
- * @param isPromotedReplica true if `master` took over from this node or its master, so the local data is an
- * earlier state of its data
+ * Makes this node a replica of `master`, and drops this node's slots and open migrations. The announcement of
+ * the new role is delayed so that the claim of the slots' new owner reaches the peers first. Otherwise a peer
+ * would see the slots as unassigned and reply CLUSTERDOWN to its clients.
+ * @param isPromotedReplica true if `master` has replaced this node or this node's master, so the local data
+ * is an earlier state of the data of `master`
  */
 export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromotedReplica = false): void {
   const { state } = step;
@@ -38,9 +38,9 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   forEachSlot(master.slots, (slot) => void state.slots.unmarkDeparted(slot));
   markMovedSlotsUnverified(step);
   markDeparted(step, formerSlots);
-  // Data from another master must not qualify this replica for a failover before its first sync. The same
-  // applies if the stream's in-sync replicas exclude the promoted replica: the old master then kept writing
-  // after it was replaced.
+  // Data that came from an unrelated master must not qualify this replica for a failover before its first
+  // sync. With cluster-write-acks, the local data is also unrelated if its list of in-sync replicas excludes
+  // the promoted replica. That list shows that the old master kept writing after it was replaced.
   const sharesHistory =
     isPromotedReplica && state.replication.acked?.inSyncReplicas.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
@@ -80,21 +80,21 @@ export function becomeMaster(step: StepContext): void {
 }
 
 /**
- * If this node's master has become a replica, switches to that node's master. A cluster does not chain
- * replicas.
+ * If this node's master has become a replica, switches to the master's master (the "grandmaster"). A cluster
+ * does not chain replicas.
  * @param isPromotedReplica see `becomeReplicaOf`
  */
 export function replicateFromGrandmaster(step: StepContext, isPromotedReplica = false): void {
   const { state } = step;
   const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
   if (master === undefined || isMaster(master)) return;
-  // Prefer the shard's successor. A replaced redis-server replicates the node that took its last slot, which
-  // may be in another shard.
+  // Prefer the replica that has replaced this shard's master (see failover/successor.ts). A replaced
+  // redis-server replicates the node that took its last slot, and that node may be in another shard.
   const successor = isBeingReplaced(state) ? successorOf(state) : undefined;
   const grandmaster = successor ?? state.masterOf(master);
   if (grandmaster === undefined || grandmaster === state.myself || !isMaster(grandmaster)) return;
-  // The role came from an outdated packet. The master has just replaced this failed node and will announce
-  // that again.
+  // In this case the master's replica role came from an outdated packet. The master has in fact just replaced
+  // the failed grandmaster, and will announce that again.
   if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
   step.log(
     "notice",

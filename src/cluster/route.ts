@@ -14,7 +14,10 @@ export interface RoutingState extends Pick<ClusterState, "solo" | "ok" | "option
   };
 }
 
-/** Returns a copy that keeps the slot owners, the open slots and the cluster's health as they are now. */
+/**
+ * Returns a snapshot of the routing state. Later changes to slot owners, migrating and importing slots, and
+ * cluster_state do not affect the snapshot.
+ */
 export function copyRoutingState({ solo, ok, options, myself, nodes, slots }: RoutingState): RoutingState {
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.owner(slot));
   const leaving = new Set([...owners.keys()].filter((slot) => slots.leaving.has(slot)));
@@ -57,7 +60,10 @@ export type Verdict =
   | { readonly type: "here" }
   | { readonly type: "moved" | "ask"; readonly slot: number; readonly host: string; readonly port: number }
   | { readonly type: "tryAgain" | "crossSlot" | "unbound" | "down" | "downForWrites" }
-  /** The slot is in an ownership transfer. The request is postponed and routed again later. */
+  /**
+   * The slot is changing owner at the end of an atomic slot migration. The request is postponed and routed
+   * again later.
+   */
   | { readonly type: "postponed" };
 
 /** A verdict that can be acted on immediately. */
@@ -85,11 +91,11 @@ function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undef
 }
 
 /**
- * Routes a request for a slot that is being migrated. An ownership transfer postpones every request. In a
- * key-by-key migration:
+ * Routes a request for a slot that is being migrated. The ownership transfer that ends an atomic migration
+ * postpones every request. In a key-by-key migration:
  * 1. MIGRATE always runs locally.
- * 2. The source serves the request if all keys are present, replies ASK if none is, and TRYAGAIN if only some
- *    are.
+ * 2. The source serves the request if all keys are present. It replies ASK if no key is present, and TRYAGAIN
+ *    if only some keys are.
  * 3. The target serves the request only after ASKING, and a multi-key request only if all its keys have
  *    arrived.
  * @returns undefined to route the request as for a stable slot
@@ -115,8 +121,8 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
 }
 
 /**
- * Returns true if this node is importing the slot and serves a single-key request after ASKING. Returns false
- * for a slot that it owns.
+ * Returns true if this node serves a single-key request for the slot after ASKING, because it is importing
+ * the slot from another node. Returns false for a slot that this node owns.
  */
 export function servesAsking({ ok, slots, myself }: RoutingState, slot: number): boolean {
   if (!ok || !slots.importing.has(slot)) return false;
@@ -139,8 +145,8 @@ function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {
 export interface BlockedRequest {
   readonly slot: number;
   /**
-   * True if the keys are in different slots. Possible only if the client blocked while the node was in solo
-   * mode.
+   * True if the keys are in different slots. Possible only if the client blocked before the node joined a
+   * cluster (solo mode, see solo.ts).
    */
   readonly crossSlot: boolean;
   /** True if the client sent READONLY and the blocked command only reads. */

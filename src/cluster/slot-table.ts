@@ -1,5 +1,5 @@
-// Slot ownership and migration state. One array maps each of the 16384 slots to its owner's ordinal, and each
-// node's slot bitmap is kept consistent with it.
+// Slot ownership and migration state. One array maps each of the 16384 slots to its owner's ordinal, a small
+// integer that identifies the node. Each node's slot bitmap is kept consistent with that array.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { FLAG_MYSELF, type NodeId, type SlotBitmap } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";
@@ -24,15 +24,20 @@ function writableSlots(node: ClusterNode): SlotBitmap {
   return node.slots;
 }
 
-/** Returns the node's bitmap as an immutable snapshot. A later change copies it first. */
+/**
+ * Returns the node's bitmap as an immutable snapshot. A later change to the node's slots is made to a copy.
+ */
 export function shareSlots(node: ClusterNode): SlotBitmap {
   node.areSlotsShared = true;
   return node.slots;
 }
 
-/** Replaces the node's bitmap with an equal, immutable one. */
+/**
+ * Replaces the node's bitmap with an equal, immutable bitmap from a packet, so that later comparisons can be
+ * made by reference.
+ */
 export function adoptSlots(node: ClusterNode, same: SlotBitmap): void {
-  if (same.byteOffset !== 0) return; // a view would keep its whole frame in memory
+  if (same.byteOffset !== 0) return; // a view would keep the whole packet in memory
   node.slots = same;
   node.areSlotsShared = true;
 }
@@ -57,16 +62,19 @@ export class SlotTable {
   readonly leaving = new SlotMap<NodeId>();
 
   /**
-   * Slots that have left this node's shard, with no key imported since. Their keys in an older file are stale
-   * (see stale-keys.ts).
+   * Slots that have left this node's shard, and into which no key has been imported since. Any keys in these
+   * slots, such as keys loaded from an older RDB or AOF file, are stale (see stale-keys.ts).
    */
   readonly departed = new SlotSet();
   /**
-   * Departed slots that may have stale keys in memory. On a replica, the value is an offset at which the
-   * master had already lost the slot.
+   * The `departed` slots that may have stale keys in memory. On a replica, the value is a replication offset
+   * at which the master had already lost the slot.
    */
   readonly unverified = new Map<number, number>();
-  /** Replica: slots into which the stream imported keys, until the master is seen to own them. */
+  /**
+   * Replica: slots into which the replication stream has imported keys. A slot is removed once the master is
+   * seen to own it.
+   */
   readonly replicatedImports = new SlotSet();
   /** Replica: the replication offset of the last imported key. */
   lastImportOffset = 0;
@@ -140,10 +148,10 @@ export class SlotTable {
   }
 
   /**
-   * Records that the slot's owner no longer claims it. The slot stays assigned until another node claims it,
-   * because a wrong owner only costs a redirection, while an unassigned slot takes the cluster down. Any
-   * claim now wins the slot, and this node no longer defends the old owner's claim with UPDATE messages or
-   * denied votes.
+   * Records that the slot's owner no longer claims the slot. The slot stays assigned until another node
+   * claims it, because a wrong owner only costs a redirection, while an unassigned slot takes the cluster
+   * down. Any claim now wins the slot, whatever its epoch. This node no longer rejects such claims with
+   * UPDATE messages or denied votes.
    */
   disown(slot: number): void {
     addSlot(this.#disowned, slot);

@@ -1,11 +1,11 @@
 // Solo mode: a node that has never met another node and owns no slot serves every key. Solo mode ends when
-// the node joins a cluster. The node then settles the slots that contain keys, so that no key is lost:
+// the node joins a cluster. The node then "settles" the slots that contain keys, so that no key is lost:
 //
-// 1. If the node knows no other node, it claims the slots.
-// 2. Otherwise it first waits for the other nodes' claims. It then claims the unassigned slots, and sets the
-//    slots that another node owns to importing.
-// 3. If another node's claim takes one of the slots within a minute, the keys are kept and the slot is set to
-//    importing. Two nodes may have joined with keys in the same slot.
+// 1. If the node knows no other node, it claims those slots.
+// 2. Otherwise it first waits for the other nodes' claims. It then claims the slots that are still
+//    unassigned. A slot that another node owns is set to importing.
+// 3. Two nodes may have joined with keys in the same slot. So if another node's claim takes a claimed slot
+//    within a minute, the keys are kept and the slot is set to importing.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isMaster } from "./node.ts";
 import { openImport } from "./stale-keys.ts";
@@ -16,8 +16,8 @@ import type { StepContext } from "./step-context.ts";
 const SETTLE_MS = 2000;
 
 /**
- * After claiming a slot because it contains keys, this node keeps those keys for this long even if its claim
- * loses.
+ * After claiming a slot because the slot contains keys, this node keeps those keys for this long even if
+ * another node wins the slot.
  */
 const KEEP_MS = 60_000;
 
@@ -63,8 +63,9 @@ export function settleWhenDue(step: StepContext): void {
 }
 
 /**
- * Handles slots that contain keys but that this node does not own: claims unassigned slots and sets the
- * others to importing from their owner. Stale keys from an older file are handled by stale-keys.ts.
+ * Handles the slots that contain keys but that this node does not own. An unassigned slot is claimed. A slot
+ * with another owner is set to importing from that owner. Stale keys from an older RDB or AOF file are left
+ * to stale-keys.ts.
  */
 export function settleSlotsWithKeys(step: StepContext): void {
   const { state, keyspace } = step;

@@ -1,15 +1,17 @@
 // Deletes stale keys: keys in slots that this node's shard no longer owns. The new owner may have changed or
-// deleted them since, and they would reappear if the slot returned. A lagging replica still has them in
-// memory, and any member of the shard may have them in an older file.
+// deleted these keys since, and the old values would reappear if the slot returned. A lagging replica still
+// has stale keys in memory, and any member of the shard may have them in an older RDB or AOF file.
 //
-// Other keys in a foreign slot may be the only copy: an import in progress, a migration that was closed too
-// early, the data of a solo node. So a key is deleted only if its slot is marked in `slots.departed`: this
-// node saw the slot leave its shard, and has seen no key imported since.
+// Not every key in another shard's slot is stale. The key may be the only copy: it may come from an import in
+// progress, from a migration that was closed too early, or from the time before the node joined a cluster. So
+// a key is deleted only if its slot is marked in `slots.departed`. The mark means that this node saw the slot
+// leave its shard, and has seen no key imported into the slot since. Marked slots that may still contain
+// stale keys are also in `slots.unverified`.
 //
-// - A master knows its imports, and clears the mark when it starts one.
-// - A replica does not know them. It clears the mark when it applies an imported key, or when keys remain
-//   after it has caught up with a master that no longer claims the slot. Until it has caught up, the slot is
-//   in `slots.unverified`, and a promotion deletes its keys.
+// - A master clears the mark when it starts to import the slot.
+// - A replica is not notified of its master's imports. It clears the mark when it applies an imported key. It
+//   also clears the mark if keys remain after it has caught up with a master that no longer claims the slot.
+//   Until the replica has caught up, the slot is unverified, and a promotion deletes the slot's keys.
 // - A restarted master deletes the keys only once another master claims the slot, because nodes.conf may be
 //   older than the data.
 import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
@@ -20,7 +22,10 @@ import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
 import type { StepContext } from "./step-context.ts";
 
-/** The offset of an unverified slot until a heartbeat of the master supplies one. */
+/**
+ * Placeholder in `slots.unverified` until a heartbeat of the master supplies the replication offset that this
+ * replica must reach.
+ */
 const UNKNOWN_OFFSET = Infinity;
 
 /** Records that these slots left this node's shard. Call it after the slot table and this node's role are updated. */
@@ -36,8 +41,8 @@ export function markDeparted({ state }: StepContext, departed: Iterable<number>)
 }
 
 /**
- * Marks the departed slots that contain keys as unverified. Called when the keys come from a file or from
- * another master's stream.
+ * Marks the departed slots that contain keys as unverified. Called after the data was loaded from a file, and
+ * when this node starts to replicate another master.
  */
 export function markMovedSlotsUnverified({ state: { slots }, keyspace }: StepContext): void {
   for (const slot of slots.departed)
@@ -67,7 +72,8 @@ export function noteReplicatedImports(step: StepContext, imported: readonly numb
 }
 
 /**
- * Replica: called when the link to the master comes up. A full sync may have included the keys of an import.
+ * Replica: called when the link to the master comes up. Checks the departed slots for remaining keys, because
+ * a full sync may have included keys that the master is importing.
  */
 export function noteResync(step: StepContext): void {
   const { departed, unverified } = step.state.slots;
@@ -91,7 +97,8 @@ function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBi
 }
 
 function compareWithMaster({ state: { slots } }: StepContext, { offset, slots: claimed }: Header): void {
-  // The lowest offset counts: a master that restarted may never reach an earlier one again.
+  // Keep the lowest offset at which the master did not claim the slot. A master that has restarted may never
+  // again reach an offset that it reported before.
   for (const [slot, neededOffset] of slots.unverified)
     if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
   if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;
@@ -101,8 +108,8 @@ function compareWithMaster({ state: { slots } }: StepContext, { offset, slots: c
 }
 
 /**
- * Replica, called at every tick. Verifies the slots for which this node has caught up, and pings the master
- * if the remaining slots need a new heartbeat.
+ * Called on a replica at every tick. Removes a slot from `slots.unverified` once this replica has reached the
+ * slot's offset. Pings the master if any remaining slot needs a new heartbeat.
  */
 export function verifyMovedSlots(step: StepContext): void {
   const { state } = step;
@@ -128,8 +135,8 @@ function verifyCaughtUp(step: StepContext): void {
 }
 
 /**
- * Deletes stale keys after this replica was promoted and took its former master's slots. A slot without a
- * known owner keeps its keys until a master claims it.
+ * Deletes stale keys after this replica was promoted and took its former master's slots. The keys of a slot
+ * without a known owner are kept until a master claims the slot.
  */
 export function settleAfterPromotion(step: StepContext): void {
   const { keyspace, state } = step;

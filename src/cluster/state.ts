@@ -108,15 +108,15 @@ export interface AckedWrites {
   /** Number of in-sync replicas that must have a write before it is acknowledged. */
   readonly requiredAcks: number;
   readonly inSyncReplicas: readonly NodeId[];
-  /** True if this replica is in sync: it still has every write that its master may have counted it for. */
+  /** True if this replica is in sync: it still has every write that it has acknowledged to its master. */
   readonly isInSync: boolean;
   /** True if this replica has stopped sending acknowledgements, after a `fenceAcks` effect. */
   readonly isFenced: boolean;
 }
 
 /**
- * While fenced, a replica sends no acknowledgements to its master, because a candidate may be replacing that
- * master.
+ * A fence, used with cluster-write-acks. A fenced replica sends no acknowledgements to its master, because a
+ * candidate (another replica) may be replacing that master. See failover/write-acks/fencing.ts.
  */
 export interface Fence {
   /**
@@ -125,7 +125,7 @@ export interface Fence {
    */
   readonly candidates: ReadonlyMap<NodeId, string | undefined>;
   /**
-   * When to ask the candidates next how their elections ended. `isOverdue` is true once they have been asked.
+   * When to next ask the candidates how their elections ended. `isOverdue` is true once they have been asked.
    */
   readonly inquireAtMs: number;
   readonly isOverdue: boolean;
@@ -186,12 +186,12 @@ export class ClusterState {
   readonly links = new Map<LinkId, Link>();
   readonly blacklist = new Map<NodeId, number>();
   /**
-   * Unknown peers whose PING restarts a handshake: the ids of MEET senders, and the `addressKey`s of this
-   * node's expired MEETs.
+   * Unknown peers whose PING restarts a handshake (see gossip/handshake.ts). Contains the ids of peers that
+   * sent a MEET, and the `addressKey` of each peer that did not answer this node's MEET in time.
    */
   readonly expectedPeers = new Set<string>();
   /**
-   * Nodes that this node has marked FAIL, with the time at which its delayed broadcast is due (see
+   * Maps each node that this node has marked FAIL to the time at which the delayed FAIL broadcast is due (see
    * gossip/fail-broadcast.ts).
    */
   readonly delayedFails = new Map<NodeId, number>();
@@ -199,7 +199,7 @@ export class ClusterState {
   readonly recentResponders: NodeId[] = [];
   /**
    * Ticks skip the per-peer checks until this time (see tick.ts). Code that adds a node, removes a link,
-   * queues news or changes the node timeout must reset it to 0.
+   * queues gossip for a peer or changes the node timeout must reset this field to 0.
    */
   peersDueAtMs = 0;
   /**
@@ -220,8 +220,8 @@ export class ClusterState {
   /** cluster_state: false = fail. */
   ok = false;
   /**
-   * True if this node has been reaching a majority of the masters for the rejoin delay, so its view and its
-   * data are up to date.
+   * True if this node reaches a majority of the masters, and has done so for long enough to learn of any
+   * changes (see health.ts). Its view of the cluster and its data are then up to date.
    */
   isCurrent = false;
   /** Number of masters that own at least one slot. */
@@ -230,19 +230,25 @@ export class ClusterState {
   solo = false;
   /**
    * True while the data set is loading. The node replies to peers and votes, but ignores role and slot
-   * changes because it cannot act on them. Later heartbeats repeat them.
+   * changes because it cannot act on them. Later heartbeats report these changes again.
    */
   isLoading = false;
   /** When this process last resumed after a stall longer than the node timeout, or finished a long load. */
   resumedAtMs = -Infinity;
-  /** When solo mode ended; undefined once the slots that contain keys are settled (see solo.ts). */
+  /**
+   * When solo mode ended; undefined once this node has claimed, or set to importing, the slots that contain
+   * keys (see solo.ts).
+   */
   unsettledSinceMs: number | undefined;
   /**
-   * Slots that this node claimed because they contained keys, with the time until which those keys survive a
-   * lost claim (see solo.ts).
+   * Slots that this node claimed because they contained keys. The value is the time until which those keys
+   * are kept even if another node wins the slot (see solo.ts).
    */
   readonly claimedForKeys = new Map<number, number>();
-  /** Maps a former master to the replica that replaced it, and that it now replicates. */
+  /**
+   * Maps a former master to the promoted replica that replaced it. The former master now replicates that
+   * node.
+   */
   readonly replacedBy = new Map<NodeId, NodeId>();
   /**
    * Slots lost to another node that still contain keys, with the number of ticks until the keys are deleted
@@ -267,12 +273,15 @@ export class ClusterState {
    */
   transferEpoch = Infinity;
   /**
-   * Sequence numbers of local Pub/Sub subscriptions: the latest, and the latest that all publishing peers
-   * know about.
+   * Local Pub/Sub subscriptions are numbered in sequence. These are the number of the latest subscription,
+   * and the number of the latest subscription that all publishing peers know about.
    */
   lastSubscription = 0;
   knownSubscription = 0;
-  /** Ticks until the last advertisement of subscriptions expires; 0 = no link has one (see bus/pubsub.ts). */
+  /**
+   * Ticks until the last subscription list that this node sent to a peer expires; 0 = no peer has a valid
+   * list (see bus/pubsub.ts).
+   */
   advertisedTicksLeft = 0;
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
@@ -336,8 +345,8 @@ export class ClusterState {
 
   /**
    * Returns true if this node must omit one of its own slots from its claims. A migration target may be
-   * taking the slot with a reserved epoch. Once this node's configEpoch has reached that epoch, the target's
-   * claim would lose against this node's.
+   * taking the slot with a reserved epoch. Once this node's configEpoch has reached that epoch, a claim by
+   * this node would wrongly beat the target's claim.
    */
   isUnclaimed(slot: number): boolean {
     return this.slots.leaving.has(slot) && this.myself.configEpoch >= this.transferEpoch;
@@ -406,8 +415,8 @@ export class ClusterState {
     node.masterId = intern(masterId);
     const master = this.nodes.get(masterId);
     if (master !== undefined) addFlags(master, FLAG_MIGRATE_TO);
-    // Point migrations that target the node at its new master, so that ASK sends clients to the keys that
-    // have already moved.
+    // If slots are migrating to `node`, make its new master their target. ASK then sends clients to the keys
+    // that have already moved.
     const { migrating } = this.slots;
     for (const [slot, id] of migrating) {
       if (id !== node.id || master === undefined) continue;
@@ -417,7 +426,8 @@ export class ClusterState {
   }
 
   /**
-   * Blacklists a node and flags all peers to be notified, because any peer's gossip could add the node again.
+   * Blacklists a node, and makes the next heartbeat to every peer list the forgotten nodes. Otherwise any
+   * peer's gossip could add the node again.
    */
   forget(id: NodeId, nowMs: number, forMs = BLACKLIST_MS): void {
     this.blacklist.set(id, nowMs + forMs);
@@ -525,8 +535,8 @@ export function randomId(random: Random): NodeId {
 }
 
 /**
- * Returns true if the node is a redis-server: it has its own connection to this node and has not offered
- * compact frames on it.
+ * Returns true if the node is a redis-server: it has opened its own connection to this node, and has not
+ * offered slotmesh's compact packet format on that connection.
  */
 export const isRedisServer = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
   inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;

@@ -1,7 +1,7 @@
 // The context that the cluster state machine passes to its handlers during a step, which is the processing of
-// one event or request. It contains the state, the current time and the list of effects. Handlers flag
-// follow-up work in `pending`, and the state machine turns each flag into effects once, at the end of the
-// step.
+// one event or request. The context contains the state, the current time and the list of effects: actions,
+// such as sending a packet, that the server executes after the step. Handlers flag follow-up work in
+// `pending`, and the state machine turns each flag into effects once, at the end of the step.
 import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
@@ -39,8 +39,8 @@ interface Rollback {
 }
 
 /**
- * Joins and changes are announced immediately. This rate limit keeps the announcements from flooding a large
- * cluster.
+ * Joins and changes are announced immediately, with an unsolicited PONG to each peer. This rate limit keeps
+ * the announcements from flooding a large cluster.
  */
 export const UNSOLICITED_PONGS_PER_TICK = 256;
 
@@ -101,8 +101,8 @@ export class StepContext {
   }
 
   /**
-   * Saves and fsyncs nodes.conf before this step's effects run. If the save fails, changes made before a
-   * checkpoint stay in memory.
+   * Saves and fsyncs nodes.conf before this step's effects run. If the save fails, only changes made after a
+   * call to `checkpoint` are rolled back.
    */
   saveNow(): void {
     this.pending.save = "sync";

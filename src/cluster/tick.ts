@@ -42,8 +42,8 @@ export function tick(step: StepContext, tickNumber: number): void {
 }
 
 /**
- * Checks every node. In a large cluster this is most of the cost of a tick, so most ticks skip it unless a
- * node is due.
+ * Checks every node. In a large cluster this is most of the cost of a tick, so it runs only once per second
+ * or when a peer needs attention (see `firstDueAtMs`).
  */
 function checkPeers(step: StepContext, isSecondOver: boolean): void {
   const { state } = step;
@@ -58,10 +58,12 @@ function checkPeers(step: StepContext, isSecondOver: boolean): void {
 }
 
 /**
- * Returns the earliest time at which a tick may have work for a peer; 0 = now. A peer that is connected, has
- * completed its join and has no pending news needs nothing for half the node timeout. That time counts from
- * its outstanding PING, or else from its last PONG. A sibling's offset is not needed sooner either: it is
- * requested after the PING to the master has been outstanding for half the timeout.
+ * Returns the earliest time at which a tick may have work for any peer; 0 = now. A peer that is connected,
+ * has completed its join and has no queued gossip needs no work for half the node timeout. That time counts
+ * from the outstanding PING to the peer, or else from the peer's last PONG.
+ *
+ * `needsFreshOffset` needs no earlier time. It applies only after the PING to this replica's master has been
+ * outstanding for half the timeout.
  * @param nowMs the current time, which is a lower bound for the send time of any future PING
  */
 export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): number {
@@ -140,8 +142,8 @@ function checkNode(step: StepContext, node: ClusterNode): void {
 
 /**
  * Checks a peer whose address now belongs to another node. The peer is marked PFAIL like any silent node,
- * unless the cluster includes a redis-server. In that case its replica may have synced from the other node,
- * and must not be promoted.
+ * unless the cluster includes a redis-server. A redis-server replica of the peer may have synced from the
+ * node that took the address, so it must not be promoted.
  */
 function checkAddressless(step: StepContext, node: ClusterNode): void {
   const { state, nowMs } = step;

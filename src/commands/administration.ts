@@ -84,7 +84,8 @@ export interface ScriptStats {
 }
 
 /**
- * Memory statistics for INFO and MEMORY. Sizes are in bytes, and no allocation is counted twice in a total.
+ * Memory statistics for INFO and MEMORY. Sizes are in bytes. Totals such as `used` count each allocation
+ * once.
  */
 export interface MemoryStats {
   /** Total allocated by the server: keyspace, buffers and replication backlog. */
@@ -99,8 +100,9 @@ export interface MemoryStats {
   /** The JavaScript heap: live bytes after the last garbage collection, and its total size. */
   readonly jsHeap: { readonly liveBytes: number; readonly totalBytes: number };
   /**
-   * The next four fields describe the engine's linear memory: allocated blocks, pages that contain blocks,
-   * pages backed by physical memory, and the whole address range.
+   * The next four fields describe the memory of the engine (the WebAssembly module that stores the keyspace).
+   * In order: allocated blocks, pages that contain blocks, pages backed by physical memory, and the whole
+   * address range.
    */
   readonly engineUsed: number;
   readonly engineActive: number;
@@ -188,7 +190,7 @@ export interface Debugging {
   setReplyPeakResetInterval(everyMs?: number): void;
   /**
    * Must be called before writing a key that the request does not name, so that running snapshots can save
-   * its old state.
+   * the key's old value.
    */
   beforeWrite(key: Uint8Array): void;
   /**
@@ -237,8 +239,8 @@ export interface Administration {
    */
   purgeMemory(): boolean;
   /**
-   * Returns the latency histogram of the command with this row id, or undefined if the command was never
-   * called. `upTo` contains pairs of an upper bound in microseconds and a cumulative call count.
+   * Returns the latency histogram of the command with this command table id, or undefined if the command was
+   * never called. `upTo` contains pairs of an upper bound in microseconds and a cumulative call count.
    */
   latencyOf(
     id: number,

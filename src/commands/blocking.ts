@@ -60,7 +60,10 @@ export function timeoutSecondsAt(args: Args, index: number): number {
   return Number(ms);
 }
 
-/** Serves the client from the first key that exists, or blocks the client if none does. */
+/**
+ * Serves the client from the first key that exists. If no key exists, blocks the client, or replies with null
+ * if the client cannot block (for example inside MULTI).
+ */
 export function serveOrBlock(
   ctx: Context,
   keys: readonly Uint8Array[],
@@ -98,7 +101,10 @@ export function blockingPopHandler(type: TypeCode, name: string, { command, part
   };
 }
 
-/** The non-blocking engine command that pops one element, and the shape of its reply. */
+/**
+ * The non-blocking command that pops one element, as implemented in the engine (the WebAssembly module), and
+ * the shape of its reply.
+ */
 export interface Pop {
   readonly command: EngineCommand;
   /**

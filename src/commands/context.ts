@@ -36,23 +36,25 @@ export interface Context {
   readonly client: Client;
   readonly server: Server;
   /**
-   * Records `count` changes (default: 1). The request is propagated verbatim unless the handler calls
-   * `propagate`.
+   * Records that the request made `count` changes to the data (default: 1). The request is then propagated
+   * verbatim to the replicas and the AOF, unless the handler calls `propagate`.
    */
   changed(count?: number): void;
   /**
-   * Propagates this command to the replicas and the AOF instead of the request. May be called more than once.
-   * Implies `changed(1)`.
+   * Propagates the command in `parts` to the replicas and the AOF instead of the request. May be called more
+   * than once. Implies `changed(1)`.
    */
   propagate(...parts: readonly (string | Slice | Uint8Array)[]): void;
   /** Propagates the request to the replicas although it changed no data. Used by PUBLISH and SPUBLISH. */
   relay(): void;
   /**
    * Runs an engine command with `words` as its arguments. There must be no more words than the request has
-   * arguments. If the command changes data, its reply is appended and it is propagated (the engine may
-   * rewrite it first). Throws a ReplyError if the engine rejects the command.
+   * arguments. If the command changes data, its reply is appended to the client's reply and the command is
+   * propagated (the engine may rewrite the command first). Throws a ReplyError if the engine rejects the
+   * command.
    * @param keyAt index of the first key in `words`
-   * @param head number of bytes to drop from the start of the reply, to merge its array into an enclosing one
+   * @param head number of bytes to drop from the start of the reply. Dropping an array header merges the
+   * elements into an array that the caller has started.
    * @returns true if the command changed data
    */
   run(command: EngineCommand, words: readonly Word[], keyAt?: number, head?: number): boolean;
@@ -111,8 +113,8 @@ export interface Client {
   readonly createdAtMs: number;
   readonly lastActiveAtMs: number;
   /**
-   * Command table id of the most recent command, including the current one and rejected ones. -1 if there was
-   * none or it was unknown.
+   * Command table id of the most recent command, which may be the running command or a rejected command. -1
+   * if the client has sent no command, or the last command was unknown.
    */
   readonly lastCommand: number;
   /** True while the client is blocked or paused. */
@@ -127,7 +129,7 @@ export interface Client {
   readonly memoryBytes: number;
   /**
    * The CLIENT REPLY mode. `skip` suppresses the current reply and then becomes `skipping`, which suppresses
-   * the next one.
+   * the next reply.
    */
   replyMode: "on" | "off" | "skip" | "skipping";
   /** The number of commands queued for EXEC (-1 outside MULTI), and the memory that they use. */
@@ -159,8 +161,8 @@ export interface Client {
   /** True after ASKING: the next request may access a slot that is being imported. */
   asking: boolean;
   /**
-   * Receives the argument of each ECHO. Replication streams use ECHO to carry control records for slot
-   * migration. Undefined for ordinary clients.
+   * Receives the argument of each ECHO from this client. Slot migration uses ECHO to send internal messages
+   * ("control records") in a replication stream. Undefined for ordinary clients.
    */
   readonly onControlRecord?: ((text: string) => void) | undefined;
   /** Closes the connection after the pending replies have been sent. */
@@ -195,8 +197,9 @@ export interface Server {
   /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;
   /**
-   * True if expired keys must not be deleted now. A replica waits for its master's DEL. Commands that are
-   * replayed from the AOF or from the source of a slot import must see the same keys as when they first ran.
+   * True if expired keys must not be deleted now. This is the case on a replica, which waits for its master's
+   * DEL. It is also the case for commands replayed from the AOF or from the source of a slot import, which
+   * must see the same keys as when they first ran.
    */
   readonly keepsExpired: boolean;
   /** Undefined when cluster mode is off. */

@@ -19,8 +19,8 @@ export const PXAT: TimeUnit = { isSeconds: false, isRelative: false };
 const MAX = 2n ** 63n - 1n;
 const MIN = -(2n ** 63n);
 /**
- * Arguments up to this magnitude need no BigInt: the result is exact in a double even if the unit is seconds
- * (up to the year 36812).
+ * Arguments up to this magnitude need no BigInt: the result in milliseconds is exact in a double, even if the
+ * argument is in seconds. 2^40 seconds reach the year 36812.
  */
 const MAX_EXACT_TIME = 2 ** 40;
 /** The latest possible expiry time: the largest double below 2^63. */

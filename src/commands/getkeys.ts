@@ -1,6 +1,6 @@
-// Finds the key arguments of a request and their access flags, for cluster routing and COMMAND GETKEYS. Most
-// commands need only their first key, last key and step. The others use their key specs, or a custom finder
-// function where the specs are not sufficient.
+// Finds the key arguments of a request and their access flags, for cluster routing and COMMAND GETKEYS. For
+// most commands, the keys follow from three numbers: first key, last key and step. The remaining commands use
+// their key specs, or a "finder" function where the specs are not sufficient.
 import type { Command, KeyFlag, KeySpec } from "./row.ts";
 import type { CommandTable } from "./table.ts";
 
@@ -63,7 +63,9 @@ export class KeyPositions {
     return this.#positions[n]!;
   }
 
-  /** The lowest argument index of any key. A finder may add that key last. */
+  /**
+   * The lowest argument index of any key. A finder adds the key with the lowest index either first or last.
+   */
   get earliest(): number {
     return Math.min(this.#positions[0]!, this.#positions[this.count - 1]!);
   }
@@ -188,9 +190,10 @@ function addFound({ find, flags }: KeySpec, begin: number, words: Words, found: 
 }
 
 /**
- * Returns the finder that routing uses instead of a command's key specs, if any. This is either the command's
- * custom finder, or one that parses `numkeys` like C's `atoi`. The latter adds a key at a fixed position
- * last, such as the destination in `ZUNIONSTORE destination numkeys key ...`.
+ * Returns the finder that routing uses instead of a command's key specs, or undefined if routing needs no
+ * finder. A command's custom finder has priority. For a command with a `numkeys` argument, a finder is built
+ * that parses `numkeys` like C's `atoi`. That finder adds the counted keys first, and then any key at a fixed
+ * position, such as the destination in `ZUNIONSTORE destination numkeys key ...`.
  */
 export function finderOf({ keys = [], findKeys: finder }: Command): KeyFinder | undefined {
   if (finder !== undefined) return finder;

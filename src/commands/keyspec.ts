@@ -13,8 +13,8 @@ export interface KeyRange {
 const NONE: KeyRange = { first: 0, last: 0, step: 0 };
 
 /**
- * Returns one range for the specs with fixed positions. Adjacent ranges are merged, and all other specs are
- * ignored.
+ * Returns a single range that covers the specs with fixed key positions. Adjacent ranges are merged. Specs
+ * without fixed positions, and ranges that cannot be merged, are ignored.
  */
 export function rangeOf(specs: readonly KeySpec[]): KeyRange {
   const ranges = specs.flatMap(({ begin, find }) => {

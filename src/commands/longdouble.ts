@@ -87,8 +87,8 @@ const HEXADECIMAL = /^([+-]?)0x(?:([0-9a-f]+)(?:\.([0-9a-f]*))?|\.([0-9a-f]+))(?
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * Parses an exponent and clamps it so that arithmetic on it stays exact. Beyond the clamp, any result is zero
- * or infinite anyway.
+ * Parses an exponent and clamps it to ±10^7, so that arithmetic on the exponent stays exact. A number with a
+ * larger exponent overflows or underflows anyway.
  */
 function exponentOf(text: string | undefined): number {
   return Math.max(-1e7, Math.min(1e7, Number(text ?? "0")));

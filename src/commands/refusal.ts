@@ -1,6 +1,6 @@
 // Builds the error replies for rejected requests: unknown command, unknown subcommand, wrong number of
-// arguments, and error codes from the engine. As in Redis, the messages quote a truncated copy of the
-// client's arguments.
+// arguments, and error codes from the engine (the WebAssembly module). As in Redis, the messages quote a
+// truncated copy of the client's arguments.
 import {
   REFUSED_ARITY,
   REFUSED_SUBCOMMAND_SYNTAX,

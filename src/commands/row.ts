@@ -128,18 +128,19 @@ export interface Command {
   /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;
   /**
-   * The command writes its reply before it modifies the key that it reads. Push messages to the same
-   * connection about the change then follow the reply. Without this flag they precede it.
+   * The command writes its reply before it modifies the key that it reads. If the change causes a push
+   * message to the same connection, such as a tracking invalidation, that message follows the reply. Without
+   * this flag, the push message precedes the reply.
    */
   readonly repliesFirst?: true;
   /**
-   * The command deletes any expired keys that it encounters. These deletions are unrelated, so they are
-   * propagated separately and not as one transaction.
+   * The command deletes any expired keys that it encounters. These deletions are independent of each other,
+   * so they are propagated separately and not as one transaction.
    */
   readonly deletesExpiredKeys?: true;
   /**
-   * What the command does inside MULTI instead of being queued: its handler rejects it, it ends the
-   * transaction, or it executes the transaction.
+   * Set for commands that are not queued inside MULTI. `refused`: the handler rejects the command. `ends`:
+   * the command discards the transaction. `executes`: the command runs the transaction.
    */
   readonly duringMulti?: "refused" | "ends" | "executes";
   /** The command is allowed for a RESP2 client in subscribed mode. */
@@ -165,9 +166,9 @@ export interface Command {
    */
   readonly blockingHandler?: Handler;
   /**
-   * An engine fast path with the same effect as the handler. With `count`, it runs for requests with exactly
-   * that many arguments. Without `count`, it runs for every request and may fall back to the handler, for
-   * example to report an error.
+   * A fast path in the engine that has the same effect as the handler in `run`. With `count`, the fast path
+   * runs for requests with exactly that many arguments. Without `count`, the fast path runs for every request
+   * and may fall back to the handler, for example to report an error.
    */
   readonly shortcut?: { readonly count?: number; readonly run: EngineCommand };
   readonly subcommands?: readonly Command[];

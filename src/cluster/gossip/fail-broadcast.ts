@@ -1,10 +1,11 @@
 // Limits how many nodes broadcast a FAIL message. PFAIL is announced immediately, so all nodes reach the
 // quorum at about the same time. If every node then broadcast FAIL, one failure in a 1000-node cluster would
-// cost a million messages, and the failure of a third of the masters a hundred million.
+// cost a million messages. The failure of a third of the masters would cost a hundred million.
 //
-// So the nodes are ranked. The first few broadcast immediately. The others wait, and broadcast only if they
-// have not received a FAIL message meanwhile. A node that missed the broadcast is sent failure reports when
-// its gossip shows only PFAIL.
+// So each node has a rank: its position in an order that is derived from the node ids (see `rankFor`). The
+// first few nodes broadcast immediately. The remaining nodes wait, and broadcast only if they have not
+// received a FAIL message meanwhile. If a peer's gossip shows that it missed the broadcast, the masters send
+// it their failure reports directly.
 import type { NodeId } from "../bus/message.ts";
 import { hasFailed, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { StepContext } from "../step-context.ts";
@@ -16,8 +17,8 @@ import { addNews } from "./heartbeats.ts";
  */
 export const IMMEDIATE_RANKS = 8;
 /**
- * Ranks up to 16 wait this long, up to 32 twice as long, up to 64 three times as long, and so on: 0.7 s for
- * rank 1000.
+ * Unit of the broadcast delay. Ranks 9 to 16 wait this long, ranks 17 to 32 twice as long, ranks 33 to 64
+ * three times as long, and so on. Rank 1000 waits 0.7 s.
  */
 const WAIT_STEP_MS = 100;
 /** Time after which all broadcasts of a failure are assumed to have arrived. */
@@ -29,8 +30,8 @@ export function broadcastFail(step: StepContext, node: ClusterNode): void {
   const steps = Math.ceil(Math.log2(rankFor(step, node.id) / IMMEDIATE_RANKS));
   if (steps <= 0) return step.broadcast(fail);
   step.state.delayedFails.set(node.id, step.nowMs + steps * WAIT_STEP_MS);
-  // Notify the failed node's replicas now, because another node's broadcast may not reach them. If they can
-  // still reach their master, only a FAIL message starts their election.
+  // Notify the failed node's replicas now, because another node's broadcast may not reach them. A replica
+  // that can still reach its master starts an election only after a FAIL message.
   for (const { link, linkUp } of step.state.replicasOf(node))
     if (link !== undefined && linkUp) step.send(link, fail);
 }
@@ -58,9 +59,10 @@ export function sendDelayedFails(step: StepContext): void {
 }
 
 /**
- * Called when a peer gossips only PFAIL for a node. If the node failed a while ago, the peer has missed the
- * broadcast and needs reports from a majority of the masters. Random gossip would take minutes to deliver
- * them in a large cluster, so each master that still cannot reach the node sends its report directly.
+ * Called when `peer` gossips PFAIL, but not FAIL, for `node`. If `node` failed a while ago, the peer has
+ * missed the broadcast and needs failure reports from a majority of the masters. Random gossip would take
+ * minutes to deliver these reports in a large cluster. So each master that still cannot reach `node` sends
+ * its report directly to the peer.
  */
 export function confirmSuspicion(step: StepContext, peer: ClusterNode, node: ClusterNode): void {
   const { state, nowMs } = step;

@@ -32,7 +32,7 @@ import {
 import { BLACKLIST_MS } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
-/** Number of peers to which a node learned through gossip is forwarded. */
+/** Number of peers that this node notifies when it learns of a new node through gossip. */
 const NEWS_FANOUT = 8;
 /**
  * Time allowed for a CLUSTER FORGET to propagate. A node learned within this time after the FORGET is assumed
@@ -74,7 +74,7 @@ function updateKnownNode(
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
       node.pongReceivedAtMs = pongAtMs;
   }
-  // Adopt a gossiped address only if this node cannot reach the node and the sender can.
+  // Adopt a gossiped address only if the local node cannot reach `node` and the sender can.
   const moved = node.ip !== entry.ip || node.port !== entry.port || node.busPort !== entry.busPort;
   if (
     isSuspectedOrFailed(node) &&
@@ -118,11 +118,12 @@ function addGossipedNode(step: StepContext, sender: ClusterNode, entry: GossipEn
 }
 
 /**
- * Applies a CLUSTER FORGET that was run on another node, unless the forgotten node:
- * 1. is this node's master,
- * 2. has been met again since, or
- * 3. owns slots and has not failed. An operator's mistake would otherwise cost the cluster that node's data.
- *    Gossip later restores the node at the sender.
+ * Applies a CLUSTER FORGET that was run on another node. The FORGET is ignored in these cases:
+ * 1. The forgotten node is this node's master.
+ * 2. The forgotten node has joined again since the FORGET.
+ * 3. The forgotten node owns slots and has not failed. An operator's mistake would otherwise cost the cluster
+ *    that node's data. The node on which FORGET was run later learns of the forgotten node again through
+ *    gossip.
  */
 function applyForgotten(step: StepContext, { id, forSec }: Forgotten): void {
   const { state, nowMs } = step;

@@ -1,10 +1,14 @@
-// The MEET handshake. Each of the two nodes runs its own: it connects to an address, sends one packet and learns the peer's id from
-// the reply. Either handshake can expire while the other completes, so two rules keep a join from staying one-sided:
+// The MEET handshake. Each of the two nodes runs its own handshake: it connects to the peer's address, sends
+// one packet and learns the peer's id from the reply. One handshake can expire while the other completes, so
+// that only one node knows the other. Two rules repair this:
 //
-// 1. A node whose handshake completed repeats MEET until the peer shows that it knows the node too.
-// 2. A node whose handshake expired restarts it when the peer pings. This covers redis-server 7, which never repeats a MEET.
+// 1. A node whose handshake completed repeats MEET until the peer shows that it knows the node too. Until
+//    then, the join is "pending".
+// 2. A node whose handshake expired restarts the handshake when the peer sends a PING. This rule is for
+//    redis-server 7, which never repeats a MEET.
 //
-// Both rules end with the join, so neither undoes a later CLUSTER FORGET or CLUSTER RESET.
+// Both rules stop applying once the nodes know each other, so neither rule undoes a later CLUSTER FORGET or
+// CLUSTER RESET.
 import {
   type BodyType,
   FLAG_HANDSHAKE,
@@ -23,7 +27,10 @@ import { FORGET_PROPAGATION_MS } from "./gossip-section.ts";
 import { broadcastPong, introduce, ping } from "./heartbeats.ts";
 
 const MIN_TIMEOUT_MS = 1000;
-/** Delay before the first retry of an unanswered handshake. Each later retry waits as long as all earlier ones together. */
+/**
+ * Delay before the first retry of an unanswered handshake. Each later delay is as long as all earlier delays
+ * together.
+ */
 const FIRST_RETRY_MS = 500;
 /** Unknown peers cannot start a handshake while this many are in progress. Each costs a node entry and up to two connections. */
 const MAX_HANDSHAKES = 128;
@@ -47,7 +54,8 @@ export function startMeet(step: StepContext, ip: string, port: number, busPort: 
 export function admitPeer(step: StepContext, link: Link, header: Header, type: "ping" | "meet"): boolean {
   const { state } = step;
   const address = senderAddress(link, header);
-  // The address entry is used once. From then on the peer is recognized by its id.
+  // `expectedPeers` contains ids and addresses. An address matches only once, and is then replaced by the
+  // peer's id.
   if (type === "meet" || state.expectedPeers.delete(addressKey(address))) expectPeer(step, header.sender);
   else if (!state.expectedPeers.has(header.sender)) return true;
   if (state.handshakeCount >= MAX_HANDSHAKES) return false;
@@ -118,7 +126,7 @@ export function completeHandshake(
   } else step.dropEarlierLink(node);
   state.endHandshake(node, header.sender, (header.flags & FLAG_REPLICA) === 0 ? FLAG_MASTER : FLAG_REPLICA);
   if (!isMaster(node) && header.master !== null) node.masterId = header.master;
-  node.knownSinceMs = nowMs + FORGET_PROPAGATION_MS; // met directly, not through gossip
+  node.knownSinceMs = nowMs + FORGET_PROPAGATION_MS; // met directly, so gossip about an earlier CLUSTER FORGET must not remove the node
   node.metAtMs = nowMs;
   node.isJoinPending = true;
   confirmJoin(node, link, type);
@@ -128,15 +136,19 @@ export function completeHandshake(
   applyHeader(step, node, header);
   introduce(step, node);
   broadcastPong(step, [node]); // the second packet on this link, which confirms the join to the peer
-  // After a crash, gossip restores every peer but the first.
+  // Save the first peer immediately. After a crash, this node can learn all other peers again from that
+  // peer's gossip.
   if (state.peerCount === 1) step.saveWithoutFsync();
   else step.saveSoon();
   step.markTopologyChanged();
 }
 
 /**
- * Ends a pending join if a packet on `link` proves that the peer knows this node by id. A peer that is still in its handshake
- * sends one packet on a link that it opened, and nothing but PONGs in Redis's format on a link that this node opened.
+ * Ends a pending join if a packet on `link` proves that the peer knows this node by id. Such a packet is one
+ * that a peer never sends during its handshake:
+ * - On a link that the peer opened: any packet after the first.
+ * - On a link that this node opened: a PING, or any packet after the peer has offered to share the link (see
+ *   ../links.ts).
  */
 export function confirmJoin(peer: ClusterNode, link: Link, type: BodyType): void {
   const isProof = link.inbound ? (link.receivedCount ?? 0) > 1 : type === "ping" || link.isShareable === true;

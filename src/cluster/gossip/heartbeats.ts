@@ -1,13 +1,14 @@
 // Sends heartbeats (PING, PONG and MEET) and selects the nodes for their gossip section.
 //
 // As in Redis, a gossip section covers a tenth of all nodes, plus every PFAIL node. Only three of the entries
-// are random. The others are the nodes that replied most recently: a fresh PONG time saves the receiver its
-// own PING, which avoids about a quarter of all heartbeats.
+// are random. The remaining entries are the nodes that replied most recently. A receiver that learns a node's
+// recent PONG time does not have to ping that node itself, which avoids about a quarter of all heartbeats.
 //
-// A gossip section also carries *news*: nodes that have just become known. A node that completes a handshake
-// notifies all its peers immediately. A node that learns of a new node through gossip forwards it to a few
-// peers at the next tick (gossip-section.ts), so that chains of MEETs also converge. Each node sends each
-// piece of news to each peer at most once, so the traffic is bounded by the number of changes.
+// A gossip section also carries "news": entries that are queued for a particular peer, usually about nodes
+// that have just become known. A node that completes a handshake notifies all its peers immediately. A node
+// that learns of a new node through gossip forwards the news to a few peers at the next tick
+// (gossip-section.ts), so that chains of MEETs also converge. Each node sends each piece of news to each peer
+// at most once, so the traffic is bounded by the number of changes.
 import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState, Link } from "../state.ts";
@@ -15,7 +16,9 @@ import type { StepContext } from "../step-context.ts";
 
 /** Minimum number of random entries in a gossip section. */
 const RANDOM_ENTRIES = 3;
-/** Number of gossip entries in the first large section that a new node is sent. */
+/**
+ * Number of gossip entries in the large gossip section that is sent to a new node to introduce the cluster.
+ */
 const WELCOME_ENTRIES = 64;
 /** How long a node counts as new. */
 const NEWCOMER_MS = 2000;
@@ -58,9 +61,10 @@ export function ping(step: StepContext, node: ClusterNode, type: "ping" | "meet"
 }
 
 /**
- * Returns true if this heartbeat should carry `WELCOME_ENTRIES` gossip entries, and records that on the link.
- * An unknown peer always gets them, and a new node once per link. Nodes loaded from nodes.conf are not new. A
- * PING to a known node never carries them, because the first PING on a link uses Redis's larger format.
+ * Returns true if this heartbeat should carry `WELCOME_ENTRIES` gossip entries. An unknown peer gets the
+ * large section in every heartbeat. A new node gets it once per link, which is recorded in `link.isWelcomed`.
+ * Nodes loaded from nodes.conf are not new. A PING to a known node never carries the large section, because
+ * the first PING on a link uses Redis's packet format, in which entries take more space.
  */
 function takeWelcome(step: StepContext, link: Link, type: string, to: ClusterNode | undefined): boolean {
   if (to === undefined) return true;
@@ -182,8 +186,8 @@ export function introduce(step: StepContext, newcomer: ClusterNode): void {
 }
 
 /**
- * Sends a PONG to the connected peers that have pending news. Peers beyond the PONG budget wait for the next
- * tick.
+ * Sends a PONG to the connected peers that have pending news. If the limit of PONGs per tick
+ * (`step.pongBudget`) is reached, the remaining peers wait for the next tick.
  */
 export function sendNews(step: StepContext): void {
   const recipients: ClusterNode[] = [];

@@ -1,6 +1,6 @@
-// Parses and validates the commands that start an atomic slot migration: CLUSTER MIGRATESLOTS (Valkey 9, sent
-// to the source) and CLUSTER MIGRATION IMPORT (Redis 8.4, sent to the target). Each uses the error texts and
-// the order of checks of the server that it comes from.
+// Parses and validates the commands that start an atomic slot migration: CLUSTER MIGRATESLOTS (from Valkey 9,
+// sent to the source) and CLUSTER MIGRATION IMPORT (from Redis 8.4, sent to the target). The error texts and
+// the order of checks follow Valkey for the first command and Redis for the second.
 import type { NodeId, SlotBitmap } from "../bus/message.ts";
 import { addRanges, emptyBitmap, firstShared, slotRanges, type SlotRange } from "../bus/slot-bitmap.ts";
 import { type ClusterNode, isMaster } from "../node.ts";
@@ -103,7 +103,8 @@ function readRanges(args: readonly string[], from: number, { slots }: State): Ow
     ranges.push(...range);
   }
   if (owner !== undefined) return { ranges, owner, end: at };
-  // Valkey also replies "No slot ranges specified" to a non-numeric slot, which is misleading.
+  // Valkey replies "No slot ranges specified" to a non-numeric slot as well. That is misleading, so slotmesh
+  // replies with BAD_SLOT in that case.
   const isMissing = at === args.length || isKeyword(args[at], "node");
   return isMissing ? refuse("No slot ranges specified") : BAD_SLOT;
 }

@@ -1,7 +1,7 @@
-// Dry run of an ownership transfer, to warm up the JavaScript engine. Code is several times slower on its
-// first run, and a transfer runs rarely but with clients waiting. So each side of an atomic slot migration
-// first runs its requests on a copy of the state machine. The copy has no links, and its effects are
-// discarded.
+// Dry run of the ownership transfer that ends an atomic slot migration (see ownership-transfer.ts). Its
+// purpose is to warm up the JavaScript engine: code is several times slower on its first run, and clients
+// wait during a transfer. So each side of a migration first runs the transfer's requests on a copy of the
+// cluster state machine. The copy has no links, and its effects are discarded.
 import { RESTART_DELAY_MS } from "../health.ts";
 import { createMachine } from "../machine.ts";
 import { formatNodesConf, parseNodesConf } from "../nodes-conf.ts";
@@ -22,14 +22,14 @@ export function dryRun(
   const saved = parseNodesConf(formatNodesConf(state as ClusterState));
   const keyspace = { countKeysInSlot: () => 0, isEmpty: () => true };
   const machine = createMachine(saved, () => 0, state.options, keyspace, nowMs - RESTART_DELAY_MS);
-  machine.step({ type: "tick" }, nowMs); // ends the wait of a restarted master
+  machine.step({ type: "tick" }, nowMs); // the copy starts like a restarted master; this tick ends its wait for peers
   return requests.map((request) => {
     if (request.type === "takeSlots") grant(machine.state, request, nowMs);
     return machine.ask(request, nowMs).answer;
   });
 }
 
-/** Adds a granted reservation, as if the masters had voted for it. */
+/** Adds the epoch reservation that `takeSlots` requires, as if the masters had voted for it. */
 function grant(
   { reservations }: Readonly<ClusterState>,
   { slots, source, epoch }: TakeSlots,

@@ -33,8 +33,8 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
     return OK;
   }
   if (request.type === "meet") return meet(step, request);
-  // These requests, from atomic slot migration, are handled even if nodes.conf cannot be saved: the target's
-  // outcome is final either way.
+  // These requests come from an atomic slot migration. They do not fail just because nodes.conf cannot be
+  // saved: the target's decision to take the slots or not is final either way.
   if (request.type === "giveSlots") return giveSlots(step, request);
   if (request.type === "reserveEpoch") return reserveEpoch(step, request.slots, request.from);
   if (request.type === "cancelReservations") return cancelReservations(step, request.slots, request.from);
@@ -90,8 +90,8 @@ function answerChange(
 
 /**
  * Saves a change without announcing it, so peers learn of it from the regular heartbeats. `redis-cli
- * --cluster fix` updates one node after another, and an immediate announcement would make the nodes not yet
- * updated delete their keys in the slot.
+ * --cluster fix` updates one node after another. An immediate announcement would reach nodes that the tool
+ * has not updated yet, and those nodes would delete their keys in the slot.
  */
 function saveChange(step: StepContext): void {
   step.saveNow();
@@ -99,9 +99,9 @@ function saveChange(step: StepContext): void {
 }
 
 /**
- * Like `saveChange`, but without fsync, for slot changes. Thousands of slots may move in a row, and a slow
- * reply would let a heartbeat reach the next node before the tool's next command. The cluster converges again
- * if a power failure loses the change.
+ * Like `saveChange`, but without fsync. Used for slot changes, because a tool such as redis-cli may move
+ * thousands of slots in a row. If the reply were slow, this node's heartbeat could reach the next node before
+ * the tool's command does. The cluster converges again if a power failure loses the change.
  */
 function saveSlotChange(step: StepContext): void {
   step.saveWithoutFsync();
@@ -117,8 +117,8 @@ function meet(step: StepContext, { ip, port, busPort }: Request<"meet">): Answer
 function forget(step: StepContext, id: string): Answer {
   const { state } = step;
   const node = state.nodes.get(id);
-  // FORGET propagates over the bus, so it may arrive before the command from a tool that runs it on every
-  // node.
+  // A tool may run CLUSTER FORGET on every node. FORGET also propagates over the cluster bus, so this node
+  // may have forgotten the node before the tool's command arrives. That is not an error.
   if (node === undefined && state.isBlacklisted(id, step.nowMs)) return OK;
   if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (node === state.myself) return refuse("I tried hard but I can't forget myself...");
@@ -144,7 +144,8 @@ function replicate(step: StepContext, id: string): Answer {
   endSolo(step);
   unfence(step);
   becomeReplicaOf(step, node);
-  // Announce immediately: this node lost no slots, so there is no other claim to wait for.
+  // Announce the new role immediately. This node lost no slots, so no new owner's claim has to reach the
+  // peers first.
   step.pending.announceLater = false;
   step.pending.announce = true;
   return OK;

@@ -1,20 +1,19 @@
 // The ownership transfer that ends an atomic slot migration. Once the target has all the keys, all the slots
-// change owner in one step.
+// change owner in one step:
 //
-//   source                                             target
-//                                               <---   reserve: a majority of the masters votes for an epoch
-//   freeze: postpone requests for the slots     --->
-//                                                      take: own the slots under that epoch; save, then
-//                                                      announce
-//   give: the target has taken the slots        <---
-//   or release: it has not, and never will
+// 1. The target reserves an epoch, for which a majority of the masters must vote (reservations.ts).
+// 2. The source freezes the slots: it postpones all requests for them (`freezeSlots`).
+// 3. The target takes the slots under the reserved epoch, saves nodes.conf and then announces its claim
+//    (`takeSlots`).
+// 4. The source learns that the target has taken the slots (`giveSlots`), or that the target has not taken
+//    them and never will (`releaseSlots`).
 //
 // After freezing, the source cannot know who owns the slots. It does not serve them until it learns the
-// outcome from the target, from the bus or from the target's failure.
+// outcome from the target's reply, from the cluster bus or from the target's failure.
 //
 // To take the slots back from a failed target, the source first has the masters vote for a greater epoch. A
-// target that took the slots without announcing it then loses them when it returns. If the target's promoted
-// replica has the slots, the source does not override it.
+// target that took the slots without announcing its claim then loses them when it returns. If a replica has
+// replaced the target and owns the slots, the source does not take them back.
 import type { NodeId } from "../bus/message.ts";
 import { addSlot } from "../bus/slot-bitmap.ts";
 import { applyClaim } from "../claims.ts";
@@ -27,7 +26,10 @@ import type { StepContext } from "../step-context.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
-/** A node that is cut off cannot know whether it, or the other side of the migration, has been replaced. */
+/**
+ * Error of a node that cannot reach a majority of the masters. Such a node cannot know whether it, or the
+ * other side of the migration, has been replaced.
+ */
 const CUT_OFF = "The node is cut off from the cluster";
 
 const FAILOVER = "A failover is in progress";
@@ -66,8 +68,9 @@ function checkCanFreeze(
 
 /**
  * Source: stops serving the slots until the transfer's outcome is known. A request without an epoch comes
- * from a restarted source or a promoted replica that does not know whether the target took the slots. It
- * freezes them regardless of the target's state, even before this node is up to date.
+ * from a restarted source, or from its promoted replica, that does not know whether the target took the
+ * slots. Such a request freezes the slots regardless of the target's state, and even before this node's view
+ * of the cluster is up to date.
  */
 export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"freezeSlots">): Answer {
   const { state } = step;
@@ -119,7 +122,7 @@ export function checkCanImport(
   if (isLoading) return refuse("Target node is loading its data");
   if (!isCurrent) return refuse(CUT_OFF);
   if (manual.phase !== "idle") return refuse(FAILOVER);
-  if (sourceNode !== undefined && hasFailed(sourceNode)) return refuse("Source node has failed"); // its replica will take over the slots
+  if (sourceNode !== undefined && hasFailed(sourceNode)) return refuse("Source node has failed"); // the source's replica will take over the slots
   for (const slot of moved) {
     if (slots.owner(slot)?.id !== source)
       return refuse(`Slot ${slot} is not owned by the source node, according to the target node`);
@@ -153,8 +156,8 @@ export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request
   const given = slots.filter((slot) => state.slots.leaving.get(slot) === id);
   if (node === undefined || given.length === 0) return OK; // the target's claim has already arrived over the bus
   if (epoch > maxAcceptedEpoch(state)) return refuse(INVALID_EPOCH);
-  // Add only the transferred slots. The target announces its own epoch and other slots, some of which it may
-  // be exporting right now.
+  // Add only the transferred slots to the target's known slots. The target announces its other slots itself,
+  // because it may be exporting some of them right now.
   const claimed = state.slots.claimedBy(node);
   for (const slot of given) addSlot(claimed, slot);
   applyClaim(step, node, epoch, claimed, false);
@@ -162,9 +165,9 @@ export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request
 }
 
 /**
- * Target: returns the reply to a source that asks whether these slots were taken: `TAKEN epoch`, or `NEVER`
- * if they were not and never will be.
- * @returns undefined if a third node owns them by now; the source will learn that from the owner
+ * Target: returns the reply to a source that asks whether these slots were taken. The reply is `TAKEN epoch`,
+ * or `NEVER` if the slots were not taken and never will be.
+ * @returns undefined if a third node owns the slots by now; the source will learn that from the new owner
  */
 export function outcomeOf(
   state: Readonly<ClusterState>,

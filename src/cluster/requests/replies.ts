@@ -56,7 +56,7 @@ export function clusterInfoFields(state: State, linksOverLimit: number): readonl
   ];
 }
 
-/** Omits a zero count. Used for the fields that Redis does not have. */
+/** Returns the field, or no field if the count is zero. Used for the fields that Redis does not have. */
 const lineIfAny = (name: string, count = 0): Field[] => (count === 0 ? [] : [[name, count]]);
 
 function countSlots(state: State): { ok: number; suspected: number; failed: number } {

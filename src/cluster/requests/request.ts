@@ -28,14 +28,14 @@ export type ClusterRequest =
     }
   | { readonly type: "setSlot"; readonly slot: number; readonly to: "stable" }
   /**
-   * SETSLOT with invalid arguments. Only a master returns this error, because a replica rejects SETSLOT
-   * first.
+   * SETSLOT with invalid arguments. The parse error is deferred because only a master returns it. A replica
+   * rejects SETSLOT with a different error first.
    */
   | { readonly type: "setSlot"; readonly to: "unreadable"; readonly refusal: Refusal }
   | { readonly type: "failover"; readonly how: "normal" | "force" | "takeover" }
   /**
-   * This and the next five requests are internal to atomic slot migration (see ownership-transfer.ts). This
-   * one reserves an epoch to take `slots` from the node `from`.
+   * Reserves an epoch to take `slots` from the node `from`. This request and the next five are internal to
+   * atomic slot migration (see ownership-transfer.ts).
    */
   | { readonly type: "reserveEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
   /** Cancels the reservations for these slots. */

@@ -1,14 +1,15 @@
-// Reserves the epoch for an ownership transfer (see ownership-transfer.ts) by a vote of the masters.
+// Reserves the epoch for an ownership transfer by a vote of the masters. An ownership transfer ends an atomic
+// slot migration: the target node takes the slots from the source node (see ownership-transfer.ts).
 //
 // The target claims the migrated slots, and all its other slots, under a new configEpoch. If a replica won an
-// election in the same epoch, both nodes could claim the same slots, and their ids would decide which one
-// loses its writes. So a majority of the masters must vote for the epoch, using the same single vote per
-// epoch as in elections. The slots are served normally during the vote. A node that is cut off gets no epoch
-// and therefore no slots.
+// election in the same epoch, both nodes could claim the same slots, and their ids would decide which node
+// loses its writes. So a majority of the masters must vote for the epoch. Each master has one vote per epoch,
+// shared between reservations and elections. The slots are served normally during the vote. A node that is
+// cut off from the majority gets no epoch and therefore no slots.
 //
-// For a short window after voting, or until they learn that the slots have moved, the voters elect no replica
-// of the source. That replica would claim the same slots with a greater epoch. The target must use its epoch
-// well before the window ends, or cancel the reservation.
+// After voting, a master votes for no replica of the source, because that replica would claim the same slots
+// with a greater epoch. This restriction lasts for a short window, or until the master learns that the slots
+// have moved. The target must use its epoch well before the window ends, or cancel the reservation.
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.
@@ -71,10 +72,10 @@ export function greatestEpoch({ currentEpoch, nodes }: Readonly<ClusterState>): 
 // --- The requester -----------------------------------------------------------------------------------------
 
 /**
- * Returns a granted epoch, or starts a vote and returns an error. The caller retries after an error, ideally
- * on the `epochReserved` effect.
+ * Returns a granted epoch if there is one. Otherwise starts a vote, if possible, and returns an error. The
+ * caller retries after an error, ideally on the `epochReserved` effect.
  * @param moved the slots that this node wants to take, or take back
- * @param from the node that owns them, or may have taken them
+ * @param from the node that owns the slots, or may have taken them
  */
 export function reserveEpoch(step: StepContext, moved: readonly number[], from: NodeId): Answer {
   const { state, nowMs } = step;
@@ -132,8 +133,8 @@ function cancelReservation(step: StepContext, epoch: number): void {
 }
 
 /**
- * Returns true if a failover election is likely to be in progress. It needs the same votes and has priority,
- * because its clients are waiting.
+ * Returns true if a failover election is likely to be in progress. An election needs the same votes as a
+ * reservation. The election has priority, because the failed master's clients are waiting.
  */
 function isElectionDue({ state, nowMs }: StepContext): boolean {
   const isDue = ({ failedAtMs, candidateAskedAtMs }: ClusterNode): boolean =>
@@ -144,8 +145,8 @@ function isElectionDue({ state, nowMs }: StepContext): boolean {
 
 /**
  * Called for each election vote request. If the candidate's master has failed, cancels this node's pending
- * reservations to take slots back from that master. The candidate has priority because it knows who owns the
- * slots. Otherwise the two nodes could split the votes forever.
+ * reservations to take slots back from that master. Otherwise this node and the candidate could split the
+ * votes forever. The candidate has priority because it knows whether its master took the slots.
  */
 export function yieldToCandidate(step: StepContext, sender: ClusterNode): void {
   const master = step.state.masterOf(sender);
@@ -219,7 +220,8 @@ function reasonToRefuse(
   const reason = reasonNotToVote(step, header, false);
   if (reason !== undefined) return reason;
   const from = state.nodes.get(payload.slice(0, ID_LENGTH));
-  // A replica that this node voted for may have replaced the sender or the source without their knowing.
+  // This node may have voted for a replica of the sender or of the source. That replica may already have
+  // replaced its master, without the master knowing.
   if ([sender, from].some((node) => node !== undefined && mayBeReplaced(step, node)))
     return "a promoted replica may own the slots";
   let refusal: string | undefined;
@@ -241,8 +243,8 @@ function mayBeReplaced({ state, nowMs }: StepContext, { votedAtMs, slotCount }: 
 }
 
 /**
- * Handles a canceled reservation: removes its pending transfer, which unblocks elections in the source's
- * shard.
+ * Handles a canceled reservation: removes this node's record of its vote, so that this node can again vote
+ * for replicas of the source.
  */
 export function handleCancellation({ state }: StepContext, { id }: ClusterNode, epoch: number): void {
   const isOther = (taker: PendingTransfer): boolean => taker.id !== id || taker.epoch !== epoch;

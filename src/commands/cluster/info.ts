@@ -94,8 +94,8 @@ export function slots(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 /**
- * Returns the local address of the client's connection. A node without peers has not learned its own IP
- * address, so it reports this one.
+ * Returns the local IP address of the client's connection. A node without peers has not learned its own IP
+ * address, so it reports this address instead.
  */
 function localHostOf({ client }: Context): string {
   if (client.isUnixSocket) return "";

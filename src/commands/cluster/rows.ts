@@ -181,7 +181,10 @@ const mutatingSubcommands: readonly Command[] = [
   },
 ];
 
-/** Atomic slot migration. MIGRATION is Redis 8.4's subcommand, and the other names are Valkey 9's. */
+/**
+ * The subcommands for atomic slot migration. MIGRATION comes from Redis 8.4, and the other names come from
+ * Valkey 9.
+ */
 const migrationSubcommands: readonly Command[] = [
   {
     name: "cancelslotmigrations",

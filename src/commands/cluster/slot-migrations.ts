@@ -78,8 +78,8 @@ export interface SlotMigrationJob {
 }
 
 /**
- * Maps each phase to a Redis or Valkey state name. Both have more states than slotmesh, so the closest one is
- * used.
+ * Maps each phase to a Redis or Valkey state name. Redis and Valkey have more states than slotmesh has
+ * phases, so the closest state is used.
  */
 export type PhaseNames = Readonly<
   Record<SlotMigrationJob["operation"], Readonly<Record<SlotMigrationPhase, string>>>
@@ -90,7 +90,7 @@ export function syncSlots(ctx: Context, args: Args, reply: Reply): void {
   ctx.server.slotMigrations.sync(ctx.client, textsFrom(args, 2), reply);
 }
 
-/** Returns the slots of all active exports or imports. */
+/** Returns the slots of all active jobs with the given operation (export or import). */
 export function migratingSlots(
   { jobs }: SlotMigrations,
   operation: SlotMigrationJob["operation"],

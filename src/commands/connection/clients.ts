@@ -44,8 +44,8 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
 }
 
 /**
- * Returns the `lib-name` and `lib-ver` fields of CLIENT LIST. Redis 7.0 lacks them, so they are omitted
- * unless one is set.
+ * Returns the `lib-name` and `lib-ver` fields of CLIENT LIST. Redis 7.0 lacks these fields, so both are
+ * omitted unless the client has set at least one of them.
  */
 export function libraryFields({ libraryName, libraryVersion }: WithLibrary): readonly [string, string][] {
   const isKnown = libraryName !== "" || libraryVersion !== "";

@@ -26,8 +26,8 @@ const MAX_FREQUENCY = 255n;
 const WHOLE = 2 ** 30;
 
 /**
- * Large RESTORE payloads are decoded incrementally before the command runs, so that they do not stall other
- * clients.
+ * Provides RESTORE payloads that the server has already decoded. The server decodes a large payload
+ * incrementally before the command runs, so that the decoding does not stall other clients.
  */
 export interface Restores {
   /**

@@ -33,7 +33,10 @@ export interface MigrateRequest {
   readonly host: string;
   /** Parsed like C's `atoi`. */
   readonly port: number;
-  /** The requested keys that exist on this node. The receiver of this request must close the handle. */
+  /**
+   * A handle to the requested keys that exist on this node. `Migration.begin` is responsible for closing the
+   * handle.
+   */
   readonly keys: MovingKeys;
   /** The database number on the target. It is not validated here. */
   readonly database: bigint;

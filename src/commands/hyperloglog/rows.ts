@@ -7,7 +7,8 @@ import type { Context } from "../context.ts";
 import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 
 /**
- * Rejects an unknown PFDEBUG subcommand. The engine handles all valid ones through the entry's `shortcut`.
+ * Rejects an unknown PFDEBUG subcommand. Valid subcommands never reach this handler: they run in the engine
+ * (the WebAssembly module), through the `shortcut` field of the PFDEBUG entry.
  */
 function pfdebug(_ctx: Context, args: Args): never {
   throw unknownPfdebug(args.latin1(1));

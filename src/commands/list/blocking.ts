@@ -1,5 +1,6 @@
-// Handlers for the blocking list moves BLMOVE and BRPOPLPUSH. They execute, and are propagated as, the
-// non-blocking LMOVE and RPOPLPUSH. The blocking pops are built from ../blocking.ts.
+// Handlers for the blocking list moves BLMOVE and BRPOPLPUSH. They run as the non-blocking LMOVE and
+// RPOPLPUSH, and are also propagated in that form. The handlers for the blocking pops, such as BLPOP, are in
+// ../blocking.ts.
 import { TYPE_LIST, TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";

@@ -11,8 +11,9 @@ import type { Handler } from "../row.ts";
 import type { SubscriptionKind } from "../subscriptions.ts";
 
 /**
- * Sends a confirmation. It is normally written as the reply, so that it appears in order inside an EXEC
- * reply. If replies are suppressed, it is pushed instead.
+ * Sends a subscribe or unsubscribe confirmation. The confirmation is normally written as the reply, so that
+ * it appears in order inside an EXEC reply. If CLIENT REPLY suppresses replies, the confirmation is sent as a
+ * push message instead.
  */
 function confirm({ client, server }: Context, reply: Reply, confirmation: Uint8Array): void {
   if (client.replyMode === "on") reply.raw(confirmation);

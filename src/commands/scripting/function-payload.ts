@@ -33,7 +33,8 @@ export function writeLibraries(rdb: Rdb, codes: readonly Uint8Array[]): Uint8Arr
 
 /**
  * Yields the source code of each library. Throws a ReplyError if the payload is corrupt or contains anything
- * but libraries. Libraries before the corruption are yielded first, so that their errors take precedence.
+ * but libraries. The libraries before the corrupt part are yielded first, so that an error in loading one of
+ * them takes precedence.
  */
 export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Array> {
   const length = payload.length - RDB_PAYLOAD_FOOTER;

@@ -18,7 +18,10 @@ const RUNS = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "may_rep
 const COMPLEXITY = "Depends on the script that is executed.";
 const anyUse = keysCounted(2, "RW", "access", "update");
 const reads = keysCounted(2, "RO", "access");
-/** The start of the key spec note in COMMAND INFO. The assumed flags are appended to it. */
+/**
+ * The start of the key spec note in COMMAND INFO. Each command appends the key flags that it assumes, such as
+ * `RW and UPDATE`.
+ */
 export const ASSUMED = "We cannot tell how the keys will be used so we assume the worst,";
 
 /**

@@ -1,6 +1,8 @@
-// Cluster bus messages that only slotmesh nodes exchange, for failover with cluster-write-acks and for the
-// epoch reservations of atomic slot migration. They are sent as MODULE messages, which redis-server counts
-// and ignores.
+// Cluster bus messages that only slotmesh nodes exchange. They serve two features: failover with
+// cluster-write-acks (a write is acknowledged only after enough replicas have it), and the epoch reservations
+// of atomic slot migration. They are sent as MODULE messages, which redis-server counts and ignores.
+//
+// A "candidate" is a replica that tries to replace its master.
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -30,14 +32,14 @@ export const KINDS = {
   takeOver: 5,
   /**
    * A master requests a vote to reserve its currentEpoch (see ../../requests/reservations.ts). Payload: the
-   * source's id, then the slot bitmap.
+   * id of the node that it takes the slots from, then the slot bitmap.
    */
   reserve: 6,
   /** Vote for a reservation. Payload: `epoch`. */
   grant: 7,
   /**
-   * The sender's vote for an epoch is already spent. Answers both election and reservation requests. Payload:
-   * `epoch`.
+   * The sender has already used its vote for this epoch. Sent in reply to an election vote request or a
+   * `reserve`. Payload: `epoch`.
    */
   deny: 8,
   /** The sender no longer needs a reserved epoch. Payload: `epoch`. */
@@ -65,7 +67,7 @@ export interface ReplicaStatus {
   /** The configEpoch of the master that produced the stream. */
   readonly epoch: number;
   readonly offset: number;
-  /** True if the replica still has every write that its master may have counted it for. */
+  /** True if the replica still has every write that it has acknowledged to its master. */
   readonly isInSync: boolean;
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
@@ -73,7 +75,8 @@ export interface ReplicaStatus {
 
 /**
  * Replies to a `statusRequest`.
- * @param acked this replica's state in the stream that the request is about; undefined if it has none
+ * @param acked this replica's cluster-write-acks state for the master that the request is about; undefined if
+ * the replica has no data from that master
  */
 export function sendStatus(
   step: StepContext,

@@ -1,13 +1,14 @@
-// Recovery of a master that restarts, with cluster-write-acks, before any replica has replaced it.
-// Acknowledged writes may now exist only in its replicas' memory. So the master serves no client and starts
-// no sync until each known replica has reported its status. A redis-server replica never reports and is never
-// in sync, so it is not waited for.
+// Recovery of a master that uses cluster-write-acks and restarts before any replica has replaced it. Writes
+// that the master acknowledged may now exist only in its replicas' memory. So the master serves no client and
+// starts no sync until its replicas have reported their status. A replica is "in sync" if it still has every
+// write that it has acknowledged. A redis-server replica never reports and is never in sync, so the master
+// does not wait for it.
 //
-// 1. If any replica is still in sync, the master asks the one with the most data to take over. A replica that
-//    still has the previous master's stream ranks below any replica with this master's stream. If all
-//    replicas have replied, none can have more data, so the candidate only has to fence the remaining in-sync
-//    siblings to keep them from winning too.
-// 2. If no replica is in sync, all of them have restarted too. The master resumes with the data from its own
+// 1. If any replica is still in sync, the master asks the in-sync replica with the most data to take over.
+//    Data from a later configEpoch counts as more data, whatever the offset. If all replicas have replied,
+//    the request lists the in-sync replicas. The chosen replica then has to fence only those replicas (see
+//    fencing.ts), so that they cannot win an election too.
+// 2. If no replica is in sync, all replicas have restarted too. The master resumes with the data from its own
 //    disk.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
@@ -34,7 +35,7 @@ export function recover(step: StepContext): void {
   const { recovery } = state;
   if (recovery === undefined) return;
   const replicas = possibleCandidates(state);
-  for (const replica of replicas) requestStatus(step, replica); // ask all again, because a replica may have restarted since its reply
+  for (const replica of replicas) requestStatus(step, replica); // ask every replica again, because a replica may have restarted since its reply
   const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isRedisServer(state, replica));
   const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
   if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(step) : undefined;
@@ -58,8 +59,9 @@ export function answerMaster(step: StepContext, sender: ClusterNode, requestToke
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingFullSync === true) return;
   if (master === sender) return sendStatus(step, sender, requestToken, acked);
-  // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
-  // this replica's master is simply a new, empty master, reply that there is no data from the sender.
+  // The sender also asks the replicas of every master without slots, because the sender may have replaced
+  // such a master before it restarted. If this replica's master is simply a new, empty master, reply that
+  // this replica has no data from the sender.
   const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
   if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced)
     sendStatus(step, sender, requestToken, undefined);
