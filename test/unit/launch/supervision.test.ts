@@ -1,5 +1,5 @@
-// Tests when the supervisor restarts a crashed node: at a limited rate, and not while its replica is expected
-// to take over.
+// Tests when the supervisor restarts a crashed node. Restarts are rate-limited, and a crashed master is not
+// restarted while its replica is expected to take over.
 import { expect, test } from "bun:test";
 import { parseView } from "../../../src/launch/node-view.ts";
 import { RestartLimiter } from "../../../src/launch/restarts.ts";

@@ -38,7 +38,10 @@ class SlotReader implements RecordReader {
     this.#records.push([slot, bytesOf(record)]);
   }
 
-  /** Returns the records of one slot, and the records without a slot, which apply to all slots. */
+  /**
+   * Returns the records of the slot `wanted`. Includes the records that have no slot, such as FLUSHALL,
+   * because they apply to all slots.
+   */
   of(wanted: number): readonly Buffer[] {
     return this.#records.filter(([slot]) => slot === wanted || slot === NO_SLOT).map(([, bytes]) => bytes);
   }

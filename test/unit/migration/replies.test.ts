@@ -4,8 +4,8 @@ import { RestoreReplies } from "../../../src/migration/replies.ts";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 /**
- * Returns a parser that expects replies to `preludes` AUTH or SELECT requests and `restores` RESTORE
- * requests.
+ * Returns a reply parser. The parser expects `preludes` replies to AUTH or SELECT, followed by `restores`
+ * replies to RESTORE.
  */
 function expecting(preludes: number, restores: number): RestoreReplies {
   const replies = new RestoreReplies();

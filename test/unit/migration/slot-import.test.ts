@@ -1,11 +1,11 @@
-// Tests the target's state machine of an atomic slot migration. The target may take ownership only while the
-// source is still waiting for it.
+// Tests the target's state machine of an atomic slot migration. The target may take ownership of the slots
+// only within a grace period, during which the source is still waiting for the target's reply.
 import { expect, test } from "bun:test";
 import { SlotImport } from "../../../src/migration/slot-import.ts";
 
 const GRACE_MS = 1000;
 
-/** Returns a target that has all keys and reported this to the source at time 0. */
+/** Returns a target that has received all keys and has reported this to the source at time 0. */
 function caughtUpImport(): SlotImport {
   const machine = new SlotImport(GRACE_MS, 0);
   machine.step({ type: "copied" }, 0);

@@ -1,5 +1,5 @@
-// Tests the proxy's SCAN while shards are added, removed and failed over. The key order of a simulated shard
-// depends on its server, as with redis-server, whose hash seed differs for each process.
+// Tests the proxy's SCAN while shards are added, removed and failed over. A simulated shard returns its keys
+// in a different order after a failover, because each redis-server process has its own hash seed.
 import { expect, test } from "bun:test";
 import { ShardOrder } from "../../../src/proxy/shard-scan.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -55,8 +55,8 @@ test("SCAN returns every key of the remaining shards, however other shards are a
 });
 
 test("shards with the same cursor hash are all scanned", () => {
-  // With 5000 names, the 12-bit name hashes collide. All shards have the same address, so the address hashes
-  // collide too.
+  // The proxy's cursor identifies a shard by hashes of its name and address. With 5000 names, the 12-bit name
+  // hashes collide. All shards have the same address, so the address hashes collide too.
   const shards = Array.from({ length: 5000 }, (_, i) => ({
     name: `shard${i}`,
     address: "",

@@ -1,5 +1,5 @@
-// Tests the RDB loader's fast path, in which the engine parses many keys per call, against loading the same
-// keys one by one.
+// Tests the RDB loader's fast path, in which the engine parses many keys per call. The result must be the
+// same as when the keys are loaded one by one.
 import { expect, test } from "bun:test";
 import { codecOf, KeyspaceSink, type KeyspaceSinkOptions } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
@@ -9,7 +9,10 @@ import { Random } from "../../support/random.ts";
 
 const FILES = 150;
 
-/** Generates and loads complete RDB files with keys of all types and other opcodes between them. */
+/**
+ * Generates and loads complete RDB files. The files have keys of all types, with other RDB opcodes between
+ * the keys.
+ */
 class Files extends RdbFileFuzzer {
   generate(index: number): Uint8Array {
     const body = Buffer.concat([this.body(new Random(index)), Buffer.from([255])]);

@@ -47,7 +47,9 @@ function recording(): { seen: Seen; sink: RdbSink } {
   return { seen, sink };
 }
 
-/** Builds a complete RDB file from `records`, with header and checksum. */
+/**
+ * Builds a complete RDB file by adding the header, the EOF opcode and the checksum to the bytes in `records`.
+ */
 function file(records: number[], version = 10): Uint8Array {
   const body = Uint8Array.from([...ascii(`REDIS${String(version).padStart(4, "0")}`), ...records, 255]);
   const all = new Uint8Array(body.length + 8);
@@ -184,7 +186,7 @@ describe("the RDB reader", () => {
     expect(begin(longest, head + longest)).toBe(longest);
     expect(() => begin(longest, head + longest - 1)).toThrow("unexpected end of file");
     expect(() => begin(longest + 1, Infinity)).toThrow("string length 300001 exceeds the limit");
-    // A short string is buffered until it is complete, so `text` is not called.
+    // The reader buffers a short string until it is complete, so the sink's `text` callback is not called.
     expect(begin(1000, entry(1000).length + 1000)).toBe(0);
     expect(() => begin(1000, entry(1000).length + 999)).toThrow("unexpected end of file");
   });

@@ -1,5 +1,5 @@
-// Tests incremental snapshots of large values and crowded slots, with writes and defragmentation between the
-// steps. The file must contain the state at the start of the snapshot.
+// Tests incremental snapshots of large values and of slots with many keys, with writes and defragmentation
+// between the snapshot's steps. The RDB file must contain the state at the start of the snapshot.
 import { expect, test } from "bun:test";
 import { Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";
@@ -57,8 +57,8 @@ class Fixture extends BigValues {
   }
 
   /**
-   * Performs a random operation: a client write, defragmentation, lazy freeing or a simulated expiry. Returns
-   * the key if one expired.
+   * Performs a random operation: a client write, defragmentation, lazy freeing or a simulated expiry. For an
+   * expiry, returns the expired key.
    */
   disturb(): string | undefined {
     const { random, memory } = this;
@@ -167,8 +167,8 @@ test("aborting a snapshot in the middle of a large value leaks no memory", () =>
     for (const key of BIG) fixture.run("del", key);
     snapshot.close();
     while (fixture.keys.release(1000)) continue;
-    // The buffer for propagated XREADGROUP effects may be large, and stays allocated until another stream
-    // command replaces it.
+    // An earlier XREADGROUP may have left a large buffer of commands to propagate. Run another stream
+    // command, which replaces that buffer.
     fixture.run("xadd", "{t}small stream", "*", "field", "value");
     expect(fixture.memory.usedBytes - before).toBeLessThan(1_200_000); // allows for the output buffer
   }));

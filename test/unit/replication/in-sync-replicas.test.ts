@@ -101,7 +101,7 @@ describe("a write", () => {
     master.updateSet(1, [a, b]);
     master.committedOffset([a, b]);
     expect(master.updateSet(1, [a, b, c])).toBe("abc"); // the announcement ends at offset 20
-    c.ackOffset = 100; // a or b could still be elected under the previous set
+    c.ackOffset = 100; // a or b has not seen the announcement, and could still be elected without these writes
     expect(master.committedOffset([a, b, c])).toBe(10);
     b.ackOffset = 20;
     expect(master.committedOffset([a, b, c])).toBe(100);
@@ -116,7 +116,7 @@ describe("a write", () => {
     expect(master.updateSet(1, [b])).toBe("b");
     expect(master.committedOffset([b])).toBe(10);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
-    expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // a will receive the announcement that lists b
+    expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // replica a will receive the announcement that lists replica b
     master.gone.add(idOf("a"));
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(true);
     expect(master.committedOffset([b])).toBe(100);
@@ -128,7 +128,7 @@ describe("a write", () => {
     master.updateSet(1, [a]);
     master.updateSet(0, [b]);
     expect(master.updateSet(1, [b])).toBe("b");
-    expect(master.committedOffset([b])).toBe(0); // a still considers itself in sync
+    expect(master.committedOffset([b])).toBe(0); // replica a still considers itself in sync
     a.ackOffset = 20;
     expect(master.committedOffset([a, b])).toBe(100);
   });
@@ -149,7 +149,7 @@ describe("a write", () => {
     master.end = 100;
     const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master and a new node
     expect(master.updateSet(2, [d, e])).toBe("de");
-    expect(master.committedOffset([d, e])).toBe(0); // b and c may not know about the promotion
+    expect(master.committedOffset([d, e])).toBe(0); // replicas b and c may not know about the promotion
     const b = replica("b", 110);
     expect(master.committedOffset([d, e, b])).toBe(200);
   });

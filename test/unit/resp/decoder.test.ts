@@ -11,8 +11,8 @@ const HIGH = 2 ** 31;
 const BYTES = new Uint8Array(HIGH + 2 ** 18);
 
 /**
- * A stand-in for WebAssembly memory. Each time the argv table grows, it moves and the old table is
- * overwritten.
+ * A stand-in for WebAssembly memory. The argv table has the address and length of each argument. Each time
+ * the table grows, it moves and the old table is overwritten.
  */
 class PlainMemory implements RequestMemory {
   readonly bytes = BYTES;
@@ -52,8 +52,8 @@ const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin
 const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1");
 
 /**
- * Feeds the chunks like a connection: undecoded input moves to another address before the next chunk is
- * appended.
+ * Feeds the chunks to a decoder as a connection does: undecoded input moves to another address before the
+ * next chunk is appended.
  */
 function decode(chunks: readonly Uint8Array[], { trusted = true, bulkLimit }: Settings = {}): Outcome {
   const memory = new PlainMemory();

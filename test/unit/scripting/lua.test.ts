@@ -1,5 +1,5 @@
-// Tests the Lua interpreter and its TypeScript wrapper: binary strings, host functions, error propagation and
-// the memory limit.
+// Tests the Lua interpreter and its TypeScript wrapper (the host): binary strings, host functions that
+// scripts can call, error propagation and the memory limit.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { LUA_ERRMEM, LUA_GLOBALSINDEX, LUA_MULTRET, LUA_OK } from "../../../src/scripting/lua/c-api.ts";

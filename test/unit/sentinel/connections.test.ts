@@ -1,4 +1,5 @@
-// The `disconnected` flag: a server that refuses the subscription to hellos is not connected, as in Redis.
+// Tests when a sentinel marks a monitored server as `disconnected`. As in Redis, a server that refuses the
+// subscription to the hello channel counts as disconnected.
 import { expect, test } from "bun:test";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { readLine } from "../../../src/sentinel/configuration.ts";
@@ -9,7 +10,10 @@ import { SentinelState } from "../../../src/sentinel/state.ts";
 
 const START_MS = 100_000;
 
-/** Returns a function that connects to the master, fails the named commands, and returns whether it is connected. */
+/**
+ * Creates a sentinel and returns a function that runs one connection attempt to its master. The commands
+ * named in `refused` get an error reply. The function returns true if the master then counts as connected.
+ */
 function sentinel(password: string): (...refused: readonly string[]) => boolean {
   const environment = { port: 26_379, password: "", isExecutable: () => true };
   const state = new SentinelState("0".repeat(40), environment, new ScriptQueue());

@@ -1,5 +1,6 @@
-// Tests the handling of hello messages, which any client can send. A sentinel must ignore impossible values,
-// and no input may corrupt its configuration file.
+// Tests how a sentinel handles hello messages, with which sentinels announce themselves and their master. Any
+// client can publish such a message. A sentinel must therefore ignore impossible values, and no input may
+// corrupt its configuration file.
 import { expect, test } from "bun:test";
 import { readingOrder, readLine, writeLines } from "../../../src/sentinel/configuration.ts";
 import { handleHello } from "../../../src/sentinel/hello.ts";

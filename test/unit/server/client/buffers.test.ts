@@ -1,12 +1,12 @@
-// Tests the output buffer fields of CLIENT LIST. test/conformance/connection.test.ts compares the fields that
-// both servers have with redis-server.
+// Tests the output buffer fields of CLIENT LIST. test/conformance/connection.test.ts compares the other
+// fields with redis-server's.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
 
-/** Returns the named fields of a client's CLIENT LIST line, as requested by another client. */
+/** Runs CLIENT LIST as the client `watcher`, and returns the named fields of the client with this ID. */
 function fieldsOf(watcher: Peer, id: number, names: string): string {
   const line = watcher.ask("CLIENT", "LIST", "ID", String(id));
   return names

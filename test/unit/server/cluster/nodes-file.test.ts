@@ -135,8 +135,8 @@ test("text that could not be saved is written by the next attempt", () => {
 });
 
 /**
- * Runs `code` in a child process with a NodesFile named `file`, and returns its stdout. The child exits by
- * SIGKILL.
+ * Runs `code` in a child process, in which the variable `file` is a NodesFile. Returns the child's stdout.
+ * The child kills itself with SIGKILL at the end.
  */
 function inChild(code: string, wrapper: readonly string[], isDurable = false): string {
   const module = new URL("../../../../src/server/cluster/nodes-file.ts", import.meta.url).pathname;

@@ -1,5 +1,5 @@
-// Tests that a node that loses a slot invalidates the slot's keys for tracking and WATCH clients
-// incrementally, and no other keys.
+// Tests the invalidation of keys when a node loses a slot. The node incrementally invalidates that slot's
+// keys for clients that track or WATCH them, and invalidates no other keys.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

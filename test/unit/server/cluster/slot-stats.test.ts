@@ -35,8 +35,8 @@ function parse(text: string): Plain {
 type Row = readonly [slot: number, pairs: readonly (string | number)[]];
 
 /**
- * Returns the named metrics by slot, omitting slots where all are 0. Default: the key count and the network
- * metrics.
+ * Returns the metrics in `names` for each slot, omitting slots where all of these metrics are 0. The default
+ * metrics are the key count and the network bytes in and out.
  */
 function metricsBySlot(node: Node, names = ["key-count", ...NET]): Record<number, number[]> {
   const rows = parse(new Peer(node).ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)) as unknown as Row[];

@@ -10,8 +10,8 @@ const scope = new Scope();
 afterAll(() => scope.close());
 
 /**
- * Writes the files and returns the report for `a.conf` and whether it is valid. DIR stands for the files'
- * directory.
+ * Writes the files to a new directory and checks `a.conf`. Returns the report, and true if the configuration
+ * is valid. In the files and in the report, DIR stands for the directory.
  */
 async function check(files: Readonly<Record<string, string>>, ...args: string[]): Promise<[string, boolean]> {
   const dir = tempDir(scope);

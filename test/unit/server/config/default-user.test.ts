@@ -10,7 +10,10 @@ import { failure, fromFile, start } from "../../../support/configuration.ts";
 const HASH = `#${new Bun.CryptoHasher("sha256").update("secret").digest("hex")}`;
 const ALL = "~* &* +@all";
 
-/** Minimal files after CONFIG REWRITE or SENTINEL FLUSHCONFIG by each version. Ports and `dir` are normalized. */
+/**
+ * Minimal configuration files as several Redis and Valkey versions left them after CONFIG REWRITE or SENTINEL
+ * FLUSHCONFIG. Ports and `dir` are normalized.
+ */
 const FIXTURES = readFileSync(
   new URL("../../../support/rewritten-configurations.txt", import.meta.url),
   "latin1",

@@ -99,7 +99,7 @@ test("numbers may be quoted, and a server_failure_limit or backlog of 0 is read 
   expect(() => read(pool("timeout: '5 s'"))).toThrow("'timeout' must be");
 });
 
-// nutcracker 0.5.0 accepts each of these spellings: it reads every scalar as text.
+// Twemproxy (nutcracker) 0.5.0 accepts each of these spellings, because it reads every YAML scalar as text.
 test.each<[string, object]>([
   [pool('preconnect: "true"', "tcpkeepalive: 'true'"), { preconnects: true, keepsAlive: true }],
   [pool('redis: "true"', 'auto_eject_hosts: "false"'), { ejectsShards: false }],

@@ -1,5 +1,6 @@
-// Tests ExportTracker, which records the slots that are being exported. A promoted replica or a restarted
-// node uses the record to delete the keys of slots whose ownership has been transferred.
+// Tests ExportTracker, which lists the slots that an atomic slot migration is moving to another node (the
+// leaving slots). A promoted replica or a restarted node uses the list to delete the keys of slots whose
+// ownership has been transferred.
 import { expect, test } from "bun:test";
 import { ExportTracker } from "../../../../src/server/migration/export-tracker.ts";
 import { FullSync } from "../../../../src/server/replication/full-sync.ts";
@@ -20,7 +21,7 @@ test("a promoted replica deletes only the keys of slots that its master had expo
   const [a, b, c] = slots as [number, number, number];
   master.exportTracker.markLeaving([a, b, c], TARGET);
   master.exportTracker.clearLeaving([c]);
-  // Slot c also has another owner, but is no longer marked as leaving, so its keys must stay.
+  // Slots a and c now belong to another node. Slot c is no longer marked as leaving, so its keys must stay.
   const cluster = { ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
   const exportTracker = new ExportTracker({
     changes: replica.changes,

@@ -1,6 +1,8 @@
-// Tests full syncs from a node that is importing slots. A snapshot started at any moment, plus the
-// replication stream from that point on, must reproduce the node's data. A seeded generator imports, commits,
-// aborts, loses and reimports slots. Snapshots of the node's replica are checked in the same way.
+// Tests full syncs from a node that is the target of atomic slot migrations. A snapshot started at any
+// moment, plus the replication stream from that point on, must reproduce the node's data. The data includes
+// the staging database, which contains imported keys until the import is committed. Slots are imported,
+// committed, aborted, lost and reimported at random. Snapshots of the node's replica are checked in the same
+// way.
 import { expect, test } from "bun:test";
 import {
   IMPORTING_DATABASE,

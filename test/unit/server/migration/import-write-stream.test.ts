@@ -1,6 +1,6 @@
-// Tests the write stream of an atomic slot migration. The source logs writes to migrating slots and the
-// target applies them to its staging database. After any sequence of commands, both nodes must have the same
-// keys.
+// Tests the write stream of an atomic slot migration. The source logs writes to migrating slots. The target
+// applies the writes to its staging database, which contains imported keys until the import is committed.
+// After any sequence of commands, both nodes must have the same keys.
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { SlotLog } from "../../../../src/server/migration/slot-log.ts";
@@ -41,7 +41,8 @@ test("every write to a migrating slot is applied on the target", async () => {
     let client = new Peer(source);
     for (let i = 0; i < STEPS; i++) {
       const step = mixedStep(random, "cluster");
-      // Skip probes, flushes (they abort a migration) and CONFIG (the target would not get the same limits).
+      // Skip probes (generated test steps that are not a single request), FLUSH commands (they abort a
+      // migration) and CONFIG (the target would not get the same settings).
       if (isProbe(step) || /^(?:flush|config)/i.test(String(step.args[0]))) continue;
       if (client.ask(...step.args) === "") {
         client.close(); // The command has blocked.
