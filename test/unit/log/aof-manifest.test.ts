@@ -92,7 +92,7 @@ test("a corrupt manifest either parses or throws ManifestError", () =>
     }
   }));
 
-test("a rewrite moves all files to history, except the incremental file that it started", () => {
+test("a rewrite moves all files to history, except the incremental file that was opened for the rewrite", () => {
   let manifest = withBase(NO_FILES, nextBase(NO_FILES, "a", true), undefined);
   manifest = withIncrement(manifest, nextIncrement(manifest, "a"));
   const following = nextIncrement(manifest, "a");

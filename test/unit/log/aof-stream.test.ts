@@ -41,7 +41,7 @@ test("unwritten bytes stay buffered, and pieces() returns them all even if they 
   expect(Buffer.concat(stream.pieces()).equals(all.subarray(10))).toBe(true);
 });
 
-test("a timestamp annotation precedes the first record of each second", () => {
+test("a timestamp annotation precedes the first command of each second", () => {
   let nowMs = 5_999;
   const stream = new AofStream(() => nowMs);
   stream.hasTimestamps = true;

@@ -66,7 +66,7 @@ test("a target that stops accepting keys times out, but a slow target does not",
   });
 });
 
-test("the source waits for a preparing target as long as it sends keepalives", () => {
+test("the source waits for a target that is still preparing, as long as the target sends keepalives", () => {
   const source = new Source();
   source.step({ type: "connected" });
   for (let n = 0; n < 5; n++) {
@@ -76,7 +76,7 @@ test("the source waits for a preparing target as long as it sends keepalives", (
   expect(source.receive("+OK")).toEqual([{ type: "copy" }]);
 });
 
-test("if the target needs a new epoch, the source serves the slots until the target has one", () => {
+test("if the target needs a new epoch, the source serves the slots until the target has reserved that epoch", () => {
   const source = new Source().requestTransfer();
   source.nowMs = 5;
   expect(source.receive("-EPOCH")).toEqual([

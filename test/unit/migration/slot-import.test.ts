@@ -57,7 +57,7 @@ test("the target reports that it has caught up only with a reserved epoch, and a
   expect(machine.message).toBe("ERR too few masters voted for the slot migration");
 });
 
-test("a target whose epoch is no longer usable continues and reserves another", () => {
+test("a target whose epoch is no longer usable continues and reserves another epoch", () => {
   const machine = caughtUpImport();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   machine.step({ type: "replicasCaughtUp" }, 0);

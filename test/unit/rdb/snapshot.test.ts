@@ -89,7 +89,7 @@ describe("a snapshot", () => {
     ]);
   });
 
-  test("saves only the modified key early when a write hits a slot that it has not reached", () => {
+  test("saves only the modified key early when a write hits a slot that the snapshot has not reached", () => {
     const fixture = new Fixture();
     const count = 1000;
     for (let i = 0; i < count; i++) fixture.set(0, `{slot}${i}`, "before");

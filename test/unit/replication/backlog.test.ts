@@ -17,7 +17,7 @@ function drain(log: Backlog, reader: LogReader): string {
   }
 }
 
-describe("the mutation log", () => {
+describe("the replication backlog", () => {
   test("emits SELECT before the first record and when the database changes", () => {
     const log = new Backlog();
     const reader = log.open("replica") as LogReader;

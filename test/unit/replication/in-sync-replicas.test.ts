@@ -49,7 +49,7 @@ class Master {
   }
 }
 
-describe("the control record", () => {
+describe("the control record that announces the in-sync replicas", () => {
   test("lists the in-sync replicas and can be parsed back", () => {
     const inSyncReplicas = { requiredAcks: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
     const text = formatInSyncReplicas(inSyncReplicas);

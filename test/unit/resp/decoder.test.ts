@@ -300,7 +300,7 @@ test("bulkLimit is the maximum accepted bulk length", () => {
   });
 });
 
-test("during an incomplete bulk string, `wanted` is the distance from the first retained byte to its end", () => {
+test("during an incomplete bulk string, `wanted` is the distance from the first retained byte to the end of the bulk string", () => {
   const memory = new PlainMemory();
   const decoder = new Decoder();
   const whole = multibulk("SET", "key", "v".repeat(5000));

@@ -369,7 +369,7 @@ describe("CLUSTER SLOT-STATS", () => {
     expect(alone.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 1)).toBe(expectedError);
   });
 
-  test("reports every slot on a solo node", () => {
+  test("reports every slot on a solo node (a node without peers or slots)", () => {
     const solo = bareNode(scope, { "cluster-enabled": "yes" });
     solo.cluster!.start(false);
     new Peer(solo).ask("SET", "key", "value");

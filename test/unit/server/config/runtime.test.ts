@@ -169,7 +169,7 @@ describe("CONFIG REWRITE", () => {
     expect([...again.get(["*"])]).toEqual([...config.get(["*"])]);
   });
 
-  test("sentinel and redis-server modes write values that equal slotmesh's default but may differ from their own", () => {
+  test("a sentinel, or a node started as redis-server, also writes values that equal slotmesh's usual default", () => {
     const sentinel = new Config("x", []);
     sentinel.load("protected-mode", ["yes"]);
     expect(rewriteConfiguration("", sentinel)).toContain("protected-mode yes\n");
@@ -195,7 +195,7 @@ describe("CONFIG REWRITE", () => {
     expect(rewriteConfiguration(rewritten, again)).toBe(rewritten);
   });
 
-  test("replicaof is written only outside cluster mode, where there is no nodes.conf", () => {
+  test("replicaof is written only outside cluster mode, because in cluster mode nodes.conf records the master", () => {
     const config = start(["--cluster-enabled", "no"]);
     config.recordMaster({ host: "a b", port: 7 });
     expect(config.text("replicaof")).toBe("a b 7");
