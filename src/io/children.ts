@@ -1,5 +1,7 @@
-// Starts and controls child processes: tethered children, which exit when this process does, daemons, which
-// outlive it, and external programs.
+// Starts and controls three kinds of child process:
+// - Tethered children: slotmesh processes that exit when this process exits.
+// - Daemons: slotmesh processes that outlive this process.
+// - External programs, such as an operator's scripts.
 import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import { constants } from "node:os";
@@ -18,8 +20,9 @@ export type ExitStatus =
 const TETHERED = "SLOTMESH_TETHERED";
 
 /**
- * Windows cannot deliver these: SIGTERM terminates a process before it can save, and the others do not exist. There the
- * parent writes the signal's name to the child's standard input, and the child acts on it: see `onRelayedSignal`.
+ * Signals that Windows cannot deliver: SIGTERM terminates a process before it can save, and SIGSTOP and
+ * SIGCONT do not exist. On Windows, the parent instead writes the signal's name to the child's standard
+ * input, and the child handles it with `onRelayedSignal`.
  */
 const RELAYED_SIGNALS = ["SIGTERM", "SIGSTOP", "SIGCONT"] as const;
 export type RelayedSignal = (typeof RELAYED_SIGNALS)[number];
@@ -38,8 +41,9 @@ export interface Child {
 }
 
 /**
- * Spawns a process, and returns a synchronous failure instead of throwing it. Some runtimes throw errors that
- * others emit as events: the file is not executable, is being written, or the arguments are too long.
+ * Spawns a process. If `spawn` throws, returns the error. Some runtimes throw errors that other runtimes emit
+ * as events, for example if the file is not executable, the file is being written, or the arguments are too
+ * long.
  */
 function trySpawn(program: string, args: readonly string[], options: SpawnOptions): ChildProcess | Error {
   try {
@@ -72,8 +76,8 @@ function sendSignal({ pid }: ChildProcess, name: NodeJS.Signals): void {
 }
 
 /**
- * Starts a watchdog that sends SIGCONT to a stopped child when this process exits for any reason. A stopped
- * child cannot notice the exit itself.
+ * Starts a watchdog process that sends SIGCONT to a child when this process exits for any reason. A child
+ * that is stopped by SIGSTOP cannot notice the exit of its parent by itself.
  * @returns a function that stops the watchdog
  */
 function resumeOnParentExit(pid: number): () => void {
@@ -87,10 +91,10 @@ function resumeOnParentExit(pid: number): () => void {
 }
 
 /**
- * Starts a tethered child in its own process group, so that a Ctrl-C for this process does not reach it.
+ * Starts a tethered child in its own process group, so that a Ctrl-C for this process does not reach the
+ * child. Throws the system error if the log file cannot be opened.
  * @param command program and arguments
- * @param logPath file to which the child's output is appended. Default: this process's output. Throws the
- * system error if the file cannot be opened.
+ * @param logPath file to which the child's output is appended. Default: this process's output.
  * @param onMessage receives the messages that the child sends with `sendToParent`
  * @param startMessages JSON-serializable messages that the child reads with `initialMessages`
  */
@@ -195,7 +199,10 @@ export function sendToParent(message: unknown): void {
   process.send?.(message, undefined, undefined, () => {}); // the parent may have exited
 }
 
-/** Environment variable that passes a daemon the configuration that only its parent could read. */
+/**
+ * Environment variable that passes configuration text to a daemon. It carries configuration that only the
+ * parent could read, such as standard input.
+ */
 const DAEMON_CONFIG = "SLOTMESH_DAEMON";
 /**
  * File descriptor on which a daemon reports its startup result once: an error message, or nothing on success,
@@ -208,14 +215,14 @@ const REPORT_END = "\0";
 export const canStartDaemons = runtimeName !== "Deno" || !/^2\.[0-8]\./.test(process.versions["deno"] ?? "");
 
 /**
- * Starts a daemon that outlives this process and its terminal, and waits until it is ready. The daemon is
- * spawned because `fork` is not available.
- * @param configuration text that the daemon reads with `takeDaemonConfig`. It is passed in the environment,
- * which arrives atomically and is unreadable to other users.
- * @param logPath file to which the daemon's output is appended. The output is discarded if this is undefined
- * or cannot be opened.
- * @returns the daemon's startup error, an empty string on success, or its exit status if it ended without
- * reporting
+ * Starts a daemon that outlives this process and its terminal, and waits until the daemon is ready. The
+ * daemon is spawned as a new process because fork(2) is not available.
+ * @param configuration text that the daemon reads with `takeDaemonConfig`. The text is passed in the
+ * environment, which cannot arrive partially and which other users cannot read.
+ * @param logPath file to which the daemon's output is appended. The output is discarded if the path is
+ * undefined, cannot be opened or is not a regular file.
+ * @returns the daemon's startup error, an empty string on success, or the daemon's exit status if it exited
+ * without reporting
  */
 export async function startDaemon(
   [program = "", ...args]: readonly string[],
@@ -244,7 +251,7 @@ function openLog(path: string): number | "ignore" {
   try {
     const file = openSync(path, "a");
     if (fstatSync(file).isFile()) return file;
-    closeSync(file); // /dev/stdout, for example: its reader would wait until the daemon exits
+    closeSync(file); // not a regular file: a process that reads /dev/stdout, for example, would wait until the daemon exits
   } catch {
     // The daemon gets the same error and reports it.
   }
@@ -286,7 +293,8 @@ export function runToEnd([program = "", ...args]: readonly string[]): void {
  */
 export async function runInForeground([program = "", ...args]: readonly string[]): Promise<number> {
   const child = spawn(program, args, { stdio: "inherit" });
-  // A Windows console sends ctrl-C to the child too. Forwarding it there would terminate the child before it has saved.
+  // A Windows console sends Ctrl-C to the child too. Do not forward the signal on Windows, because that would
+  // terminate the child before it has saved its data.
   if (process.platform === "win32") process.on("SIGINT", () => {});
   else
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
@@ -305,9 +313,9 @@ export interface Script {
 /**
  * Runs an operator's script in the background, with this process's output streams. The script does not keep
  * this process alive.
- * @param onExit called once, with the exit code, or with the signal number and code 0. Code 2 means that the
- * script could not start.
- * @param directory working directory. Default: that of this process.
+ * @param onExit called once, with the exit code, or with the signal number and code 0. If the script could
+ * not start, the code is 2.
+ * @param directory working directory. Default: this process's working directory.
  */
 export function startScript(
   [program = "", ...args]: readonly string[],

@@ -1,5 +1,6 @@
-// Clocks and timers. Tests can move them forward with `advance`. Timers belong to the current fault domain
-// (fault-domain.ts) and stop with it.
+// Clocks and timers. Tests can move the clocks forward with `advance`. Each timer belongs to the fault domain
+// that was current when the timer was created, and stops when that domain ends. A fault domain is the scope
+// that owns one node's timers, sockets and files (see fault-domain.ts).
 import { contained, FaultDomain } from "./fault-domain.ts";
 import {
   elapsedMs,
@@ -52,7 +53,7 @@ export interface Timer {
 class SharedInterval {
   static readonly #byPeriod = new Map<number, SharedInterval>();
   readonly #runs = new Set<() => void>();
-  /** Cached array of the callbacks; reset when one is added or removed. */
+  /** Cached array of the callbacks; cleared when a callback is added or removed. */
   #round: readonly (() => void)[] | undefined;
   #timeout: RealTimeout;
   #lastAtMs = monotonicMs();
@@ -63,8 +64,8 @@ class SharedInterval {
   }
 
   /**
-   * Uses chained timeouts, because Bun would move an interval to a test's fake timers and discard it with
-   * them.
+   * Schedules the next tick and runs the callbacks. Uses chained timeouts instead of `setInterval`: when a
+   * test installs fake timers, Bun takes over a running interval and later discards it with the fake timers.
    */
   readonly #tick = (): void => {
     this.#timeout = startTimeout(this.#tick, this.periodMs);
@@ -73,7 +74,8 @@ class SharedInterval {
 
   #runCallbacks(): void {
     this.#lastAtMs = monotonicMs();
-    // Callbacks added during this round wait for the next one. Callbacks removed during it are skipped.
+    // Callbacks added during this loop first run on the next tick. Callbacks removed during the loop are
+    // skipped.
     const round = (this.#round ??= [...this.#runs]);
     for (const run of round) if (this.#round === round || this.#runs.has(run)) run();
   }
@@ -116,7 +118,10 @@ export function every(periodMs: number, run: () => void): Timer {
 /** Longest delay that `setTimeout` supports. A longer timeout would fire immediately. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** One function per pending `after` timer, which reschedules it for its remaining time. */
+/**
+ * One function for each pending `after` timer. `advance` calls the function to reschedule the timer for its
+ * remaining time.
+ */
 const waits = new Set<() => void>();
 
 /** Calls `run` once after `delayMs` milliseconds, unless the timer is stopped first. */
@@ -145,16 +150,17 @@ export function after(delayMs: number, run: () => void): Timer {
 }
 
 /**
- * Step size of `advance`. It matches the cluster tick, which treats a much longer gap as a suspended machine.
+ * Step size of `advance`. It equals the interval of the cluster's periodic timer. If the clock jumps much
+ * further between two ticks, a node assumes that the machine was suspended.
  */
 const STEP_MS = 100;
 /** `advance` simulates at most this much time step by step, and jumps over the rest. */
 const STEPPED_MS = 60_000;
 
 /**
- * Advances the clocks of everything in this process by `ms`. Time beyond the last minute is skipped in one
- * jump, as on a suspended machine. The last minute passes in small steps, so that nodes can exchange
- * heartbeats in time. Resolves when the target time is reached.
+ * Advances the clocks of everything in this process by `ms`. The last minute of that time passes in small
+ * steps, so that nodes can exchange heartbeats before they time out. Any time before that minute is skipped
+ * in one jump, as on a suspended machine. Resolves when the target time is reached.
  */
 export async function advance(ms: number): Promise<void> {
   const leapMs = Math.max(0, ms - STEPPED_MS);

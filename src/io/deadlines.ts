@@ -1,11 +1,12 @@
-// A set of timeouts that rarely expire. They share one timer, which is set for the earliest deadline. A wait
-// that ends in time only costs an insertion into a set and a deletion; the timer is not cancelled.
+// A set of deadlines for operations that rarely time out. All deadlines share one timer, which is set for the
+// earliest deadline. An operation that finishes in time costs only one insertion into the set and one
+// deletion; the timer is not cancelled.
 import { after, nowMs, type Timer } from "./clock.ts";
 
 export interface Deadline {
   /** The deadline, in Unix milliseconds. */
   readonly dueAtMs: number;
-  /** Called when the deadline has passed, after it was removed from the set. */
+  /** Called when the deadline has passed. The deadline has already been removed from the set. */
   overdue(): void;
 }
 

@@ -1,5 +1,6 @@
-// Synchronous file system helpers that report failures as DiskError. Small files are replaced atomically: the
-// new content is on disk before the rename, so a crash leaves either the old file or the new one.
+// File system helpers that report failures as DiskError. Nearly all are synchronous. `replaceFile` replaces
+// small files atomically: the new content is on disk before the rename, so a crash leaves either the old file
+// or the new file.
 import {
   accessSync,
   appendFileSync,
@@ -33,8 +34,8 @@ import { renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
 
 /**
- * Marks a closed descriptor. The old number may have been reused for another file, whereas the system rejects
- * -1.
+ * Replaces the descriptor of a closed file. The old descriptor number may have been reused for another file,
+ * whereas the system always rejects -1.
  */
 export const NO_FILE = -1;
 
@@ -53,8 +54,8 @@ export class DiskError extends Error {
 }
 
 /**
- * Formats an error, prefixed with the path if it is a DiskError. For messages that do not mention the path
- * otherwise.
+ * Formats an error, prefixed with the path if the error is a DiskError. Use this function for messages that
+ * do not otherwise mention the path.
  */
 export const pathAndReasonOf = (error: unknown): string =>
   error instanceof DiskError ? `${error.path}: ${error.reason}` : reasonOf(error);
@@ -84,9 +85,9 @@ export function problemOf(work: () => void): DiskError | undefined {
 }
 
 /**
- * Resolves a path to an absolute one. Throws DiskError if that needs the working directory and it has been
- * deleted. On Bun, `resolve` would fall back to the directory of the runtime's executable, and data would be
- * read and written there.
+ * Resolves a path to an absolute path. Throws DiskError if the working directory is needed and has been
+ * deleted. Without this check, Bun's `resolve` would fall back to the directory of the Bun executable, and
+ * data would be read and written there.
  */
 export function absolute(path: string, base = "."): string {
   if (isAbsolute(path) || isAbsolute(base)) return resolve(base, path);
@@ -111,12 +112,12 @@ export function exists(path: string): boolean {
   }
 }
 
-/** Returns true if the path is a regular file or a symbolic link to one. Throws DiskError. */
+/** Returns true if the path is a regular file or a symbolic link to a regular file. Throws DiskError. */
 export const isFile = (path: string): boolean => exists(path) && attempt(path, () => statSync(path).isFile());
 
 /**
- * Returns the modification time in Unix milliseconds, or 0 if `stat` fails. Reading the file reports the
- * cause.
+ * Returns the modification time in Unix milliseconds, or 0 if `stat` fails. The error is not reported here,
+ * because the caller gets it when reading the file.
  */
 export function changedAtMs(path: string): number {
   try {
@@ -128,7 +129,8 @@ export function changedAtMs(path: string): number {
 
 /**
  * Returns a token that changes whenever the file is modified or replaced, even by a file with the same
- * modification time. Returns an empty string if `stat` fails. Reading the file reports the cause.
+ * modification time. Returns an empty string if `stat` fails. The error is not reported here, because the
+ * caller gets it when reading the file.
  */
 export function versionOf(path: string): string {
   try {
@@ -283,7 +285,7 @@ export function isExecutable(path: string): boolean {
 
 /**
  * Throws DiskError if the path is a special file, such as /dev/null or a pipe, which must never be replaced.
- * Directories pass, because the system itself refuses to replace them.
+ * A directory is accepted here, because the system itself refuses to replace a directory with a file.
  */
 export function refuseSpecialFile(path: string): void {
   attempt(path, () => {
@@ -294,9 +296,9 @@ export function refuseSpecialFile(path: string): void {
 }
 
 /**
- * Reads a file that is about to be rewritten, with one character per byte. Returns an empty string if it does
- * not exist. Throws DiskError, also for a pipe: it may have supplied the content at startup, but a second
- * read would block.
+ * Reads a file that is about to be rewritten, with one character per byte. Returns an empty string if the
+ * file does not exist. Throws DiskError. A pipe is rejected too: the pipe may have supplied the content at
+ * startup, but a second read would block.
  */
 export function readBeforeRewrite(path: string): string {
   refuseSpecialFile(path);
@@ -304,7 +306,8 @@ export function readBeforeRewrite(path: string): string {
 }
 
 /**
- * Throws DiskError if the path is a pipe, because opening it for writing would block until it has a reader.
+ * Throws DiskError if the path is a pipe, because opening a pipe for writing blocks until the pipe has a
+ * reader.
  */
 export function refusePipe(path: string): void {
   if (attempt(path, () => statSync(path, { throwIfNoEntry: false }))?.isFIFO() === true)
@@ -348,7 +351,8 @@ export const isVersionOf = (path: string, other: string): boolean =>
 /**
  * Replaces a file atomically: writes a temporary file in the same directory, fsyncs it, renames it and fsyncs
  * the directory. Throws DiskError.
- * @param isDurable false to skip fsync, if the file need not survive a machine crash
+ * @param isDurable false if the file need not survive a crash. The fsyncs are then skipped, and the old file
+ * is deleted just before the rename.
  */
 export function replaceFile(name: string, data: string | Uint8Array, isDurable = true): void {
   const path = replaceablePath(name);
@@ -363,8 +367,8 @@ export function replaceFile(name: string, data: string | Uint8Array, isDurable =
       } finally {
         closeSync(file);
       }
-      // Delete the target first: some file systems flush a file that is renamed over another, which would be
-      // the slowest step.
+      // If durability is not needed, delete the target first. Some file systems flush a file that is renamed
+      // over an existing file, and that flush would be the slowest step.
       if (!isDurable) rmSync(path, { force: true });
       const replace = (): void => renameOver(temporary, path);
       if (isDurable) syncDirectory(path, replace);

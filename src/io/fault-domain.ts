@@ -1,12 +1,13 @@
-// A fault domain groups everything that fails together: one node with its timers, sockets and files. An
-// unexpected exception leaves the node's state untrustworthy, so nothing in the domain runs after it. Each
-// node in a process has its own domain, so a crash stops neither the other nodes nor the process.
+// Isolates the nodes that share one process. In this project, a fault domain is not a rack or zone: it is an
+// in-process scope that contains one node with its timers, sockets and files. An unexpected exception leaves
+// the node's state untrustworthy, so nothing in the domain runs after such an exception. Each node has its
+// own domain, so a crash stops neither the other nodes nor the process.
 //
 // Timers (clock.ts), listeners and connections (sockets.ts) and locks belong to the domain that was current
 // when they were created, and their callbacks run in that domain.
 //
-// A domain can be paused, like a process between SIGSTOP and SIGCONT. Its callbacks are queued and run when
-// it resumes.
+// A domain can be paused, like a process between SIGSTOP and SIGCONT. Its callbacks are then queued, and run
+// when the domain resumes.
 
 /** An open resource that a domain owns, such as a timer, socket or file. */
 export interface Resource {
@@ -20,7 +21,7 @@ export interface Resource {
 
 let current: FaultDomain | undefined;
 
-/** Sets the current domain and returns the previous one. */
+/** Sets the current domain and returns the previous domain. */
 function setCurrent(domain: FaultDomain | undefined): FaultDomain | undefined {
   const before = current;
   current = domain;
@@ -88,8 +89,8 @@ export class FaultDomain {
   }
 
   /**
-   * Queues a call for `resume`. Separate from `run`, which would otherwise allocate the closure's scope on
-   * every call.
+   * Queues a call that `resume` will run. This is a separate method because a closure inside `run` would
+   * cause an allocation on every call to `run`.
    */
   #defer<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
     this.#deferred?.push(() => this.run(work, a, b));
@@ -156,7 +157,7 @@ export class FaultDomain {
     if (deferred === undefined) return;
     this.#deferred = undefined;
     this.#isHalted = false;
-    for (const resource of this.#resources) resource.onDomainResume?.(); // first, because the deferred callbacks may create resources that were never paused
+    for (const resource of this.#resources) resource.onDomainResume?.(); // before the deferred callbacks, which may create resources that were never paused
     for (const work of deferred) work();
   }
 }
@@ -165,7 +166,10 @@ function begin(work: () => void): void {
   work();
 }
 
-/** Binds `work` to the current domain, so that later calls run in it. */
+/**
+ * Returns a wrapper that runs `work` in the domain that is current now. Returns `work` itself if there is no
+ * current domain.
+ */
 export function contained<A extends readonly unknown[]>(work: (...args: A) => void): (...args: A) => void {
   const domain = current;
   if (domain === undefined) return work;

@@ -53,7 +53,9 @@ function matcherOf(part: string): (name: string) => boolean {
 
 const literal = (character: string): string => character.replace(/[$()*+./?[\\\]^{|}]/, String.raw`\$&`);
 
-/** Compiles the pattern. An invalid one, such as a reversed range, matches nothing. */
+/**
+ * Compiles a regular expression. An invalid expression, such as one with a reversed range, matches nothing.
+ */
 function expressionOf(source: string): RegExp {
   try {
     return new RegExp(`^${source}$`, "u");

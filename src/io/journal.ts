@@ -1,7 +1,8 @@
 // A journal that stores the latest content of a small, frequently changed file (the main file). Replacing the
-// main file atomically takes milliseconds. Overwriting the journal next to it takes one system call and a few
-// microseconds. Journaled content survives a process crash; it survives a machine crash only once the main
-// file has been replaced.
+// main file atomically takes milliseconds. The journal is a second file in the same directory, and
+// overwriting it takes one system call and a few microseconds. Journaled content survives a process crash. It
+// is guaranteed to survive a machine crash only once the main file has been replaced. The journal contains a
+// single record:
 //
 //   <SHA-1 of the main file> <SHA-1 of the latest text> <its length, 10 digits>\n<latest text>
 //
@@ -48,7 +49,10 @@ export class Journal implements Resource {
   #baseHash = "";
   /** Reusable buffer for building records. */
   #record = Buffer.alloc(0);
-  /** True if the journal has no record. Undefined while unknown: an earlier process may have left one. */
+  /**
+   * True if the journal has no record. Undefined while this is unknown, because an earlier process may have
+   * left a record.
+   */
   #isClear: boolean | undefined;
 
   /** @param path path of the main file */
@@ -83,9 +87,10 @@ export class Journal implements Resource {
   }
 
   /**
-   * Invalidates the record, once the main file is up to date. Throws DiskError.
-   * @param isDurable true to sync the journal. Otherwise a power failure could revive the old record, which
-   * applies again if the main file has its old content.
+   * Invalidates the record. Call this method once the main file is up to date. Throws DiskError.
+   * @param isDurable true to sync the journal. Without the sync, a power failure could bring back the old
+   * record. That record would be applied again if the main file then has the content on which the record was
+   * based.
    */
   clear(isDurable = false): void {
     this.#isClear ??= !exists(journalOf(this.path));

@@ -80,8 +80,8 @@ function lock(file: number): Outcome {
 }
 
 /**
- * Takes the lock by running flock(1). The lock belongs to the open file, which the child shares, so it
- * remains after the child exits.
+ * Takes the lock by running flock(1) in a child process. The lock belongs to the open file, which the child
+ * shares with this process, so the lock remains after the child exits.
  */
 function lockInChild(file: number): Outcome {
   if (process.platform === "win32" || !isPermitted({ name: "run", command: "flock" })) return "impossible";
@@ -89,6 +89,7 @@ function lockInChild(file: number): Outcome {
     stdio: ["ignore", "ignore", "pipe", file],
   });
   if (status === 0) return "locked";
-  // BusyBox exits with 1 after every error, but prints nothing when the lock is held.
+  // BusyBox's flock exits with 1 for every error. Only the lack of an error message shows that another
+  // process holds the lock.
   return status === 1 && !String(stderr).includes("flock:") ? "taken" : "impossible";
 }

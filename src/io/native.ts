@@ -43,12 +43,14 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
 const bun = runtimeName === "Bun" ? builtin("bun:ffi") : undefined;
 const deno = (globalThis as { readonly Deno?: DenoNative }).Deno;
 
-/** Returns the address of this thread's `errno`. */
+/** Name of the libc function that returns the address of this thread's `errno`. */
 const ERRNO_FUNCTION = process.platform === "darwin" ? "__error" : "__errno_location";
 
 interface Library {
   readonly functions: Libc;
-  /** A view of `errno`, so that reading it makes no call that could change it. */
+  /**
+   * A view of the memory of `errno`. Reading through the view needs no libc call, which could change `errno`.
+   */
   readonly errno: Int32Array;
 }
 
@@ -91,7 +93,7 @@ function open(library: string): Library | undefined {
   return { functions: symbols as Libc, errno: new Int32Array(errno) };
 }
 
-/** The error of the `libc` call that has just failed, with a `code` like the errors of node:fs. */
+/** Returns the error of the `libc` call that has just failed. Like the errors of node:fs, it has a `code`. */
 export function lastSystemError(): Error {
   const errno = loaded?.errno[0] ?? 0;
   const names = Object.entries(constants.errno);

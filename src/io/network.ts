@@ -2,8 +2,9 @@
 // TCP retransmits lost data, so every fault appears to a connection as a delay. Socket events therefore pass
 // through a `DelayedLink`, which delivers them in order once they are due and no partition blocks them.
 //
-// Nodes may run in separate processes. For a connection between two processes, only the side that opened it
-// can identify the peer (by its port), so that side also delays its outgoing data.
+// Nodes may run in separate processes. For a connection between two processes, only the side that opened the
+// connection can identify its peer (by the peer's listening port). That side therefore delays both its
+// incoming and its outgoing data.
 import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
@@ -12,7 +13,8 @@ import { type Outlet, type OutputBuffer, writeBatch } from "./write-batch.ts";
 
 export interface NetworkNode {
   /**
-   * The node's fault domain, which changes on each restart; undefined if the node runs in another process.
+   * The node's fault domain: the scope that owns its sockets and timers (see fault-domain.ts). Each restart
+   * creates a new domain. Undefined if the node runs in another process.
    */
   readonly domain: FaultDomain | undefined;
   /** The ports on which the node listens. */
@@ -101,7 +103,7 @@ export class Network {
   }
 
   /**
-   * Called for each connection attempt to a local port. Returns undefined if no partition blocks it.
+   * Called for each connection attempt to a local port. Returns undefined if no partition blocks the attempt.
    * Otherwise returns a promise that resolves when the partition heals, or rejects after `timeoutMs`.
    */
   waitUntilReachable(port: number, timeoutMs: number): Promise<void> | undefined {
@@ -149,8 +151,8 @@ export class Network {
   }
 
   /**
-   * Returns true if a partition separates the two. Nodes that are in no group form one implicit group.
-   * Clients that are in no group can reach every node.
+   * Returns true if a partition separates `from` and `to`. Nodes that are in no group form one implicit
+   * group. Clients that are in no group can reach every node.
    */
   isPartitioned(from: Endpoint, to: NetworkNode): boolean {
     const groups = this.#groups;
@@ -236,8 +238,8 @@ class DelayedLink implements SocketReceiver, OutputBuffer {
   }
 
   /**
-   * Looks up the peer lazily. A peer is identified by its own end of the connection, which exists before it
-   * can send anything.
+   * Looks up the peer lazily. For an accepted connection, the peer can be identified only after it has
+   * registered its own end of the connection. That always happens before the peer sends any data.
    */
   #findPeer(): NetworkNode | undefined {
     return (this.#peer ??= this.network.peerOf(this.owner, this.connection));

@@ -1,5 +1,6 @@
-// Writes a large file incrementally under a temporary name, and renames it over the target once it is
-// completely on disk. Until then the old file stays intact. An abandoned file is deleted.
+// Writes a large file incrementally under a temporary name, and renames it over the target once all data is
+// on disk. Until then, the old file stays intact. If the caller abandons the write, the temporary file is
+// deleted.
 import { close, closeSync, openSync, writeSync } from "node:fs";
 import {
   asDiskError,
@@ -31,8 +32,8 @@ export class NewFile implements Resource {
   /** True while an fsync runs on another thread. The file must stay open until it finishes. */
   #isSyncing = false;
   /**
-   * The first fsync error. It must be remembered, because the system reports it only once and the next fsync
-   * would succeed.
+   * The first fsync error. The error must be remembered, because the system reports it only once and the next
+   * fsync would succeed.
    */
   #problem: DiskError | undefined;
   #isAbandoned = false;
@@ -74,7 +75,8 @@ export class NewFile implements Resource {
   /** Starts a background fsync if at least SYNC_EVERY bytes are unsynced. */
   syncAhead(): void {
     if (!this.isDurable || this.#isSyncing || this.#unsynced < SYNC_EVERY) return;
-    // A second descriptor, because `finish` may close the first meanwhile. Linux reports a write error to both.
+    // Sync through a second descriptor, because `finish` may close the main descriptor during the fsync.
+    // Linux reports a write error on both descriptors.
     problemOf(() =>
       this.#sync(
         undefined,
@@ -84,9 +86,9 @@ export class NewFile implements Resource {
   }
 
   /**
-   * Syncs the file and renames it into place, blocking until both are on disk. Throws DiskError, after which
-   * the caller must call `abandon`.
-   * @param path a different destination on the same file system
+   * Syncs the file and renames it into place. Blocks until the data and the rename are on disk. Throws
+   * DiskError, after which the caller must call `abandon`.
+   * @param path the destination, on the same file system. Default: the path given to the constructor.
    */
   finish(path = this.#path): void {
     attempt(path, () => {
@@ -121,7 +123,8 @@ export class NewFile implements Resource {
       return done(error as DiskError);
     }
     if (!this.isDurable) return end(undefined);
-    // An fsync that is already running does not cover later writes, so run another one after it.
+    // An fsync that is already running does not cover later writes, so run a second fsync when the first has
+    // finished.
     if (this.#isSyncing) this.#afterSync = () => this.#sync(end);
     else this.#sync(end);
   }
@@ -187,7 +190,7 @@ export class NewFile implements Resource {
     syncFileInBackground(file, (error) => {
       if (!isOwn) close(file, () => {});
       this.#isSyncing = false;
-      if (this.#isAbandoned) return this.#closeLater(); // even if the fault domain has failed
+      if (this.#isAbandoned) return this.#closeLater(); // outside `synced`, which is skipped after the node has crashed
       synced(error);
     });
   }

@@ -33,7 +33,10 @@ export function allowOpenFiles(
   return { before: Number(soft), now: Number(granted) };
 }
 
-/** Reads the current limit without FFI. Node already raises it as far as possible at startup. */
+/**
+ * Reads the current limit on a runtime without FFI (access to libc). The limit cannot be raised there, but
+ * Node already raises it as far as possible at startup.
+ */
 function readCurrentLimit(): { readonly before: number; readonly now: number } | undefined {
   try {
     const soft = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];

@@ -131,8 +131,8 @@ export function threadCpuSeconds(): { user: number; system: number } | undefined
 export const multiplexingApi = process.platform === "linux" ? "epoll" : "kqueue";
 
 /**
- * A signal that repeats within this time is treated as a duplicate. Ctrl-C can arrive twice, because it
- * reaches every process of the terminal.
+ * A signal that repeats within this time is treated as a duplicate. Ctrl-C can arrive twice: the terminal
+ * sends it to every foreground process, and a parent process may also forward it.
  */
 export const SAME_SIGNAL_MS = 1000;
 
@@ -179,8 +179,9 @@ export function exitAtEnd(code: number): void {
 }
 
 /**
- * Placeholder for ESC in slotmesh's own terminal escape sequences. `print` escapes a real ESC, which may come
- * from a server. The placeholder is a lone surrogate, so no text decoded from bytes contains it.
+ * Placeholder for the ESC character in slotmesh's own terminal escape sequences. `print` converts the
+ * placeholder to ESC. A real ESC in the text may come from a server, so `print` shows it in escaped form. The
+ * placeholder is a lone surrogate, so no text decoded from bytes contains it.
  */
 export const OWN_ESCAPE = "\uD800";
 

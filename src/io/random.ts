@@ -13,8 +13,8 @@ export function randomWords(): [number, number, number, number] {
 }
 
 /**
- * A batch of random words and the number still unused. Requesting each word separately would cost more than
- * its use.
+ * A buffer of random words, and the number of words that are still unused. One call to `getRandomValues` per
+ * word would be too slow.
  */
 const words = new Uint32Array(256);
 let wordsLeft = 0;

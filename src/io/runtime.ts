@@ -30,7 +30,10 @@ interface Modules {
 // constant.
 const load = Module.createRequire(process.execPath);
 
-/** Loads a built-in module on first use. On Bun, `node:net` and `node:crypto` take 15 ms each to load. */
+/**
+ * Loads a built-in module on first use, to keep startup fast. On Bun, `node:net` and `node:crypto` take 15 ms
+ * each to load.
+ */
 export function builtin<Name extends keyof Modules>(name: Name): Modules[Name] {
   return load(name) as Modules[Name];
 }

@@ -1,5 +1,5 @@
-// CPU scheduling hints for machines with few cores. They keep background work from delaying local clients
-// that have just received a reply and need a core to process it.
+// CPU scheduling hints for machines with few cores. A client on the same machine needs a core to process the
+// reply that it has just received. The hints keep this process's background work from delaying such a client.
 import { readdirSync, readFileSync } from "node:fs";
 import { monotonicMs } from "./clock.ts";
 import { addressOf, libc } from "./native.ts";
@@ -34,10 +34,11 @@ let scannedAtMs = -Infinity;
 let known: readonly string[] = [];
 
 /**
- * Lowers the priority of the runtime's JIT compiler threads. Call it periodically while latency matters. By
- * default such a thread can run for milliseconds before a client is scheduled. With a higher nice value and a
- * longer time slice, any thread that wakes up preempts it (Linux 6.12 and later, man 2 sched_setattr). A new
- * node still warms up equally fast.
+ * Lowers the priority of the runtime's JIT compiler threads. Call this function periodically while latency
+ * matters. By default, a compiler thread can run for milliseconds before a client is scheduled. Once the
+ * compiler thread has a higher nice value and a longer time slice, any thread that wakes up preempts it
+ * (Linux 6.12 and later, man 2 sched_setattr). The lower priority does not slow down the JIT warm-up of a new
+ * node.
  */
 export function deprioritizeJitThreads(): void {
   if (libc === undefined || calls === undefined || monotonicMs() - scannedAtMs < SCAN_INTERVAL_MS) return;

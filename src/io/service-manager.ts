@@ -8,7 +8,8 @@ const UNIX_SOCKETS = 1;
 const DATAGRAMS = 2;
 
 /**
- * Returns the service manager to notify, or undefined if the environment shows none that matches `expected`.
+ * Returns the service manager to notify. Returns undefined if the environment variables indicate no service
+ * manager that matches `expected`.
  */
 export function serviceManager(expected: "no" | "auto" | ServiceManager): ServiceManager | undefined {
   const { UPSTART_JOB, NOTIFY_SOCKET } = process.env;
@@ -17,13 +18,16 @@ export function serviceManager(expected: "no" | "auto" | ServiceManager): Servic
   return undefined;
 }
 
-/** False without FFI, as on Node, which cannot send to a Unix datagram socket. */
+/**
+ * True if libc can be called through FFI. Node has no FFI, and its own API cannot send to a Unix datagram
+ * socket.
+ */
 export const canNotifySystemd = libc !== undefined;
 
 /**
  * Sends lines such as `READY=1` to systemd. systemd requires them to come from this process, not from a
  * child.
- * @returns the reason if they could not be sent
+ * @returns an error message, or undefined on success
  */
 export function notifySystemd(lines: string): string | undefined {
   const name = process.env["NOTIFY_SOCKET"] ?? "";

@@ -1,10 +1,13 @@
 // TCP and Unix sockets, with the same interface on every runtime: `listen`, `connect` and a buffered
 // `Connection`.
 //
-// This module handles what the runtimes leave to the caller. A partial write is queued and continues when the
-// socket drains. A graceful close first shuts down the sending side and waits for the peer to close, because
-// closing with unread input can reset the connection and discard data that the peer has not read yet. The
-// peer is untrusted, so this lingering is limited in time, in bytes and in the number of sockets.
+// This module handles what the runtimes leave to the caller. The rest of a partial write is queued and
+// written when the socket drains. A graceful close first shuts down the sending side and waits for the peer
+// to close, because closing with unread input can reset the connection and discard data that the peer has not
+// read yet. The peer is untrusted, so this wait is limited in time, in bytes and in the number of sockets.
+//
+// Each socket belongs to a fault domain. Here that means an in-process scope that owns one node's sockets and
+// timers, and closes them if the node crashes (see fault-domain.ts).
 import { after, monotonicUs, type Timer, untilSoon } from "./clock.ts";
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import type { Network } from "./network.ts";
@@ -30,20 +33,20 @@ const LINGER_MS = 5_000;
 /** A closing connection is dropped if the peer reads none of the remaining output for this long. */
 const STALL_MS = 30_000;
 /**
- * Maximum bytes read and discarded while waiting for the peer to close. Beyond that, the connection is closed
- * immediately.
+ * Maximum number of bytes that are read and discarded while waiting for the peer to close. If the peer sends
+ * more, the connection is closed immediately.
  */
 const MAX_DISCARDED_BYTES = 1_048_576;
 /**
- * Maximum number of connections that wait for their peer to close. Beyond that, the oldest is closed
- * immediately.
+ * Maximum number of connections that wait for their peer to close. If there are more, the oldest connection
+ * is closed immediately.
  */
 const MAX_LINGERING = 64;
 const lingering = new Set<Connection>();
 
 /**
- * Block size of the output queue. Small writes, which are frequent, share a block; a large write gets its
- * own.
+ * Block size of the output queue. Small writes, which are frequent, share a block. A large write gets its own
+ * block.
  */
 const BLOCK_BYTES = 16_384;
 
@@ -68,8 +71,8 @@ const TIME_SLICE_US = 1000;
 const UNIX_ADDRESS = "/unixsocket";
 
 /**
- * Receives the raw events of a socket. This is the Connection, or a fault injector in front of it
- * (network.ts).
+ * Receives the raw events of a socket. The receiver is either the Connection itself, or a fault injector that
+ * delays the events and then passes them to the Connection (see network.ts).
  */
 export interface SocketReceiver {
   readonly domain: FaultDomain | undefined;
@@ -81,7 +84,7 @@ export interface SocketReceiver {
   close(): void;
 }
 
-/** The networks that currently inject faults. See network.ts. */
+/** The simulated networks that currently inject partitions, delay or packet loss. See network.ts. */
 export const faultyNetworks = new Set<Network>();
 
 /** The application's callbacks for a connection. */
@@ -95,7 +98,10 @@ export interface ConnectionHandler {
    * after sending its remaining output.
    */
   ended?(): void;
-  /** Called after `finish`, once all output has been written and only the peer's close is outstanding. */
+  /**
+   * Called after `finish`, once all output has been written and the connection is only waiting for the peer
+   * to close.
+   */
   finished?(): void;
   /** Called exactly once, regardless of which side closed the connection. */
   closed(): void;
@@ -111,8 +117,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   /** The value of `queuedBytes` when the connection closed. */
   unsentBytes = 0;
   /**
-   * Buffers output before it is written. By default this is the write batch of the current event-loop
-   * iteration.
+   * Buffers output before it is written to the socket. The default is the process-wide write batch, which is
+   * flushed at the end of each event-loop iteration (see write-batch.ts).
    */
   output: OutputBuffer = writeBatch;
   /**
@@ -124,8 +130,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   #handler: ConnectionHandler | undefined;
   #queue: Uint8Array[] = [];
   /**
-   * Input not yet delivered to the handler. The socket is paused when the time slice is used up or there is
-   * no handler yet.
+   * Input not yet delivered to the handler. Reading from the socket pauses when TIME_SLICE_US is used up,
+   * when there is no handler yet, or after `pauseInput`.
    */
   #unread: Uint8Array[] = [];
   #isPaused = false;
@@ -181,7 +187,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   }
 
   /**
-   * Sets the handler. The first handler receives earlier input, or an earlier close, in a later event-loop
+   * Sets the handler. Data may have arrived, or the connection may have closed, before any handler was set.
+   * In that case, the first handler that is set gets the data or the `closed` call in a later event-loop
    * iteration.
    */
   set handler(handler: ConnectionHandler) {
@@ -234,7 +241,10 @@ export class Connection implements Outlet, Resource, SocketReceiver {
     }
   }
 
-  /** Closes gracefully once all output has been written. No further data is received or sent. */
+  /**
+   * Starts a graceful close: the connection closes after the pending output has been written. From now on,
+   * `send` does nothing and incoming data is discarded.
+   */
   finish(): void {
     if (this.#closed || this.#finishing) return;
     this.#finishing = true;
@@ -249,8 +259,8 @@ export class Connection implements Outlet, Resource, SocketReceiver {
   }
 
   /**
-   * Closes immediately. Queued output is lost. Bytes that the socket has accepted are still delivered, unless
-   * there is unread input.
+   * Closes immediately. Queued output is lost. Bytes that the socket has already accepted still reach the
+   * peer, unless unread input causes a connection reset.
    */
   close(): void {
     if (this.#closed) return;
@@ -375,7 +385,7 @@ export class Connection implements Outlet, Resource, SocketReceiver {
    */
   onEnd(): void {
     this.#peerEnded = true;
-    if (this.#unread.length > 0 || this.#closed) return; // called again once the input has been delivered
+    if (this.#unread.length > 0 || this.#closed) return; // `#deliver` calls this method again after delivering the unread input
     if (!this.#finishing) return this.#handler?.ended === undefined ? this.finish() : this.#handler.ended();
     if (this.#hasWrittenAll && this.queuedBytes === 0) this.#shutdown();
   }
@@ -451,8 +461,8 @@ export function unconnected(): Connection {
 export interface Listener {
   readonly port: number;
   /**
-   * Starts accepting connections, beginning with those that have waited since `listen`.
-   * @param accept returns the handler for a new connection, or undefined to close it
+   * Starts accepting connections. Connections that arrived between `listen` and this call are accepted first.
+   * @param accept returns the handler for a new connection, or undefined to close the connection
    */
   serve(accept: Accept): void;
   /** Stops accepting. Established connections stay open. */
@@ -487,7 +497,7 @@ export function isServed(path: string): Promise<boolean> {
 
 type Events = SocketEvents<SocketReceiver | undefined>;
 
-/** @param path set for a Unix socket */
+/** @param path path of a Unix socket; undefined for TCP */
 async function listenBy(open: (own: Events) => Promise<RawListener>, path?: string): Promise<Listener> {
   const domain = FaultDomain.current;
   const waiting: Connection[] = [];
@@ -534,8 +544,9 @@ function accepted(connection: Connection, accept: Accept): void {
 }
 
 /**
- * Number of pending connection attempts per target. If the target does not respond and the runtime cannot
- * cancel the attempt, it can outlast its timeout by minutes and occupies a socket meanwhile.
+ * Number of pending connection attempts per target. Some runtimes cannot cancel an attempt. If the target
+ * does not respond, such an attempt keeps its socket open for minutes after `connect` has rejected with a
+ * timeout.
  */
 const attempts = new Map<string, number>();
 
@@ -623,9 +634,9 @@ export function isRefused(reason: unknown): boolean {
 }
 
 /**
- * Dispatches a socket event in the receiver's fault domain, which handles any exception. Without a domain the
- * exception is left uncaught, because the state that a partly executed request leaves behind must not reach
- * the next client.
+ * Dispatches a socket event in the receiver's fault domain, which handles any exception. If the receiver has
+ * no domain, an exception is deliberately left uncaught: a partly executed request may have left inconsistent
+ * state, so the process must not go on to serve the next client.
  */
 function handle<U extends SocketReceiver, T>(
   handler: U | undefined,

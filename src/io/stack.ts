@@ -1,6 +1,6 @@
 // Extracts stack traces that include WebAssembly function names. The runtime's default trace shows `unknown`
-// for these functions, but it passes their names to `Error.prepareStackTrace`, which runs when `stack` is
-// first read.
+// for these functions. However, the runtime passes their names to `Error.prepareStackTrace`, which runs when
+// `stack` is first read.
 
 const MODULE_FRAME = /^\.?wasm-function\[(.*)\]/;
 

@@ -10,7 +10,10 @@ export function terminalWidth(): number | undefined {
   return process.stdout.isTTY ? process.stdout.columns || DEFAULT_WIDTH : undefined;
 }
 
-/** Start of an escape sequence that `print` does not escape. */
+/**
+ * Start of an ANSI escape sequence. It uses a placeholder for ESC, because `print` would show a real ESC in
+ * escaped form.
+ */
 const CSI = `${OWN_ESCAPE}[`;
 
 /** ANSI SGR codes. */

@@ -1,7 +1,7 @@
 // Batches the socket writes of one event-loop iteration, and flushes them after all readable sockets have
-// been read. Waking a peer costs more than the write itself. The first write of a batch wakes its peer, and
-// the other writes are done by the time that peer is scheduled, so under load many connections share one
-// wakeup.
+// been read. Waking a sleeping peer process costs more than the write itself. The first write of a batch
+// wakes the peer, and the other writes are done by the time the peer is scheduled. Under load, many
+// connections to the same process therefore share one wakeup.
 //
 // With a single active connection, batching would only add latency, so its writes go out directly. One
 // iteration is still batched periodically, to detect whether more connections have become active.
@@ -31,7 +31,7 @@ const LONG_BYTES = 16_384;
 /** With a single active connection, an iteration is batched again after this many direct writes. */
 const MAX_DIRECT_WRITES = 32;
 
-/** A buffer of consecutive byte runs, each with its destination. */
+/** A buffer of output for several destinations. Consecutive bytes for the same destination form a run. */
 export class GatheredOutput {
   readonly #bytes: Uint8Array;
   readonly #outlets: Outlet[] = [];
@@ -71,9 +71,10 @@ export class GatheredOutput {
   }
 
   /**
-   * Writes all runs and empties the buffer. Writing never re-enters this buffer, because a socket reports its
-   * close in a separate event.
-   * @param next another buffer that is offered each run first
+   * Writes all runs and empties the buffer. A write never causes a call back into this buffer, because a
+   * socket reports its close in a separate event.
+   * @param next another buffer; each run is passed to it, and is written directly only if that buffer
+   * declines the run
    */
   write(next?: OutputBuffer): void {
     if (this.#length === 0) return;
@@ -136,8 +137,9 @@ export class WriteBatch implements OutputBuffer {
   }
 
   /**
-   * Registers a hook that runs before any output is written, until the current fault domain ends. This allows
-   * a log such as the AOF to be written before the replies to its changes are sent.
+   * Registers a hook that runs before any output is written. This allows a log such as the AOF to be written
+   * before the replies to its changes are sent. The hook is removed when the calling node stops (when its
+   * fault domain ends, see fault-domain.ts).
    * @returns a function that removes the hook
    */
   beforeWrite(work: () => void): () => void {
@@ -177,9 +179,9 @@ export class WriteBatch implements OutputBuffer {
 export const writeBatch = new WriteBatch();
 
 /**
- * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use it
- * for the steps of long-running work. With `soon` alone, the batch would be flushed after the step, and the
- * buffered replies would wait for it.
+ * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use this
+ * function for the steps of long-running work. With `soon` alone, the batch would be flushed only after the
+ * step, so the step would delay the buffered replies.
  */
 export function afterReplies(step: () => void): void {
   soon(() => {

@@ -1,13 +1,15 @@
 // A journal that makes fsync of an append-only file (the main file) cheaper. Syncing a file that has grown
-// takes several sequential disk writes, because the file system must also journal the new length. Appended
-// data is therefore also written to a preallocated file of fixed size, where a single disk write makes it
-// durable. When the journal is full, the main file is synced and the journal is reused from the start. After
-// a machine crash, data missing from the main file is restored from the journal.
+// takes several sequential disk writes, because the file system must also record the new length. Appended
+// data is therefore also written to the journal: a preallocated file of fixed size, where a single disk write
+// makes the data durable. When the journal is full, the main file is synced and the journal is reused from
+// the start. After a machine crash, data missing from the main file is restored from the journal.
 //
-// The journal begins with the kernel's boot ID, which distinguishes a machine crash from an operator's edit
-// of the main file. No journal is used if there is no boot ID, the directory cannot be synced, or the file
-// system is unsuitable. Records are contiguous and consecutively numbered; anything after the last one is
-// stale data:
+// The journal begins with the kernel's boot ID. Recovery uses this ID to distinguish a machine crash from an
+// operator's edit of the main file. No journal is used if there is no boot ID, the directory cannot be
+// synced, or the file system is unsuitable.
+//
+// Each write to the journal adds one record. Records are contiguous and consecutively numbered. Any bytes
+// after the last record are stale. Record layout:
 //
 //   | CRC-32 of the rest u32 | data length u32 | sequence number f64 | offset in the main file f64 | data |
 import { Buffer } from "node:buffer";
@@ -30,8 +32,8 @@ import { crc32a } from "../../proxy/hashes.ts";
 import { builtin } from "../runtime.ts";
 
 /**
- * Journal size in bytes. A larger journal lengthens the sync of the main file that clients wait for when it
- * is full.
+ * Journal size in bytes. When the journal is full, clients must wait for a sync of the main file. A larger
+ * journal would make that sync take longer.
  */
 const SIZE = 1_048_576;
 /** Offset of the first record. */
@@ -46,9 +48,9 @@ const MAX_RECORD_BYTES = 32_768;
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /**
- * Magic numbers of statfs(2). Network and user-space file systems can lose unsynced data without a reboot of
- * this machine, and their timestamps come from another clock. FAT can expose old blocks after a crash, which
- * recovery would mistake for an edit.
+ * File systems on which no journal is used, by their statfs(2) magic number. Network and user-space file
+ * systems can lose unsynced data without a reboot of this machine, and their timestamps come from another
+ * clock. FAT can expose old blocks after a crash, which recovery would mistake for an edit.
  */
 const UNSAFE_FILE_SYSTEMS = new Set(
   Object.values({
@@ -190,8 +192,8 @@ function checksumOfRuntime(): Checksum {
  */
 export function recoverFromJournal(path: string): void {
   const journal = journalOf(path);
-  // Sync anyway: a killed process may have left data only in the page cache. If the file cannot be opened,
-  // loading it reports why.
+  // Even without a journal, sync the file: a killed process may have left data only in the page cache. Errors
+  // are ignored here, because they are reported when the file is loaded.
   if (!exists(journal)) return void problemOf(() => isFile(path) && attempt(path, () => restore(path, [])));
   refuseSpecialFile(journal);
   const bytes = attempt(journal, () => readFileSync(journal));
@@ -202,9 +204,9 @@ export function recoverFromJournal(path: string): void {
 }
 
 /**
- * Returns true if the file was modified after the journal, with no reboot in between. Recovery must then be
- * skipped: either an operator removed data on purpose, or the node itself appended more and nothing is
- * missing.
+ * Returns true if the main file was modified later than the journal, with no reboot since the journal was
+ * created. Recovery must then be skipped: either an operator removed data on purpose, or the node itself
+ * appended more data and nothing is missing.
  */
 function isEdited(path: string, journal: Buffer): boolean {
   const bootId = readBootId();
@@ -212,7 +214,10 @@ function isEdited(path: string, journal: Buffer): boolean {
   return isSameBoot && touchedAtMs(path) > touchedAtMs(journalOf(path));
 }
 
-/** Returns the later of mtime and ctime. A restored backup may preserve its old mtime, but not its ctime. */
+/**
+ * Returns the later of mtime and ctime. A file restored from a backup may keep its old mtime, but always gets
+ * a new ctime.
+ */
 function touchedAtMs(path: string): number {
   const times = attempt(path, () => statSync(path));
   return Math.max(times.mtimeMs, times.ctimeMs);
@@ -257,8 +262,8 @@ function readRecords(journal: Buffer): readonly JournalRecord[] {
 }
 
 /**
- * Applies the records and syncs the whole file. After a process crash, some of its data may exist only in the
- * page cache.
+ * Applies the records to the main file and syncs the whole file. After a process crash, some of the file's
+ * data may exist only in the page cache.
  */
 function restore(path: string, records: readonly JournalRecord[]): void {
   const file = openSync(path, "r+");

@@ -1,4 +1,5 @@
-// fsync with the same guarantee on every runtime and operating system. Functions throw, or pass on, the system's error.
+// Wraps fsync so that it gives the same guarantee on every runtime and operating system. On failure, the
+// functions throw the system's error or pass it to their callback.
 import { closeSync, fdatasync, fdatasyncSync, fsync, fsyncSync, openSync } from "node:fs";
 import { dirname } from "node:path";
 import { lastSystemError, libc } from "../native.ts";
@@ -8,9 +9,12 @@ import { runtimeName } from "../runtime.ts";
 type Callback = (error: Error | null) => void;
 
 const F_FULLFSYNC = 51;
-/** The file system does not implement the call. */
+/** Error codes that mean that the file system does not implement the call. */
 const UNSUPPORTED = ["EINVAL", "ENOSYS", "ENOTSUP", "EOPNOTSUPP", "ENOTTY"];
-/** Directories cannot be opened or synced here: always on Windows, and on some network and FUSE mounts. */
+/**
+ * Error codes that mean that directories cannot be opened or synced. This is always the case on Windows, and
+ * also on some network and FUSE mounts.
+ */
 const NO_DIRECTORY_SYNC = new Set([...UNSUPPORTED, "EBADF", "EPERM", "EISDIR"]);
 
 /** Blocks until the file's data and metadata are on disk. */
@@ -34,9 +38,10 @@ export function syncDataInBackground(file: number, done: Callback): void {
 }
 
 /**
- * Changes the directory that contains `path`, and blocks until the change is on disk. Where directories cannot be synced, it only
- * makes the change.
- * @param change runs after the directory was opened, so running out of descriptors leaves the directory unchanged
+ * Calls `change`, which modifies the directory that contains `path` (for example by a rename), and blocks
+ * until the modification is on disk. On systems that cannot sync directories, only calls `change`.
+ * @param change runs after the directory was opened, so running out of descriptors leaves the directory
+ * unchanged
  */
 export function syncDirectory(path: string, change: () => void): void {
   const directory = openAndChange(path, change);
@@ -46,7 +51,10 @@ export function syncDirectory(path: string, change: () => void): void {
   if (error !== null) throw error;
 }
 
-/** Like `syncDirectory`, without blocking. Throws if the directory was not changed; otherwise calls `done`. */
+/**
+ * Like `syncDirectory`, without blocking. Throws if opening the directory or `change` fails. Otherwise calls
+ * `done` with the result of the sync.
+ */
 export function syncDirectoryInBackground(path: string, change: () => void, done: Callback): void {
   const directory = openAndChange(path, change);
   if (directory === undefined) return queueMicrotask(() => done(null));
@@ -56,7 +64,10 @@ export function syncDirectoryInBackground(path: string, change: () => void, done
   });
 }
 
-/** Returns the directory's descriptor, or undefined where directories cannot be opened. */
+/**
+ * Opens the directory that contains `path`, then calls `change`. Returns the directory's descriptor, or
+ * undefined on systems that cannot open directories.
+ */
 function openAndChange(path: string, change: () => void): number | undefined {
   let directory: number | undefined;
   const error =

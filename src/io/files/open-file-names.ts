@@ -3,7 +3,7 @@ import { close, openSync, renameSync, rmSync } from "node:fs";
 import { blockMs } from "../clock.ts";
 import { codeOf } from "../reason.ts";
 
-/** Windows reports an open rename target with one of these codes. */
+/** On Windows, a rename fails with one of these codes if the target file is open. */
 const IN_USE = new Set(["EPERM", "EACCES", "EBUSY"]);
 /** Delays between rename attempts on Windows, where virus scanners and indexers briefly open new files. */
 const RETRY_DELAYS_MS = [1, 2, 5, 10, 20, 50, 100];
@@ -24,8 +24,9 @@ export function renameOver(from: string, to: string): void {
 }
 
 /**
- * Like `renameOver`, for a target that may be large. The last close of a deleted file frees its blocks, which is slow. So the
- * target is kept open during the rename and closed on another thread, where the file system allows that.
+ * Like `renameOver`, for a target that may be large. The last close of a deleted file frees its blocks, which
+ * is slow. The target is therefore kept open during the rename and closed on another thread. Windows does not
+ * allow this, so there the function is the same as `renameOver`.
  */
 export function renameOverLarge(from: string, to: string): void {
   const target = process.platform === "win32" ? undefined : tryOpen(to);
@@ -36,7 +37,10 @@ export function renameOverLarge(from: string, to: string): void {
   }
 }
 
-/** Deletes a file that is still open. The name can be reused at once, although Windows reserves a deleted name until the last close. */
+/**
+ * Deletes a file that is still open, so that its name can be reused at once. Windows reserves the name of a
+ * deleted file until the last close, so on Windows the file is renamed first.
+ */
 export function removeOpenFile(path: string): void {
   let name = path;
   if (process.platform === "win32") {
@@ -45,7 +49,7 @@ export function removeOpenFile(path: string): void {
       renameSync(path, aside);
       name = aside;
     } catch {
-      // Delete it under its own name.
+      // The rename failed, so delete the file under its original name.
     }
   }
   rmSync(name, { force: true });

@@ -24,8 +24,9 @@ export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true): 
 }
 
 /**
- * Overwrites the file in place. It is padded with newlines first, so that it is valid after every step and a
- * full disk leaves the old text intact.
+ * Overwrites the file in place. The file is first extended with newlines to fit the new text, so a full disk
+ * leaves the old text intact. If the new text is shorter than the old text, it is written with newline
+ * padding, and the file is then truncated. The file is valid after each of these steps.
  */
 function overwrite(path: string, bytes: Uint8Array, isDurable: boolean): void {
   const file = openSync(path, "r+");
@@ -43,7 +44,7 @@ function overwrite(path: string, bytes: Uint8Array, isDurable: boolean): void {
   }
 }
 
-/** Writes the bytes from `start` on to the same offsets of the file. */
+/** Writes `bytes`, from index `start` to the end, at offset `start` of the file. */
 function writeFrom(file: number, bytes: Uint8Array, start: number): void {
   for (let at = start; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, at);
 }

@@ -1,16 +1,20 @@
-// The runtime's clocks and timers, protected from the fake timers of test runners: embedded nodes share a process with tests that
-// install them.
+// The runtime's clocks and timers, protected from the fake timers of test runners. Embedded nodes need this
+// protection, because they run in the same process as tests that install fake timers.
 //
-// Jest, Vitest and node:test replace globals and the exports of `node:timers`, so it is enough to keep the original functions.
-// Bun fakes time inside the runtime, where the original functions are affected too. It leaves alone only timeouts that were
-// already scheduled, `Atomics.waitAsync`, and the `Date` of another realm.
+// Jest, Vitest and node:test replace globals and the exports of `node:timers`, so it is enough to keep the
+// original functions. Bun fakes time inside the runtime, which affects the original functions too. Only three
+// things keep real time under Bun: timeouts that were already scheduled, `Atomics.waitAsync`, and the `Date`
+// of another JavaScript realm.
 import timers from "node:timers";
 import { runtimeName } from "../runtime.ts";
 
 const { clearTimeout, setTimeout } = timers;
 export const { setImmediate } = timers;
 
-/** Bun marks `setTimeout` while `jest.useFakeTimers()` is active. */
+/**
+ * Returns true while Bun's `jest.useFakeTimers()` is active. Bun then adds a `clock` property to
+ * `setTimeout`.
+ */
 export const areBunTimersFake = (): boolean => runtimeName === "Bun" && "clock" in setTimeout;
 
 export interface Clocks {
@@ -26,18 +30,21 @@ export let wallMs: Clocks["wallMs"] = Date.now;
 export let elapsedMs: Clocks["elapsedMs"] = performance.now.bind(performance);
 export let originMs: Clocks["originMs"] = performance.timeOrigin;
 
-/** The library calls this once, before its first node starts. */
+/** Replaces the clocks. The embedding API (src/embed) calls this once, before its first node starts. */
 export function replaceClocks(clocks: Clocks): void {
   ({ wallMs, elapsedMs, originMs } = clocks);
 }
 
 export interface RealTimeout {
   cancel(): void;
-  /** The timeout no longer keeps the process alive. */
+  /** Lets the process exit even if this timeout is still pending. */
   unref(): void;
 }
 
-/** Calls `run` after `delayMs` milliseconds of real time, outside of any fault domain. */
+/**
+ * Calls `run` after `delayMs` milliseconds of real time. Unlike the timers of clock.ts, the timeout belongs
+ * to no node, so it also fires if the node is paused or has crashed.
+ */
 export function startTimeout(run: () => void, delayMs: number): RealTimeout {
   if (areBunTimersFake()) return startAtomicsTimeout(run, delayMs);
   const timeout = setTimeout(run, delayMs);
@@ -59,6 +66,6 @@ function startAtomicsTimeout(run: () => void, delayMs: number): RealTimeout {
       isCancelled = true;
       Atomics.notify(cell, 0);
     },
-    unref: () => {}, // `bun test` exits when its tests have finished
+    unref: () => {}, // not needed: `bun test` exits when its tests have finished
   };
 }

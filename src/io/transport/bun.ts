@@ -4,8 +4,8 @@ import { libc } from "../native.ts";
 import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transport.ts";
 
 /**
- * Wraps an exception thrown by an event handler. Bun passes both these and socket errors to `error`, which
- * must distinguish them.
+ * Wraps an exception thrown by an event handler. Bun passes both handler exceptions and socket errors to the
+ * `error` callback, which uses this class to distinguish them.
  */
 class HandlerError extends Error {}
 
@@ -56,16 +56,16 @@ function attemptOf(attempt: Promise<unknown>): Attempt {
   return {
     ended: attempt.then(() => {}),
     abandon() {
-      // Bun cannot cancel an attempt. If the target does not respond, the attempt can outlast its timeout by
-      // minutes.
+      // Bun cannot cancel a connection attempt. If the target does not respond, the attempt can stay pending
+      // for minutes after the caller's timeout.
     },
   };
 }
 
 export const bunTransport: Transport = {
   async listen<T>(host: string, port: number, data: T, events: SocketEvents<T>, options: ListenOptions = {}) {
-    // An IPv6 address is IPv6-only; IPv4 needs its own entry in `bind`. Bun supports both options, but its
-    // types omit them.
+    // A listener on an IPv6 address accepts only IPv6; IPv4 needs its own entry in the `bind` directive. Bun
+    // supports `ipv6Only` and `reusePort`, but its type declarations omit them.
     const more = { ipv6Only: host.includes(":"), reusePort: options.isShared === true };
     const socket = handlers(events);
     const server = Bun.listen<T>({

@@ -1,6 +1,7 @@
 // The socket transport for Node and Deno, which adapts node:net to Bun's socket interface. node:net buffers
-// writes without limit. This adapter stops accepting writes while that buffer is full, so output for a slow
-// peer accumulates in the Connection's queue, where it is counted and limited.
+// writes without limit. This adapter stops accepting writes while that buffer is above its high-water mark.
+// Output for a slow peer then accumulates in the queue of the `Connection` (sockets.ts), where it is counted
+// and limited.
 import { Buffer } from "node:buffer";
 import type { ListenOptions, Socket } from "node:net";
 import { plainBytes } from "../../resp/copies.ts";
@@ -155,7 +156,7 @@ export const nodeTransport: Transport = {
     // Check the permission first, because Deno would report a denial as an uncaught error.
     if (!isPermitted({ name: "net", host: `${isIpv6 ? `[${host}]` : host}:${port}` }))
       throw Object.assign(new Error("the address is not permitted by --allow-net"), { code: "EACCES" });
-    // An IPv6 address is IPv6-only; IPv4 needs its own entry in `bind`.
+    // A listener on an IPv6 address accepts only IPv6; IPv4 needs its own entry in the `bind` directive.
     return await listenOn({ host, port, ipv6Only: isIpv6, backlog }, data, events);
   },
 

@@ -1,5 +1,5 @@
-// The interface that sockets.ts requires from a runtime's sockets. It matches Bun's socket API, so Bun needs
-// no wrapper object. node.ts adapts node:net to it.
+// The interface that sockets.ts requires from a runtime's sockets. The interface matches Bun's socket API, so
+// Bun needs no wrapper object. node.ts implements the interface on top of node:net.
 
 export interface RawSocket<T> {
   /** Context that the event handlers attach to the socket. */

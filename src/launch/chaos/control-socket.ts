@@ -24,8 +24,8 @@ const pathOf = (port: number): string => absolute(`${port}${SOCKET_SUFFIX}`, use
 const IS_WINDOWS = process.platform === "win32";
 
 /**
- * Returns the path of the Unix socket, or the name of the pipe. By default only the user who created a pipe
- * can write to it.
+ * Returns the path of the Unix socket, or the name of the pipe on Windows. The pipe needs no extra
+ * protection: by default, only the user who created a pipe can write to it.
  */
 const addressOf = (port: number): string =>
   IS_WINDOWS ? `\\\\.\\pipe\\slotmesh-${digest("sha1", pathOf(port))}` : pathOf(port);
@@ -58,7 +58,7 @@ export async function listenForControl(
     const words = Array.isArray(request) ? request.map(String) : [String(request)];
     const line = await execute(words).then(
       (text) => `+${text}`,
-      (error: unknown) => `-ERR ${reasonOf(error).replace(/^ERR /, "")}`, // the error may be a node's own reply
+      (error: unknown) => `-ERR ${reasonOf(error).replace(/^ERR /, "")}`, // avoid a doubled ERR prefix if the error is a node's error reply
     );
     connection.send(encoder.encode(`${line.replaceAll(/\s+/g, " ")}\r\n`));
   };
