@@ -2,7 +2,8 @@
 // TypeScript server). They have no type annotations, so that one file serves both: AssemblyScript reads them
 // as i32 and TypeScript as numbers.
 
-// --- State block: fixed addresses below the module's static data (memoryBase in asconfig.json) -------------
+// --- State block: variables that the engine and the host share ---------------------------------------------
+// Each constant is a fixed address below the module's static data (memoryBase in asconfig.json).
 /** f64: current Unix time in milliseconds. The host sets it before calling the engine. */
 export const STATE_NOW_MS = 64;
 /** u32: index of the selected database. */
@@ -25,8 +26,8 @@ export const STATE_REPLY_END = 96;
 /** u32: end of the arena's capacity. Call `reserveReply` before writing past it. */
 export const STATE_REPLY_LIMIT = 100;
 /**
- * u32: 24-bit access clock stored in keys that are read or written. It is the time in seconds, or (minutes <<
- * 8 | LFU_INITIAL) under an LFU policy.
+ * u32: 24-bit access clock that is stored in a key when the key is read or written. The clock is the time in
+ * seconds, or (minutes << 8 | LFU_INITIAL) under an LFU policy.
  */
 export const STATE_ACCESS_CLOCK = 104;
 /** u32: how expired keys are treated, an EXPIRED_ constant. */
@@ -46,7 +47,10 @@ export const STATE_MEMORY_LIMIT = 152;
 /** u32 pair: address and length of the commands to propagate instead of the request (see wire/record.ts). */
 export const STATE_RECORD_PTR = 160;
 export const STATE_RECORD_LENGTH = 164;
-/** Limits of the compact encodings, named after their directives. The first is i32, the others are u32. */
+/**
+ * Limits of the compact encodings, named after their configuration directives. STATE_LIST_MAX_LISTPACK_SIZE
+ * is an i32; the other limits are u32.
+ */
 export const STATE_LIST_MAX_LISTPACK_SIZE = 168;
 export const STATE_LIST_COMPRESS_DEPTH = 172;
 export const STATE_HASH_MAX_ENTRIES = 176;
@@ -54,7 +58,10 @@ export const STATE_HASH_MAX_VALUE = 180;
 export const STATE_SET_MAX_INTSET = 184;
 export const STATE_ZSET_MAX_ENTRIES = 188;
 export const STATE_ZSET_MAX_VALUE = 192;
-/** u32: bit mask of the event classes that the host wants. Bit n stands for the CLASS_ constant n << 8. */
+/**
+ * u32: bit mask of the key event classes that the engine must record for the host. The class with the CLASS_
+ * constant `c` is bit `c >> 8`.
+ */
 export const STATE_EVENTS_WANTED = 200;
 /** u32: hll-sparse-max-bytes. */
 export const STATE_HLL_SPARSE_MAX_BYTES = 204;
@@ -188,7 +195,10 @@ export const REFUSED_TRIM_LIMIT = -135;
 export const REFUSED_LIMIT_ALONE = -136;
 export const REFUSED_LIMIT_EXACT = -137;
 export const REFUSED_NO_STRATEGY = -138;
-/** XADD: the ID is 0-0; no ID is left after the stream's last ID; the ID is not greater than the last ID. */
+/**
+ * XADD errors, in order: the ID is 0-0; the stream has used the highest possible ID; the ID is not greater
+ * than the stream's last ID; the entry is too large.
+ */
 export const REFUSED_ID_ZERO = -139;
 export const REFUSED_ID_EXHAUSTED = -140;
 export const REFUSED_ID_NOT_GREATER = -141;
@@ -220,7 +230,8 @@ export const REFUSED_CLAIM_IDLE_OPTION = -162;
 export const REFUSED_CLAIM_TIME = -163;
 export const REFUSED_CLAIM_RETRIES = -164;
 export const REFUSED_AUTOCLAIM_COUNT = -165;
-// These error texts include request arguments, whose indexes are in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
+// These error texts quote request arguments. The engine stores the indexes of those arguments in
+// STATE_RESULT_PTR and STATE_RESULT_LENGTH.
 export const REFUSED_NO_GROUP = -166;
 export const REFUSED_NO_GROUP_OF_KEY = -167;
 export const REFUSED_NO_GROUP_TO_READ = -168;
@@ -247,7 +258,7 @@ export const STRING_LIMIT = 536870912;
  */
 export const LARGEST_STRING = 0xe0000000;
 
-// --- Types and encodings of entries ------------------------------------------------------------------------
+// --- Types and encodings of values -------------------------------------------------------------------------
 export const TYPE_NONE = 0;
 export const TYPE_STRING = 1;
 export const TYPE_LIST = 2;
@@ -269,22 +280,23 @@ export const ENCODING_LISTPACK = 3;
 /** The value is an intset: a small set of integers. */
 export const ENCODING_INTSET = 4;
 /**
- * The value is stored outside the key's entry, and the entry contains only a fixed-size header (a "record").
- * The type determines the structure: a hash table for a hash or set, a quicklist for a list, a hash table and
- * a B+tree for a sorted set, or a stream.
+ * The value is stored outside the key's entry (the heap block that contains the key). The entry contains only
+ * a fixed-size header of the value, called a "record". The type determines the structure: a hash table for a
+ * hash or set, a quicklist for a list, a hash table and a B+tree for a sorted set, or a stream.
  */
 export const ENCODING_RECORD = 5;
 
 // --- Treatment of expired keys -----------------------------------------------------------------------------
-/** Deleted when accessed. */
+/** An expired key is deleted when a command accesses it. */
 export const EXPIRED_DELETED = 0;
 /**
- * Reported as missing but not deleted: a replica waits for its master's DEL, and a master waits until writes
- * are no longer paused.
+ * An expired key is reported as missing but is not deleted. A replica waits for its master's DEL, and a
+ * master waits until writes are no longer paused.
  */
 export const EXPIRED_HIDDEN = 1;
 /**
- * Treated as not expired. Used for commands from the master, because the master decides when a key expires.
+ * An expired key is treated as not expired. Used for commands from the master, because the master decides
+ * when a key expires.
  */
 export const EXPIRED_ALIVE = 2;
 
@@ -326,8 +338,8 @@ export const CLASS_HASH = 0x900;
 export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
 /**
- * Selecting this class records every modification. Its only own event, EVENT_MODIFIED, has no keyspace
- * notification.
+ * If the host selects this class, the engine records the modification events of all classes. The only event
+ * in this class is EVENT_MODIFIED, which has no keyspace notification.
  */
 export const CLASS_MODIFIED = 0x1f00;
 
@@ -418,7 +430,7 @@ export const LOOKUP_READ = 2;
 
 // --- MIGRATE (rdb/movingkeys.ts) ---------------------------------------------------------------------------
 /**
- * Result of one serialisation step: all keys are written; more keys remain; the next value is large and must
+ * Results of `packMoving`, in order: all keys are written; more keys remain; the next value is large and must
  * be written incrementally.
  */
 export const MOVING_ALL = 0;
@@ -426,7 +438,10 @@ export const MOVING_MORE = 1;
 export const MOVING_LONG = 2;
 /** The key has not been sent. */
 export const MIGRATE_UNSENT = 0;
-/** The key was sent. It counts as transferred unless the host marks it MIGRATE_KEPT. */
+/**
+ * The key was sent. It counts as transferred unless the host changes its status to MIGRATE_KEPT, which means
+ * that the target did not accept the key.
+ */
 export const MIGRATE_SENT = 1;
 export const MIGRATE_KEPT = 2;
 /** The key was transferred and has been deleted here. */

@@ -1,3 +1,3 @@
-// The engine's only imported function. The engine calls it after linear memory has grown, so that the host
-// (the TypeScript side) can recreate its typed-array views of the memory.
+// The only function that the engine (this WebAssembly module) imports. The engine calls it after linear
+// memory has grown, so that the TypeScript host can recreate its typed-array views of the memory.
 export declare function grown(): void;

@@ -1,6 +1,6 @@
-// Entry point of the engine, the WebAssembly module that stores the keyspace: lists all exported functions.
-// Times and counts wider than 32 bits are f64, byte strings are (ptr, length) pairs, and pointers are
-// unsigned.
+// Entry point of the engine, the WebAssembly module that stores the keyspace. This file lists all exported
+// functions. In their signatures, times and counts wider than 32 bits are f64, byte strings are (ptr, length)
+// pairs, and pointers are unsigned.
 
 // Initialisation and memory
 export { init } from "./start";

@@ -81,9 +81,9 @@ export function bitLength(register: u32): u32 {
 }
 
 /**
- * Returns dividend / divisor, which must be below 2^64, and leaves the remainder in the dividend.
- * Normalisation shifts both registers by the same number of bits, so the remainder can still be compared with
- * the divisor.
+ * Divides the dividend by the divisor. Returns the quotient, which must be below 2^64, and leaves the
+ * remainder in the dividend register. Normalisation shifts both registers by the same number of bits, so the
+ * remainder can still be compared with the divisor.
  * (Knuth, The Art of Computer Programming, vol. 2, 4.3.1, algorithm D.)
  */
 export function divideBig(): u64 {

@@ -70,7 +70,8 @@ function indexOf(from: usize, end: usize, byte: u8): usize {
   let at = from;
   const pattern = <u64>byte * 0x0101010101010101;
   for (; at + 8 <= end; at += 8) {
-    // Matching bytes of `x` are zero. This bit trick marks zero bytes; only the lowest mark is reliable.
+    // A byte of `x` is zero where the input matches. The bit trick below sets the top bit of each zero byte.
+    // It may also flag bytes above the first zero byte, so only the lowest flag is used.
     const x = load<u64>(at) ^ pattern;
     const zero = (x - 0x0101010101010101) & ~x & 0x8080808080808080;
     if (zero != 0) return at + <usize>(ctz(zero) >> 3);

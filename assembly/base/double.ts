@@ -37,7 +37,10 @@ export const FIVES_COUNT: i32 = 28;
 const EXACT_INTEGERS: u64 = 9007199254740992;
 /** Number of decimal digits that always fit in 64 bits. */
 const MAX_U64_DIGITS: u32 = 19;
-/** Digits beyond this many affect rounding only by whether any of them is non-zero. */
+/**
+ * Maximum number of significant digits that are kept. For rounding, it only matters whether any further digit
+ * is non-zero.
+ */
 const MAX_DIGITS: u32 = 770;
 /** Exponents are clamped to this magnitude. Any larger exponent gives infinity or zero anyway. */
 const MAX_EXPONENT: i32 = 1 << 28;
@@ -291,8 +294,8 @@ function fromText(first: usize, last: usize, count: u32, exponent: i32): f64 {
   }
   let dropped = <i32>(count - kept);
   if (isSticky) {
-    // Append a non-zero digit in place of the dropped ones, so that rounding sees a value above the kept
-    // digits.
+    // Append one non-zero digit in place of the dropped digits, so that the number to round is slightly
+    // greater than the kept digits alone.
     multiplyBig(DIVIDEND, 10, 1);
     dropped--;
   }

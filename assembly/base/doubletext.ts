@@ -49,7 +49,7 @@ function renderPositive(value: f64, at: usize): u32 {
   const fraction = bits & 0xfffffffffffff;
   const mantissa = biased == 0 ? fraction : fraction | 0x10000000000000;
   const exponent = (biased == 0 ? 1 : biased) - 1075;
-  // Estimate the decimal exponent from the binary one. The estimate is exact or one too low.
+  // Estimate the decimal exponent from the binary exponent. The estimate is either exact or too low by 1.
   const length = exponent + 64 - <i32>clz(mantissa);
   let first = <i32>floor(<f64>(length - 1) * LOG_10_OF_2);
   let digits = scale(mantissa, exponent, DIGITS - 1 - first);

@@ -14,14 +14,15 @@ const MAX_DISTANCE: u32 = 8192;
 const MAX_MATCH: usize = 264;
 
 /**
- * Hash table that maps three bytes to their most recent position, stored as `origin` + position. Values not
- * above `origin` belong to earlier inputs, so the table does not need to be cleared for each input.
+ * Hash table that maps three bytes to their most recent position, stored as `origin` + position. `origin` is
+ * the total length of all earlier inputs. A stored value that is not above `origin` belongs to an earlier
+ * input and is ignored, so the table does not need to be cleared for each input.
  */
 const SHARED: usize = memory.data(262144, 64);
 let origin: u32 = 0;
 /**
- * The hash table in use. An incremental compression has its own, because other inputs are compressed between
- * its steps.
+ * The hash table in use. An incremental compression has its own table, because other inputs are compressed
+ * between its steps.
  */
 let currentTable: usize = SHARED;
 /** Size of a hash table in bytes. */
@@ -283,8 +284,8 @@ function expand(from: usize, end: usize, target: usize, to: usize, stop: usize, 
 
 /**
  * Copies a match of `count` bytes from `back` bytes earlier; the ranges may overlap. `capacity` is the space
- * left in the output. Matches are too short for `memory.copy` to pay off, so this copies 16 bytes at a time
- * where possible. Later output overwrites any excess.
+ * left in the output. Matches are too short for `memory.copy` to pay off, so this function copies 16 bytes at
+ * a time where possible. That may write too many bytes, which later output overwrites.
  */
 function copyBack(out: usize, back: usize, count: usize, capacity: usize): void {
   if (back >= 16 && capacity >= count + 15) {
@@ -301,8 +302,8 @@ function copyLong(out: usize, back: usize, count: usize): void {
   let i: usize = 0;
   let distance = back;
   if (back < 16) {
-    // The output repeats every `back` bytes. After the first 16 bytes, copy from a multiple of `back` that is
-    // at least 16.
+    // The output repeats every `back` bytes. Copy the first 16 bytes one at a time. After that, 16-byte
+    // copies are safe from a distance that is a multiple of `back` and at least 16.
     for (; i < 16; i++) store<u8>(out + i, load<u8>(out + i - back));
     while (distance < 16) distance += back;
   }

@@ -2,7 +2,7 @@
 
 let state: u64 = 1;
 
-/** Mixes a seed from the host into the generator's state. */
+/** Mixes a seed into the generator's state. */
 export function seedRandom(seed: u64): void {
   state = (seed ^ (state << 1)) | 1;
 }

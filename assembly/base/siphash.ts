@@ -1,5 +1,5 @@
-// SipHash-1-2, the hash function of all hash tables. The host supplies a secret seed, so that clients cannot
-// craft keys that collide in one bucket (hash flooding).
+// SipHash-1-2, the hash function of all hash tables. The TypeScript host supplies a secret seed, so that
+// clients cannot craft keys that collide in one bucket (hash flooding).
 
 let seed0: u64 = 0;
 let seed1: u64 = 0;
@@ -16,8 +16,8 @@ export function hashOf(ptr: usize, length: u32): u64 {
   let v3 = seed1 ^ 0x7465646279746573;
   const tail = length & 7;
   const end = ptr + length - tail;
-  // Each iteration is one round: one per 8-byte word, one for the trailing bytes and the length, and two to
-  // finalise.
+  // Each iteration is one SipHash round. There is one round per 8-byte word, one round for the trailing bytes
+  // and the length, and two final rounds.
   for (let step = 0, at = ptr; step < 3;) {
     let word: u64 = 0;
     if (at < end) {

@@ -17,8 +17,8 @@ export function multiply(a: u64, b: u64): u64 {
 }
 
 /**
- * Divides the 128-bit number (high, low) by `by` and sets `remainder`. Requires high < by, and the top bit of
- * `by` set.
+ * Divides the 128-bit number (high, low) by `by`. Returns the quotient and sets `remainder`. `high` must be
+ * less than `by`, and the top bit of `by` must be set.
  */
 export function divide(high: u64, low: u64, by: u64): u64 {
   const first = digit(high, low >> 32, by);

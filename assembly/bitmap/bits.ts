@@ -74,9 +74,9 @@ export function setbit(): i32 {
 }
 
 /**
- * Zero-extends or creates the string at the request's key so that it contains the byte at index `byte`. The
- * key must be the most recent key lookup.
- * @param entry the existing entry, or 0 if the key does not exist
+ * Zero-extends or creates the string at the request's key, so that the string contains the byte at index
+ * `byte`. The most recent key lookup must have been for this key.
+ * @param entry the key's entry (the heap block with the key and its value), or 0 if the key does not exist
  * @returns the entry, which may have moved, or 0 if out of memory
  */
 export function growToByte(entry: usize, byte: u32): NewAddress {

@@ -169,8 +169,8 @@ function computeNewValue(old: i64): bool {
   newValue = base + amount;
   const maxValue: i64 = ((<i64>1) << (width - u32(isSigned))) - 1;
   const minValue: i64 = isSigned ? -maxValue - 1 : 0;
-  // The sum may overflow 64 bits, but the unsigned distance from `base` to either limit cannot, so compare
-  // with that distance.
+  // The sum may overflow 64 bits. The unsigned distance from `base` to either limit cannot overflow, so
+  // compare `amount` with that distance.
   const isAbove =
     amount > 0 ? <u64>amount > <u64>(maxValue - base) : operation == SET && isNegativeOverflow(maxValue);
   const isBelow = !isAbove && amount < 0 && <u64>-amount > <u64>(base - minValue);
@@ -181,8 +181,8 @@ function computeNewValue(old: i64): bool {
 }
 
 /**
- * Returns true if SET treats a negative value as an overflow instead of an underflow, as Redis does. This
- * applies to any negative value in an unsigned field, and in a signed field to values so low that `maxValue -
+ * Returns true if SET must treat a negative `amount` as too high instead of too low, as Redis does. In an
+ * unsigned field, this applies to every negative amount. In a signed field, it applies only if `maxValue -
  * amount` overflows an i64.
  */
 function isNegativeOverflow(maxValue: i64): bool {

@@ -30,8 +30,9 @@ const UNKNOWN: u32 = 4;
 
 const PIECE: u32 = 8192;
 /**
- * Size of a source descriptor: | ptr u32 | length u32 | 24 bytes for the digits of an integer-encoded string
- * |
+ * Size in bytes of the descriptor of one source string:
+ *
+ *   | ptr u32 | length u32 | 24 bytes for the digits of an integer-encoded string |
  */
 const SOURCE: u32 = 32;
 
@@ -114,9 +115,9 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
 }
 
 /**
- * Returns true if the result can overwrite the destination in place: the destination must be a string of the
- * same length without a TTL. It may also be the first or second source, because those are read before each
- * byte is written. It must not be a later source.
+ * Returns true if the result can overwrite the destination in place. The destination must be a string of the
+ * same length, without a TTL and not integer-encoded. The destination may also be the first or second source,
+ * because each byte of these two sources is read before it is overwritten. It must not be a later source.
  */
 function canOverwriteInPlace(old: usize, length: u32, sources: usize, count: u32): bool {
   if (!isString(old) || Entry.encoding(old) == ENCODING_INT) return false;
@@ -169,8 +170,8 @@ function invert(to: usize, from: usize, length: u32): void {
 
 abstract class Source {
   /**
-   * Returns the address of a source's byte `from`, clamped to the end of the string. An address past the end
-   * may be outside WebAssembly memory, which traps even in a zero-length copy.
+   * Returns the address of the byte at index `from` of a source, clamped to the end of the string. An address
+   * past the end may be outside WebAssembly memory, and even a zero-length copy from such an address traps.
    */
   @inline static bytes(source: usize, from: u32): usize {
     return <usize>load<u32>(source) + min(from, load<u32>(source, 4));

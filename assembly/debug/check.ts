@@ -1,11 +1,12 @@
-// Entry points of the debug engine's consistency checks.
+// Entry points of the consistency checks in the debug build of the engine (the WebAssembly module that stores
+// the keyspace). The TypeScript host calls them.
 //
-// After a command, the host checks the keys that its arguments may name. After background work, it checks a
-// rotating subset of the keys. The whole heap is checked periodically. Requests and RDB input are checksummed
-// before and after each call, because the host may still propagate or reread them and the engine must not
-// modify them.
+// After a command, the host checks the keys that the command's arguments may name. After background work, the
+// host checks a rotating subset of the keys. The whole heap is checked periodically. The engine must not
+// modify requests or RDB input, because the host may still propagate or reread them. These inputs are
+// therefore checksummed before and after each call.
 //
-// The checks must not affect the engine: they never allocate or modify an entry.
+// The checks must not affect the engine: they never allocate memory or modify a key.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
 import { Args } from "../wire/args";
 import { Bucket, EXPIRING_TAG, bucketAt, bucketOf } from "../table/bucket";
@@ -87,7 +88,10 @@ function checkNamed(key: usize, length: u32): void {
   }
 }
 
-/** Checks an entry, its slot and its bucket tag. */
+/**
+ * Checks a key's entry (the heap block with the key and its value). Also checks that the key is in the right
+ * slot and has the right tag, which is the byte that its bucket stores for fast comparison.
+ */
 function checkLocation(entry: usize, slot: u32, hash: u64, tag: u8): void {
   assert(slotOf(Entry.key(entry), Entry.keyLength(entry)) == slot, "a key is stored in the wrong slot");
   assert((tag & 0x7f) == Bucket.tagOf(hash), "a key's tag does not match its hash");

@@ -1,4 +1,5 @@
-// Consistency checks for the allocator: slabs and their free lists, runs of pages, and block addresses.
+// Consistency checks for the allocator (heap/heap.ts): slabs and their free lists, runs of consecutive pages,
+// and block addresses. A slab is a page that is divided into blocks of one size.
 import { BUMP, CLASS, CLASS_CAPACITY, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
 import { FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
 

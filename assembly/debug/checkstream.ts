@@ -1,6 +1,9 @@
 // Consistency checks for streams: the order and counts of the ID trees, each listpack of entries, and the
-// pending entries lists of consumer groups. The "weight" of an index cell is the number of live entries that
-// it covers.
+// pending entries lists of consumer groups.
+//
+// An ID tree is a B+tree keyed by stream ID (entrylog/idtree.ts), and a "cell" is one element of a tree node.
+// A stream's index is an ID tree of its listpacks. The "weight" of an index cell is the number of live
+// entries that the cell covers.
 import { beginAll, nextEntry } from "../entrylog/cursor";
 import { EntryPack, isEntryPack } from "../entrylog/entrypack";
 import { ID_BYTES, INNER_CELL, IdCell, IdNode, IdTree, endCell, findId, nextCell } from "../entrylog/idtree";

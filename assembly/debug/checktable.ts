@@ -1,5 +1,6 @@
-// Consistency checks for the hash tables of large collections: every item is unique, is in the right bucket
-// and has the right tag, and bucket lines have no gaps.
+// Consistency checks for the hash tables of large collections. An "item" is one member or field in such a
+// table. Every item must be unique, be in the right bucket, and have the right tag (a byte derived from its
+// hash). A bucket is a chain of cache lines (table/bucket.ts), which must be filled without gaps.
 import { Bucket, LANES, bucketAt, bucketOf } from "../table/bucket";
 import { hashOf } from "../base/siphash";
 import { sizeOf } from "../heap/heap";
@@ -9,8 +10,9 @@ import { assertBlock } from "./checkheap";
 
 /**
  * Checks a table and all of its items.
+ * @param record address of the table's header
  * @param payload fixed number of bytes after each item's key
- * @param hasValues true for a hash, whose items have a variable-length value instead
+ * @param hasValues true for a hash, whose items have a variable-length value instead of a fixed payload
  */
 export function checkTable(record: usize, payload: u32, hasValues: bool): void {
   let count: u32 = 0;

@@ -1,6 +1,6 @@
-// Consistency checks for a keyspace entry and its value. Verifies that blocks are valid and large enough,
-// that counts, links, sizes and ordering are correct, and that a compact encoding does not exceed the highest
-// limit ever configured.
+// Consistency checks for a keyspace entry, the heap block that contains a key and its value. All blocks must
+// be valid and large enough. Counts, links, sizes and ordering must be correct. A value in a compact encoding
+// (listpack or intset) must not exceed the highest limit ever configured.
 import {
   EMBSTR_LIMIT,
   ENCODING_EMBSTR,
@@ -39,8 +39,9 @@ import { checkStream } from "./checkstream";
 import { checkTable } from "./checktable";
 
 /**
- * Values with up to SMALL elements are fully checked every time. Each check of a larger value earns
- * CREDIT_PER_CHECK, and the value is fully checked once the credit reaches its element count.
+ * Values with up to SMALL elements are fully checked every time. Larger values are fully checked only
+ * occasionally, to limit the cost: each visit to a large value adds CREDIT_PER_CHECK to `credit`, and the
+ * full check runs once `credit` has reached the value's element count.
  */
 const SMALL: u32 = 128;
 const CREDIT_PER_CHECK: u32 = 64;
@@ -169,8 +170,8 @@ function checkStreamEntry(entry: usize): void {
 }
 
 /**
- * Checks a collection's hash table. `payload` is the fixed number of bytes after each item's key: 8 for a
- * sorted set, otherwise 0.
+ * Checks a collection's hash table. `payload` is the fixed number of bytes stored after each member: 8 for
+ * the score in a sorted set, otherwise 0.
  */
 function checkMembers(entry: usize, recordBytes: u32, payload: u32): void {
   const record = Entry.value(entry);

@@ -1,5 +1,7 @@
-// Appends an entry to a stream. The entry goes into the last listpack, or into a new one if that is full. The
-// fullness rule is the same as in redis-server, so the same commands produce the same listpacks.
+// Appends an entry to a stream. The entry goes into the stream's last listpack, or into a new listpack if the
+// last one is full. The rule for "full" is the same as in redis-server, so the same commands produce the same
+// listpacks. entrypack.ts describes the listpack layout. The stream's index maps the first ID of each
+// listpack to its address.
 import { STATE_STREAM_MAX_BYTES, STATE_STREAM_MAX_ENTRIES } from "../abi";
 import { Listpack, LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
 import {
@@ -37,8 +39,8 @@ const MAX_PREALLOCATED_BYTES: u32 = 4096;
  */
 export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields: u32, bytes: u32): bool {
   const index = Stream.index(stream);
-  // After XSETID has lowered the last ID, a listpack may already be indexed under this ID (from a deleted
-  // entry). Append to that listpack, because index keys must be unique.
+  // If XSETID has lowered the last ID, the new ID may be that of a deleted entry, and a listpack may still be
+  // indexed under this ID. Index keys must be unique, so append to that listpack.
   const same: usize = Stream.isUnordered(stream) ? findId(index, ms, seq) : 0;
   const tail = same != 0 ? same : endCell(index, false);
   if (tail == 0 || (same == 0 && isFull(load<u32>(tail, ID_BYTES), bytes))) {
@@ -73,7 +75,10 @@ function maxElementSize(argument: u32): u32 {
   return length + (length < 64 ? 2 : length < 4096 ? 4 : 10);
 }
 
-/** Returns an upper bound on the encoded size of every `step`th argument of an entry, starting at `first`. */
+/**
+ * Returns an upper bound on the encoded size of an entry's arguments, starting at argument `first`. A `step`
+ * of 1 counts every argument, and a `step` of 2 counts every second argument.
+ */
 function maxElementsSize(first: u32, fields: u32, step: u32): u32 {
   let maxSize: u32 = 0;
   const end = first + fields * 2;
@@ -133,7 +138,10 @@ function appendToPack(cell: usize, ms: u64, seq: u64, first: u32, fields: u32): 
   return true;
 }
 
-/** Returns true if the new entry has the same field names as the listpack's master entry. */
+/**
+ * Returns true if the new entry has the same field names as the listpack's master entry, which stores the
+ * field names of the listpack's first entry.
+ */
 function hasFields(lp: usize, first: u32, fields: u32): bool {
   let at = Listpack.next(EntryPack.deletedAt(lp));
   if (integerOf(at) != <i64>fields) return false;
@@ -141,7 +149,8 @@ function hasFields(lp: usize, first: u32, fields: u32): bool {
     at = Listpack.next(at);
     const ptr = Args.ptr(i);
     const length = Args.length(i);
-    // `elementIs` compares strings shorter than 64 bytes directly. Other encodings need `setSearchText` first.
+    // `elementIs` compares a string element shorter than 64 bytes directly. For any other element, it needs a
+    // call to `setSearchText` first.
     const head = <u32>load<u8>(at);
     if (head < 0x80 || head >= 0xc0) setSearchText(ptr, length);
     if (!elementIs(at, ptr, length)) return false;
@@ -183,8 +192,8 @@ function writeEntry(
 }
 
 /**
- * Sets the stream's last ID (XSETID). Lowering it marks the stream as unordered, because a new entry may then
- * have a smaller ID than a deleted entry that is still in a listpack.
+ * Sets the stream's last ID (XSETID). Lowering the ID marks the stream as unordered, because a new entry may
+ * then have a smaller ID than a deleted entry that is still in a listpack.
  */
 export function resetLastId(stream: usize, ms: u64, seq: u64): void {
   if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setUnordered(stream);

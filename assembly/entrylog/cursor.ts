@@ -1,9 +1,13 @@
-// Iterator over the entries of a stream in an ID range, forwards or backwards. Its state is global, so only
-// one iteration can be active. The stream's entries must not change during the iteration, but other ID trees
-// (such as pending entries lists) may.
+// Iterator over the entries of a stream in an ID range, forwards or backwards. The iterator's state is
+// global, so only one iteration can be active. The stream's entries must not change during the iteration, but
+// its pending entries lists may.
 //
 //   beginEntries(stream, fromMs, fromSeq, toMs, toSeq, false);
 //   while (nextEntry()) … Found.ms, Found.seq, Found.fields; beginFields(); nextField() …
+//
+// The entries are stored in listpacks (entrypack.ts). Each listpack starts with a "master entry" that lists
+// shared field names, and stores IDs as deltas from its "master ID". The stream's index (idtree.ts) has one
+// "cell" per listpack, with the master ID and the listpack's address.
 import { Listpack, skipElements } from "../formats/listpack";
 import { DELETED, EntryPack, SAME_FIELDS, integerOf } from "./entrypack";
 import { ID_BYTES, IdCell, endCell, previousCell, seekAfter, seekId, seekUpTo } from "./idtree";
@@ -39,8 +43,8 @@ let masterSeq: u64 = 0;
 let masterFields: u32 = 0;
 let end: usize = 0;
 /**
- * Forwards: the address of the next entry. Backwards: the address of the entry read last, or the end of the
- * listpack.
+ * In a forward iteration, the address of the next entry. In a backward iteration, the address of the entry
+ * read last, or initially the end of the listpack.
  */
 let position: usize = 0;
 /** True if `position` has not yet been advanced past the current entry (forwards only). */
@@ -131,8 +135,8 @@ export function nextEntry(): bool {
 }
 
 /**
- * Advances past the current entry, given the address of its trailing element count. A caller that has read
- * all fields uses this so that they are not skipped a second time.
+ * Advances past the current entry. `countAt` is the address of the entry's trailing element count. A caller
+ * that has read all fields uses this function so that `nextEntry` need not iterate over the fields again.
  */
 export function skipEntry(countAt: usize): void {
   position = Listpack.next(countAt);

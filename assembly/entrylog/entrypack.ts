@@ -78,8 +78,8 @@ export function copyPack(lp: usize, capacity: u32): usize {
 }
 
 /**
- * Releases the unused capacity of a listpack that will not grow any more. Returns its address, which may have
- * changed.
+ * Releases the unused capacity of a listpack that will not grow any more. Returns the listpack's address,
+ * which may have changed.
  */
 export function shrinkPack(lp: usize): NewAddress {
   if (roundUp(Listpack.bytes(lp) + SPARE) >= sizeOf(lp)) return lp;
@@ -166,7 +166,9 @@ function countAt(at: usize, end: usize): i64 {
     : -1;
 }
 
-/** Returns the address of the element `count` positions after `at`, or 0 if the listpack ends before it. */
+/**
+ * Returns the address of the element `count` positions after `at`, or 0 if the listpack has no such element.
+ */
 function skipWithin(at: usize, count: i64, end: usize): usize {
   let to = at;
   for (let left = count; left > 0; left--) {

@@ -5,8 +5,8 @@ import { Name, Names, findName, insertName } from "./names";
 import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, Pending, Stream } from "./stream";
 
 /**
- * Copies all groups of `from` to `to`, which has none. Returns false if out of memory, leaving a partial
- * copy.
+ * Copies all groups of the stream `from` to the stream `to`, which must have no groups. Returns false if out
+ * of memory, leaving a partial copy.
  */
 export function copyGroups(from: usize, to: usize): bool {
   const groups = Stream.groups(from);
@@ -26,7 +26,8 @@ export function copyGroups(from: usize, to: usize): bool {
 }
 
 /**
- * Appends a zeroed block to `names` that has the same name as the block `like`. Returns 0 if out of memory.
+ * Appends a group or consumer to the sorted array `names` (names.ts). The new block has `bytes` zeroed bytes
+ * and the same name as the block `like`. Returns the new block, or 0 if out of memory.
  */
 function addLast(names: usize, like: usize, bytes: u32): usize {
   findName(names, Name.ptr(like), Name.length(like));
@@ -48,7 +49,8 @@ function copyConsumers(from: usize, to: usize): bool {
 }
 
 /**
- * Updates each cell of a copied pending entries list to point to the copied consumer instead of the original.
+ * Updates a copied pending entries list (a B+tree; see idtree.ts), so that each pending ID points to the copy
+ * of its consumer instead of the original.
  */
 function remapConsumers(node: usize, height: u32, size: u32): void {
   for (let i: u32 = 0; i < IdNode.count(node); i++) {

@@ -1,6 +1,6 @@
-// Consumer groups of a stream and their pending entries lists (PELs). A pending ID has been delivered but not
-// acknowledged. It is stored twice: in the group's PEL, together with its owner, and in the PEL of that
-// consumer.
+// Consumer groups of a stream and their pending entries lists (PELs). A pending ID is the ID of an entry that
+// has been delivered but not acknowledged. Each pending ID is stored twice: in the PEL of the consumer that
+// owns it, and in the group's PEL together with a pointer to that consumer. A PEL is a B+tree (idtree.ts).
 import { dropAll, insertId, removeCell } from "./idchange";
 import { canAllocate } from "../heap/heap";
 import { ID_BYTES, IdCell, NODE_BYTES, endCell, findId, seekAfter } from "./idtree";
@@ -43,8 +43,8 @@ const LARGE: u32 = 32768;
 
 /**
  * Returns true if there is certainly enough memory to add `count` pending IDs and to create their consumer.
- * @param unordered how many of the IDs may be inserted between existing ones; each of those may split a node
- * in both PELs
+ * @param unordered how many of the IDs may be inserted between existing IDs; each such insertion may split a
+ * tree node in both PELs
  */
 export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32): bool {
   const nodes = <f64>(unordered + 16) * 2 * NODE_BYTES + <f64>count * (2 * ID_BYTES + PENDING) * 1.25;
@@ -53,8 +53,9 @@ export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32): bool
 }
 
 /**
- * Makes an ID pending for a consumer, and takes it from its previous owner if it has one.
- * @returns the ID's cell in the group's PEL, or 0 if out of memory (nothing is changed then)
+ * Makes an ID pending for a consumer. If the ID is already pending for another consumer, ownership is
+ * transferred.
+ * @returns the address of the ID's record in the group's PEL, or 0 if out of memory (nothing is changed then)
  */
 export function deliver(group: usize, consumer: usize, ms: u64, seq: u64): usize {
   const pending = Group.pending(group);
@@ -108,7 +109,7 @@ export function dropConsumer(group: usize): void {
   const index = nameIndex;
   const own = Consumer.pending(Names.at(consumers, index));
   const pending = Group.pending(group);
-  // `removeId` overwrites the shared search path, so find each next ID with a new search.
+  // All ID trees share one cursor, and `removeId` moves it. Therefore, find each next ID with a new search.
   for (let cell = endCell(own, true); cell != 0; cell = seekAfter(own, lastMs, lastSeq)) {
     lastMs = IdCell.ms(cell);
     lastSeq = IdCell.seq(cell);
@@ -123,8 +124,8 @@ let lastMs: u64 = 0;
 let lastSeq: u64 = 0;
 
 /**
- * Frees about `budget` blocks of a stream's groups. Returns the remaining budget; a positive result means
- * that all groups are freed.
+ * Frees about `budget` heap blocks of a stream's groups. Returns the remaining budget; a positive result
+ * means that all groups are freed.
  */
 export function releaseGroups(stream: usize, budget: i32): i32 {
   const groups = Stream.groups(stream);

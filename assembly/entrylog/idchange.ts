@@ -1,4 +1,6 @@
-// Insertion and removal for the B+tree of stream IDs (idtree.ts).
+// Insertion and removal for the B+tree of stream IDs. idtree.ts describes the layout. A "cell" is one element
+// of a tree node. The "cursor" is the position that the last search recorded. In a stream's index, a cell's
+// "weight" is the number of live stream entries that the cell covers.
 //
 // Insertion splits full nodes on the way down, so a parent always has space for a new child. If an allocation
 // fails partway, the tree's contents are unchanged. Splits are arranged so that inserting ascending IDs
@@ -68,8 +70,8 @@ function putChild(node: usize, index: u32, ms: u64, seq: u64, child: usize, weig
 }
 
 /**
- * Inserts an ID that is not in the tree, and moves the cursor to it. Returns its cell with a zeroed payload,
- * or 0 if out of memory (the contents are then unchanged).
+ * Inserts an ID that is not in the tree, and moves the cursor to it. Returns the new cell, whose payload is
+ * zeroed, or 0 if out of memory (the tree's contents are then unchanged).
  */
 export function insertId(tree: usize, ms: u64, seq: u64): usize {
   const size = IdTree.cellBytes(tree);
@@ -142,8 +144,8 @@ function splitChild(tree: usize, node: usize, index: u32, size: u32, isLeaf: boo
   if (right == 0) return false;
   const count = IdNode.count(left);
   const isAppend = IdCell.isUpTo(IdNode.cell(left, count - 1, size), ms, seq);
-  // When appending, a leaf keeps all its cells. An inner node moves its last child, which the insertion
-  // descends into.
+  // When appending, a leaf keeps all its cells. An inner node moves only its last child to the new sibling,
+  // and the insertion then descends into that child.
   const kept = !isAppend ? count >> 1 : isLeaf ? count : count - 1;
   memory.copy(right + NODE_HEAD, IdNode.cell(left, kept, size), (count - kept) * size);
   IdNode.setCount(right, count - kept);
@@ -188,8 +190,8 @@ export function removeCell(tree: usize): void {
 }
 
 /**
- * Merges a nearly empty child with a sibling if the result is at most three quarters full. Returns true if it
- * merged.
+ * Merges a nearly empty child with a sibling if the result is at most three quarters full. Returns true if
+ * the nodes were merged.
  */
 function mergeChild(node: usize, index: u32, size: u32, isLeaf: bool): bool {
   if (index + 1 < IdNode.count(node) && mergeWithNext(node, index, size, isLeaf)) return true;

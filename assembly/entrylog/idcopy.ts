@@ -20,8 +20,8 @@ export function copyIds(from: usize, to: usize): bool {
 }
 
 /**
- * Copies a subtree. If memory runs out, clears `isComplete` and returns the part copied so far, or 0 if there
- * is none.
+ * Copies a subtree. If memory runs out, clears `isComplete` and returns the part copied so far, or 0 if
+ * nothing was copied.
  */
 function copyNode(node: usize, height: u32, size: u32): usize {
   const copy = alloc(sizeOf(node));
@@ -74,8 +74,9 @@ function listpackBytes(node: usize, height: u32): f64 {
 }
 
 /**
- * Defragments the leaf at the cursor, its ancestors and its listpacks by moving them out of sparse slabs.
- * Leaves the cursor at the leaf's last cell.
+ * Defragments the leaf that the tree's last search ended in, together with the leaf's ancestors and
+ * listpacks. These blocks are moved out of sparsely used heap pages. Leaves the search position at the leaf's
+ * last ID.
  */
 export function relocatePath(tree: usize): void {
   const height = IdTree.height(tree);

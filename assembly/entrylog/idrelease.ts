@@ -1,4 +1,5 @@
-// Incremental freeing of ID trees (idtree.ts) and the listpacks that they point to.
+// Incremental freeing of the B+trees of stream IDs (idtree.ts) and of the listpacks that they point to. A
+// "cell" is one element of a tree node.
 //
 // Trimming a long stream can detach more memory than can be freed without stalling clients. Detached subtrees
 // are therefore queued here, in a linked list that reuses the header of each subtree's root node:

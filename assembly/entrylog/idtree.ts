@@ -1,5 +1,6 @@
 // A B+tree keyed by 128-bit stream IDs, with a small fixed-size payload per ID. It serves as a stream's index
-// of listpacks, and as the pending entries list of a consumer group or a consumer.
+// of listpacks, and as the pending entries list of a consumer group or a consumer. Each node is an array of
+// fixed-size elements, called cells.
 //
 //   tree (12 bytes)     | root u32 (0 if empty) | cell count u32 | height u16 (inner levels) | payload size u16 |
 //   node (up to 1 KiB)  | count u16 | capacity u16 (in cells) | unused u32 | cells |
@@ -7,8 +8,8 @@
 //   inner cell          | milliseconds u64 | sequence u64 | child u32 | weight u32 |
 //
 // The ID in an inner cell is only a lower bound on the child's IDs, and is ignored for the first child.
-// Removing an ID therefore needs no update of the bounds above it. Leaves have no sibling links: iteration
-// uses the cursor, the root-to-leaf path that the last search recorded.
+// Removing an ID therefore needs no update of the bounds in the inner nodes. Leaves have no sibling links.
+// Instead, iteration uses the cursor: the root-to-leaf path that the last search recorded.
 //
 // Weights are used only by a stream's index, whose leaf cells have the same layout as inner cells. A leaf
 // cell's weight is the number of live entries in its listpack. An inner cell's weight is the sum over its
@@ -111,8 +112,10 @@ export function isIdBefore(ms: u64, seq: u64, otherMs: u64, otherSeq: u64): bool
 // --- Cursor and search -------------------------------------------------------------------------------------
 
 /**
- * The cursor's path, shared by all trees. Each level is | node u32 | child index u32 |. 32 levels are enough
- * for 2^32 cells, even with nearly empty nodes.
+ * The cursor's path, shared by all trees. 32 levels are enough for 2^32 cells, even with nearly empty nodes.
+ * Each level is stored as:
+ *
+ *   | node u32 | child index u32 |
  */
 const PATH: usize = memory.data(256);
 

@@ -1,5 +1,6 @@
-// Consumer group lag: the number of entries added to a stream after the group's last delivered ID. It is
-// computed from counters, and is unknown when XDEL has left gaps that make the counters unusable.
+// Consumer group lag: the number of entries added to a stream after the group's last delivered ID. The lag is
+// computed from the stream's entries-added counter and the group's entries-read counter. It may be unknown if
+// XDEL has deleted entries from the middle of the stream.
 import { isIdBefore } from "./idtree";
 import { Group, Stream } from "./stream";
 
@@ -7,8 +8,8 @@ import { Group, Stream } from "./stream";
 export const UNKNOWN: i64 = -1;
 
 /**
- * Returns true if XDEL has left a gap at or after the given ID. Deletions before the stream's first entry do
- * not count.
+ * Returns true if XDEL has deleted an entry at or after the given ID. Deletions before the stream's first
+ * entry do not count.
  */
 export function hasGapFrom(stream: usize, ms: u64, seq: u64): bool {
   const deletedMs = Stream.deletedMs(stream);

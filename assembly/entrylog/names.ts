@@ -1,5 +1,5 @@
-// A sorted array of pointers to named blocks, searched by binary search. It stores the groups of a stream and
-// the consumers of a group, which are expected to be few.
+// A sorted array of pointers to named heap blocks, searched by binary search. It stores the consumer groups
+// of a stream, or the consumers of a group. Both are expected to be few.
 //
 //   names (8 bytes)  | array u32 (0 if empty) | count u32 |
 //   named block      | name length u32 | name offset in the block u32 | … | name |

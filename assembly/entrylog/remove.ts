@@ -78,8 +78,8 @@ export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit:
   const surplus = oldLength - length;
   const index = Stream.index(stream);
   const isLimited = limit != 0 && limit < surplus;
-  // Find the first listpack to keep. The listpack that contains the last surplus entry is kept, unless that
-  // entry is also its last.
+  // Find the first listpack to keep. This is the listpack that contains the last entry to remove, or the next
+  // listpack if that entry is at the very end of its listpack.
   const cell = seekWeight(index, <u32>min<u64>(isLimited ? limit + 1 : surplus, u32.MAX_VALUE));
   assert(cell != 0, "the stream's length exceeds the number of entries in its listpacks");
   const endsThere = !isLimited && <u64>weightBefore + IdCell.weight(cell) == surplus;
@@ -101,8 +101,8 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
   if (Stream.isUnordered(stream)) return trimOneByOne(stream, wholeOnly, limit);
   const cell = seekUpTo(index, ms, seq);
   if (cell == 0) return finishTrim(stream, 0, wholeOnly);
-  // Drop all listpacks before the one that covers the ID. Drop that one too if its last entry is smaller than
-  // the ID.
+  // Drop all listpacks before the listpack that covers the ID. Also drop the covering listpack if its last
+  // entry is smaller than the ID.
   readLastEntry(cell);
   const dropsAll = isIdBefore(Found.ms, Found.seq, ms, seq) && nextCell(index) == 0;
   const removed = dropsAll ? Stream.length(stream) : weightBeforeFound(index);
@@ -118,8 +118,9 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
 }
 
 /**
- * Implements `trimToId` for an unordered stream, where the index cannot locate the cut. Drops the first
- * listpack repeatedly, as long as its last entry is smaller than the target ID.
+ * Implements `trimToId` for an unordered stream, whose stored IDs may not be ascending because XSETID has
+ * lowered its last ID. The index cannot locate the target ID in such a stream. Instead, this function drops
+ * the first listpack repeatedly, as long as the listpack's last entry is smaller than the target ID.
  */
 function trimOneByOne(stream: usize, wholeOnly: bool, limit: u64): u64 {
   const index = Stream.index(stream);

@@ -17,16 +17,16 @@ import { isPinned, pinCount } from "../keyspace/pins";
 import { removeAt } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
 
-/** Number of lazily freed blocks to release per step. */
+/** Number of heap blocks of already deleted values to free per step. */
 const RELEASE_STEP: u32 = 64;
 
 /** Database of the last random eviction. */
 let lastDatabase: u32 = 0;
 
 /**
- * Frees memory until at most `ceiling` bytes are in use, for up to `steps` steps. Pending lazy frees are
- * completed before any key is evicted, because deleted values still count as used memory. Each eviction is
- * recorded as a key event.
+ * Frees memory until at most `ceiling` bytes are in use, for up to `steps` steps. A step evicts one key or
+ * continues the pending lazy frees. Lazy frees are completed before any key is evicted, because deleted
+ * values still count as used memory. Each eviction is recorded as a key event (keyspace/events.ts).
  * @returns false if memory is above the ceiling and no evictable key was found
  */
 export function evict(ceiling: f64, steps: u32): bool {
@@ -68,7 +68,7 @@ function evictBest(): bool {
   return hasCandidates && evictFromPool();
 }
 
-/** Evicts the best candidate in the pool that is still eligible. */
+/** Evicts the best candidate in the eviction pool (pool.ts) that is still eligible. */
 function evictFromPool(): bool {
   for (let candidate = takeCandidate(); candidate != 0; candidate = takeCandidate()) {
     if (evictCandidate(candidate)) return true;
@@ -77,8 +77,11 @@ function evictFromPool(): bool {
 }
 
 /**
- * Evicts a candidate. Returns false if the key was deleted or accessed since it was sampled, has no expiry
- * under a volatile policy, or is pinned (so that deleting it would not free memory yet).
+ * Evicts a candidate. Returns false, without evicting, in these cases:
+ * - The key was deleted after it was sampled, or its eviction score has dropped (for example by an access).
+ * - The key has no expiry, and the policy is a volatile-* policy.
+ * - The key is pinned by a snapshot in progress, so deleting it would not free memory yet.
+ * - There is no memory to record the eviction event.
  */
 function evictCandidate(candidate: usize): bool {
   const index = Candidate.database(candidate);

@@ -1,6 +1,6 @@
-// Samples keys for eviction. A sample is a run of consecutive keys in hash table order that starts at a
-// random key, so every key is equally likely to be sampled, regardless of how many keys share its slot.
-// Adjacent keys are unrelated apart from some bits of their hashes.
+// Samples keys for eviction. A sample is a run of consecutive keys in hash table order. The run starts at a
+// random key, so a key's chance of being sampled does not depend on how many keys share its slot. Consecutive
+// keys are as good as independent picks, because they have only some hash bits in common.
 import { SLOT_COUNT } from "../abi";
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
@@ -13,9 +13,12 @@ import { isVolatile, scoreOf } from "./rule";
 import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 
-/** Maximum number of buckets and slots that one run visits. Keys with an expiry may be rare. */
+/**
+ * Maximum number of buckets and slots that one run visits. The limit is needed because keys with an expiry
+ * may be rare.
+ */
 const MAX_STEPS: u32 = 256;
-/** Maximum number of runs per sample, if the runs find no key. */
+/** Maximum number of runs per sample. Another run is tried only if the previous run found no key. */
 const RUNS: u32 = 4;
 /**
  * Rejection sampling: a bucket with n keys is accepted as the start of a run with probability n /
@@ -27,8 +30,8 @@ const SAMPLE_RANGE: u32 = 32;
 let slot: u32 = 0;
 let bucket: u32 = 0;
 /**
- * Slot in which the last run found no key, or SLOT_COUNT. If this slot is picked again, that run is
- * continued.
+ * The slot in which the last run started and ended without finding a key, or SLOT_COUNT if there is no such
+ * slot. If this slot is picked again, the new run continues at the bucket where the last run stopped.
  */
 let missed: u32 = SLOT_COUNT;
 
@@ -76,7 +79,10 @@ function begin(db: usize): u32 {
   return length > SAMPLE_RANGE ? randomBelow(length) : position;
 }
 
-/** Like `begin`, for volatile policies: picks a random bucket in a slot that has keys with an expiry. */
+/**
+ * Like `begin`, for the volatile-* policies: picks a random bucket in a slot that has keys with an expiry.
+ * Always returns 0, so the run starts at the bucket's first key.
+ */
 function beginExpiring(db: usize): u32 {
   slot = drawExpiringSlot(db);
   if (slot != missed) bucket = randomBelow(TableRecord.buckets(Database.slot(db, slot)));
@@ -84,8 +90,8 @@ function beginExpiring(db: usize): u32 {
 }
 
 /**
- * Offers up to `limit` eligible keys of a bucket to the pool, skipping the first `skip`. Returns the number
- * offered.
+ * Offers up to `limit` eligible keys of a bucket to the pool, skipping the bucket's first `skip` keys.
+ * Returns the number of keys offered.
  */
 function offerChain(first: usize, skip: u32, limit: u32, database: u32): u32 {
   let seen: u32 = 0;

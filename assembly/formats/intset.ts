@@ -75,7 +75,7 @@ export function findInteger(set: usize, value: i64): bool {
   return false;
 }
 
-/** Returns the size in bytes of the intset after adding `value`. */
+/** Returns the size in bytes that the intset will have after `value` is added. */
 export function bytesWith(set: usize, value: i64): u32 {
   return Intset.bytes(Intset.count(set) + 1, max(Intset.width(set), intsetWidth(value)));
 }

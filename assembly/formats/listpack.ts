@@ -102,8 +102,8 @@ export function listpackCount(lp: usize): u32 {
 }
 
 /**
- * Like `listpackCount`, but never writes. Use it for a listpack inside a payload, which may still be read or
- * propagated.
+ * Like `listpackCount`, but never updates the header. Use it for a listpack inside a RESTORE payload or other
+ * input, which must not be modified because it may still be read or propagated.
  */
 export function countElements(lp: usize): u32 {
   const word = Listpack.countWord(lp);

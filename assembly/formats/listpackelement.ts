@@ -45,8 +45,8 @@ function bodyBytes(at: usize): u32 {
 }
 
 /**
- * Returns the size of the backlen for a body of `body` bytes. The thresholds match Redis's, some of which are
- * one below what would fit.
+ * Returns the size of the backlen for a body of `body` bytes. The thresholds match Redis's, although Redis
+ * switches to a longer backlen one value earlier than necessary for the larger sizes.
  */
 export function backlenBytes(body: u32): u32 {
   if (body < 128) return 1;

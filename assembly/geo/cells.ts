@@ -66,8 +66,8 @@ export abstract class Area {
 
 /**
  * Returns the adjacent cell at offset (`east`, `north`), each from -1 to 1, wrapping around at the edges of
- * the map. A point exactly on the eastern or northern edge has an index one past the last cell. That index is
- * kept if the offset on its axis is 0.
+ * the map. A point exactly on the eastern or northern edge has an out-of-range longitude or latitude index
+ * (one past the last cell). Such an index is returned unchanged if the offset on its axis is 0.
  */
 export function neighbour(cell: u64, step: u32, east: i32, north: i32): u64 {
   const shift = 64 - step * 2;
@@ -80,8 +80,8 @@ export function neighbour(cell: u64, step: u32, east: i32, north: i32): u64 {
 }
 
 /**
- * Adds 1 or -1 to one of the two interleaved indexes, selected by the mask `own`. The other index's bits are
- * filled in so that a carry or borrow propagates across them.
+ * Adds 1 or -1 to one of the two interleaved indexes, which the mask `own` selects. `others` is the mask of
+ * the other index. Its bits are used so that a carry or borrow propagates across their positions.
  */
 function move(cell: u64, own: u64, others: u64, by: i32): u64 {
   return (by > 0 ? (cell & own) + (others + 1) : ((cell & own) | others) - (others + 1)) & own;

@@ -26,7 +26,7 @@ const SCORE_ROOM: u32 = 20;
 /**
  * GEOADD key [NX | XX] [CH] longitude latitude member …
  *
- * Runs and is propagated as a ZADD with the encoded scores.
+ * The command is executed and propagated as a ZADD whose scores are the geohashes of the coordinates.
  */
 export function geoadd(): i32 {
   let first: u32 = 2;
@@ -49,8 +49,8 @@ export function geoadd(): i32 {
 }
 
 /**
- * Builds the argv table of the equivalent ZADD, and writes the scores as text starting at `text`. Returns 0
- * or a REFUSED_ code.
+ * Builds the argument table of the equivalent ZADD at `argv`, as (address, length) pairs. Writes the scores
+ * as text starting at `text`. Returns 0 or a REFUSED_ code.
  */
 function writePairs(argv: usize, first: u32, text: usize): i32 {
   memory.copy(argv, load<u32>(STATE_ARGV), first * 8);

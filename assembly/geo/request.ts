@@ -53,7 +53,10 @@ export function readCentre(index: u32): i32 {
   return refused;
 }
 
-/** Makes a member of the open sorted set (`Zset.open`) the centre of the search. */
+/**
+ * Makes the position of a member the centre of the search. The caller must have selected the sorted set with
+ * `Zset.open`.
+ */
 export function readCentreMember(index: u32): i32 {
   if (!findScore(Args.ptr(index), Args.length(index))) return REFUSED_GEO_MEMBER;
   decodeScore(foundScore);

@@ -1,8 +1,11 @@
 // GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER: find the members within a circle or a box.
 //
-// The search picks a geohash precision whose cells are about as large as the shape, so the cell of the centre
-// and its eight neighbours cover the shape. A cell's number is a prefix of its members' scores, so each cell
-// is one contiguous score range of the sorted set.
+// A geohash divides the map into a grid of cells (cells.ts). The search picks a precision at which a cell is
+// about as large as the shape, so the cell of the centre and its eight neighbours cover the shape. A cell's
+// number is a prefix of its members' scores, so each cell is one contiguous score range of the sorted set.
+//
+// The imported `seekCell`, `readCell` and `nextCell` are unrelated to grid cells: they iterate over the
+// members of the sorted set.
 import {
   EVENT_GEORADIUSSTORE,
   EVENT_GEOSEARCHSTORE,
@@ -39,7 +42,9 @@ import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
 import { readBox, readCentre, readCentreMember, readCircle } from "./request";
 import { NO_CELL, SEARCHED, Shape, coverShape, distanceWithin, searchedCell } from "./shape";
 
-/** Command flags: uses the GEOSEARCH syntax; can store its result. */
+/**
+ * Command flags. IS_SEARCH: the command has the GEOSEARCH syntax. STORES: the command can store its result.
+ */
 const IS_SEARCH: u32 = 1;
 const STORES: u32 = 2;
 
@@ -192,16 +197,16 @@ function checkOptions(flags: u32): i32 {
 }
 
 /**
- * Collects the members inside the shape and sorts them if requested. Returns how many to output, or -1 if out
- * of memory.
+ * Collects the members inside the shape and sorts them if requested. Returns the number of members to reply
+ * with or store, or -1 if out of memory.
  */
 function findPoints(): i64 {
   coverShape();
   let last: u64 = NO_CELL;
   for (let i: u32 = 0; i < SEARCHED; i++) {
     const cell = searchedCell(i);
-    // At very coarse precision, different neighbours can be the same cell, so skip repeats. As in
-    // redis-server, the centre cell is not part of this check.
+    // At very coarse precision, different neighbours can be the same cell, so skip a cell that equals the
+    // previously searched neighbour. As in redis-server, neighbours are not compared with the centre cell.
     if (cell == NO_CELL || cell == last) continue;
     if (hasEnough()) break;
     if (!searchCell(cell)) return -1;
@@ -250,7 +255,7 @@ function finish(count: u32, flags: u32): i32 {
   }
   const event = (flags & IS_SEARCH) != 0 ? EVENT_GEOSEARCHSTORE : EVENT_GEORADIUSSTORE;
   const changes = storeResult(event, target);
-  return changes > 0 ? max(changes, <i32>count) : changes; // unlike other stores, counts one change per member
+  return changes > 0 ? max(changes, <i32>count) : changes; // count one change per stored member
 }
 
 function replyPoints(count: u32): i32 {

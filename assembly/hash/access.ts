@@ -1,5 +1,5 @@
-// Engine exports that let command handlers written in TypeScript read and write single hash fields. The
-// calling conventions are those of keyspace/access.ts.
+// WebAssembly exports that let command handlers written in TypeScript read and write single hash fields in
+// the selected database. Byte strings are passed as (address, length) pairs, as in keyspace/access.ts.
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { slotOf } from "../base/crc16";
 import { lookup, lookupWrite } from "../keyspace/expiry";

@@ -10,11 +10,12 @@ import { findMember, initMembers, insertMember, releaseMembers } from "../table/
 import { TABLE_RECORD } from "../table/record";
 import { replaceValue } from "../keyspace/value";
 
-/** Scratch space for the header (table record) of the hashtable under construction. */
+/** Scratch space for the header of the hashtable under construction. */
 const BUILT: usize = memory.data(16);
 
 /**
- * Converts a hash to a hashtable. `entry` must be the result of the most recent key lookup.
+ * Converts a hash to a hashtable. `entry` is the heap block that contains the key and its value, and must be
+ * the result of the most recent key lookup.
  * @returns the entry's new address, or 0 if out of memory (the hash is then unchanged)
  */
 export function toHashtable(entry: usize): NewAddress {
@@ -26,8 +27,8 @@ export function toHashtable(entry: usize): NewAddress {
 }
 
 /**
- * Builds a hashtable from a listpack without duplicate fields. Returns its header in scratch space, which the
- * caller must copy, or 0 if out of memory.
+ * Builds a hashtable from a listpack that has no duplicate fields. Returns the address of the table's header,
+ * or 0 if out of memory. The header is in scratch space, so the caller must copy it.
  */
 export function tableFrom(lp: usize): usize {
   initMembers(BUILT);
@@ -52,7 +53,10 @@ function fill(lp: usize): bool {
   return true;
 }
 
-/** Allocates a hashtable item from a field element and a value element. Returns 0 if out of memory. */
+/**
+ * Allocates a hashtable item (one heap block with a field and its value) from two listpack elements. Returns
+ * 0 if out of memory.
+ */
 function itemOf(fieldAt: usize, valueAt: usize): usize {
   const length = textLength(valueAt);
   readText(fieldAt);

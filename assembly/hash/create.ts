@@ -10,11 +10,11 @@ import { TABLE_RECORD } from "../table/record";
 import { createValue } from "../keyspace/value";
 
 /**
- * Adds an empty hash. The most recent key lookup must have been a miss for this key. The caller must add a
- * field or remove the key before the command ends.
+ * Adds a key with an empty hash. The most recent key lookup must have been a miss for this key. The caller
+ * must add a field or remove the key before the command ends.
  * @param isSmall true for a listpack, false for a hashtable
  * @param capacity the number of bytes to reserve for a listpack
- * @returns the entry, or 0 if out of memory
+ * @returns the key's entry (the heap block with the key and its value), or 0 if out of memory
  */
 export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool, capacity: u32): usize {
   const encoding = isSmall ? ENCODING_LISTPACK : ENCODING_RECORD;
@@ -27,7 +27,8 @@ export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool,
 }
 
 /**
- * Sets a field, and creates the hash first if `entry` is 0. The key must be the most recent key lookup.
+ * Sets a field, and creates the hash first if `entry` is 0. The most recent key lookup must have been for
+ * this key.
  * @returns false if out of memory; nothing is changed then
  */
 export function putField(
@@ -45,8 +46,9 @@ export function putField(
   const isSmall = isSmallPair(fieldLength, length, 1);
   const fresh = createHash(slot, key, keyLength, isSmall, capacity);
   if (fresh == 0) return false;
-  // The new entry has not been looked up, so it must not move. It does not: a listpack already has the
-  // capacity, and a hashtable's header has a fixed size.
+  // Only an entry returned by a lookup may be reallocated, and the new entry has not been looked up.
+  // `setField` does not reallocate it here: a listpack already has enough capacity, and a hashtable's header
+  // has a fixed size.
   if (setField(fresh, field, fieldLength, value, length) != 0) return true;
   assert(find(slot, key, keyLength) != 0);
   removeFound(slot);

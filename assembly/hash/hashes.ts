@@ -33,13 +33,13 @@ import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 
 /**
- * Upper bound on the hashtable overhead per new item, in bytes: an overflow bucket plus a share of the
+ * Upper bound on the hashtable overhead per new field, in bytes: an overflow bucket plus a share of the
  * table's growth.
  */
 const ITEM_OVERHEAD_BYTES: u32 = 256;
 /**
- * Blocks larger than this many bytes are allocated as separate page runs. Below it, a growing block may pass
- * through every size class, and each class may need a new page.
+ * The allocator gives a block larger than this many bytes its own pages. A smaller block that keeps growing
+ * may pass through every size class of the allocator, and each class may need a new page.
  */
 const LARGE: u32 = 32768;
 const PAGE: u32 = 65536;
@@ -147,8 +147,8 @@ function putPair(entry: usize): bool {
 }
 
 /**
- * Creates an empty hash sized for all pairs of the request, and looks it up so that it can be resized.
- * Returns 0 if out of memory.
+ * Creates an empty hash sized for all pairs of the request. Then looks the key up, because only the most
+ * recently found key can be resized. Returns the key's entry (table/entry.ts), or 0 if out of memory.
  */
 function createForPairs(): usize {
   let capacity = LISTPACK_EMPTY;

@@ -141,7 +141,7 @@ function sampleTable(entry: usize, all: u32, size: u32): bool {
 }
 
 /**
- * Picks random items and skips repeats until `size` distinct ones are found. Efficient only if `size` is a
+ * Picks random fields and skips repeats until `size` distinct fields are found. Efficient only if `size` is a
  * small part of the hash.
  */
 function sampleByRejection(entry: usize, size: u32): bool {

@@ -1,11 +1,11 @@
 // Finds, reads, sets and removes hash fields, in either encoding.
 //
-// A small hash is a listpack of alternating fields and values, in insertion order. If it gets too many
+// A small hash is a listpack of alternating fields and values, in insertion order. If the hash gets too many
 // fields, or a field or value that is too long, it is converted to a hashtable (convert.ts) and never
 // converted back.
 //
-// A `position` identifies a field: it is the address of the field's listpack element, or of its hashtable
-// item.
+// An `entry` is the heap block that contains the key and its value (table/entry.ts). A `position` identifies
+// a field: it is the address of the field's listpack element, or of its block in the hashtable.
 import { ENCODING_LISTPACK, STATE_HASH_MAX_ENTRIES, STATE_HASH_MAX_VALUE, TYPE_HASH } from "../abi";
 import { Entry } from "../table/entry";
 import { toHashtable } from "./convert";

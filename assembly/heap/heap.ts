@@ -44,14 +44,19 @@ const SMALL_LIMIT: u32 = 32768;
 const FINE_LIMIT: u32 = 1024;
 /** Lower bound on the usable bytes of a slab, across all size classes. */
 const MIN_USABLE_PAGE_BYTES: u32 = 60000;
-/** Pages reserved for incidental allocations, such as buckets, table records and key events. */
+/**
+ * Pages that `canAllocate` keeps in reserve for incidental allocations, such as hash table buckets and
+ * headers, and the buffer of key events.
+ */
 const SPARE_PAGES: u32 = 4;
-/** Size classes are 4 bytes apart up to this size, and an eighth of a power of two apart above it. */
+/**
+ * Size classes are 4 bytes apart up to this size. Above it, there are eight classes per doubling of the size.
+ */
 const FINEST: u32 = 64;
 /**
- * In this range, typical of small collections, size classes are a sixteenth of a power of two apart. Finer
- * classes are not used everywhere because each class may occupy a partly filled page, which `canAllocate`
- * must count in its worst-case estimate.
+ * In this size range, which is typical of small collections, there are sixteen classes per doubling of the
+ * size. Finer classes are not used everywhere because each class may occupy a partly filled page, which
+ * `canAllocate` must count in its worst-case estimate.
  */
 const FINER_FROM: u32 = 128;
 const FINER_TO: u32 = 512;
@@ -187,9 +192,9 @@ export function free(ptr: usize): void {
   if (inUse == load<u32>(CLASS_CAPACITY + (index << 2))) {
     link(head, page, record);
   } else if (inUse == 1 && load<u32>(record, PREV) + load<u32>(record, NEXT) != 0) {
-    // The slab is empty and is not the class's only slab with free space, so release its page. The last slab
-    // is kept; otherwise repeatedly allocating and freeing one block would acquire and release a page each
-    // time.
+    // The slab is empty and is not the class's only slab with free space, so release its page. A class keeps
+    // its last slab. Otherwise, repeatedly allocating and freeing one block would acquire and release a page
+    // each time.
     if (load<u32>(record, PREV) == QUARANTINED) unmarkQuarantined(page);
     else unlink(head, record);
     freeRun(page, 1);
@@ -266,8 +271,8 @@ function canAllocateNow(small: f64, large: f64): bool {
 }
 
 /**
- * Returns the maximum number of size classes that blocks totalling `bytes` can use. Each may need a partly
- * filled page.
+ * Returns the maximum number of size classes that blocks totalling `bytes` can use. Each class may need a
+ * partly filled page.
  */
 function classesOf(bytes: f64): u32 {
   let index: u32 = 0;

@@ -41,7 +41,10 @@ const RUNS: usize = memory.data(68);
 let map: usize = 0;
 /** First page of the heap, after the static data and the page map. */
 let firstPage: u32 = 0;
-/** Page counts: all of linear memory, free pages, and free pages that are touched. */
+/**
+ * Page counts: `pages` is all of linear memory, `freePages` are not allocated, and `idlePages` are the free
+ * pages that are still backed by physical memory.
+ */
 let pages: u32 = 0;
 let freePages: u32 = 0;
 let idlePages: u32 = 0;
@@ -64,7 +67,10 @@ export abstract class Page {
   @inline static end(): u32 {
     return pages;
   }
-  /** Returns the number of pages in the unit that starts at `page`: the length of a run, or 1 for a slab. */
+  /**
+   * Returns the length in pages of the large block, free run or slab that starts at `page`. A slab is always
+   * one page.
+   */
   @inline static span(page: u32): u32 {
     const record = Page.record(page);
     return load<u8>(record, KIND) >= LARGE ? load<u32>(record, FIRST) : 1;
@@ -97,8 +103,8 @@ export function idleBytes(): f64 {
 
 /**
  * Finds up to `limit` consecutive idle pages, marks them as untouched, and stores their address and size in
- * STATE_RESULT_PTR and STATE_RESULT_LENGTH. The host must return them to the OS before it calls the engine
- * again. Returns false if no page is idle.
+ * STATE_RESULT_PTR and STATE_RESULT_LENGTH. The host must return the pages to the OS before its next call
+ * into this module. Returns false if no page is idle.
  */
 export function takeIdle(limit: u32): bool {
   if (idlePages == 0) return false;
@@ -226,7 +232,8 @@ export function hasRun(length: u32): bool {
 }
 
 function findRun(length: u32): u32 {
-  // Runs in the matching bin may be too short. Any run in a higher bin is long enough.
+  // A bin is one of the lists in RUNS. Runs in the bin for `length` may be too short. Any run in a higher bin
+  // is long enough.
   let bin: u32 = 31 - clz(length);
   let page = load<u32>(RUNS + (bin << 2));
   for (let tries = 0; page != 0 && tries < 16; tries++) {
@@ -252,9 +259,9 @@ export function reserve(bytes: f64): bool {
 }
 
 /**
- * Grows memory, within the limit, until it ends in at least `length` free pages. Grows by at least a quarter
- * (clamped to 4..256 MiB), because unused pages cost nothing and every growth makes the host recreate its
- * views.
+ * Grows memory, within the limit, until memory ends in at least `length` free pages. Returns false if that is
+ * not possible. Grows by at least a quarter of the current size (clamped to 4..256 MiB), because unused pages
+ * cost nothing and every growth makes the host recreate its typed-array views of the memory.
  */
 function growBy(length: u32): bool {
   const limit = pageLimit();

@@ -1,9 +1,10 @@
-// Tracks quarantined slabs: slabs that defragmentation is emptying. The allocator does not allocate from
-// them, and frees each one when it becomes empty. sparse.ts chooses the slabs.
+// Tracks quarantined slabs. A slab is a page that is divided into heap blocks of one size (heap.ts). It is
+// quarantined while defragmentation moves its blocks elsewhere. The allocator does not allocate from a
+// quarantined slab, and frees the slab when it becomes empty. sparse.ts chooses the slabs.
 //
-// A quarantined slab is not linked into any list, and the `prev` field of its page record is QUARANTINED. It
-// also has a bit in a bitmap small enough to stay in the CPU cache, because defragmentation checks every
-// block of the keyspace.
+// A quarantined slab is not linked into any list, and the `prev` field of its page record (pages.ts) is
+// QUARANTINED. The slab is also marked in a bitmap. Defragmentation checks every block of the keyspace
+// against this bitmap, which is small enough to stay in the CPU cache.
 import { PAGE_SHIFT, PREV, Page } from "./pages";
 
 export const QUARANTINED: u32 = 0xffffffff;

@@ -1,6 +1,6 @@
 // Out-of-memory hook of the allocator. Before an allocation fails, the allocator calls a registered function
-// to free memory that is no longer needed. start.ts registers the lazy-free queue, so the allocator does not
-// depend on the keyspace.
+// to free memory that is no longer needed. start.ts registers the function that frees lazily deleted values.
+// The indirection keeps the allocator independent of the keyspace.
 
 /** Frees about `budget` blocks without allocating. Returns false if nothing is left to free. */
 type Release = (budget: u32) => bool;

@@ -6,7 +6,7 @@
 // A pick is identified by a non-zero number, such as a member's address. Only one sample can exist at a time.
 import { alloc, free } from "./heap";
 
-/** Larger samples fail as out of memory. */
+/** Maximum number of picks. For a larger size, `begin` fails as if out of memory. */
 const MAX_SIZE: u32 = 1 << 27;
 
 let block: usize = 0;
@@ -59,7 +59,8 @@ export abstract class Sample {
  * Returns the address of the table element that contains `number`, or of the empty element where it belongs.
  */
 function findPosition(number: u32): usize {
-  // Addresses are multiples of four, so discard the lowest bits of the product.
+  // Multiplicative hash. A pick may be an address, which is a multiple of four. The lowest bits of the
+  // product are then always zero, so discard them.
   let i = (number * 0x9e3779b1) >> 4;
   let position = table + ((i & mask) << 2);
   while (load<u32>(position) != 0 && load<u32>(position) != number) position = table + ((++i & mask) << 2);

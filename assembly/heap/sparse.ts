@@ -1,4 +1,5 @@
-// Selects sparsely used slabs for active defragmentation.
+// Selects sparsely used slabs for active defragmentation. A slab is a page that is divided into heap blocks
+// of one size class (heap.ts).
 //
 // Deletions leave many slabs with only a few blocks in use. If the blocks of a size class would fit into
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
@@ -53,7 +54,10 @@ export function takeMovedCount(): u32 {
   return count;
 }
 
-/** Slab utilisation is measured in LEVELS steps. Only slabs below MAX_THRESHOLD_LEVEL can be quarantined. */
+/**
+ * A slab's "level" is the fraction of its blocks in use, scaled to 0..LEVELS - 1. Only slabs below
+ * MAX_THRESHOLD_LEVEL can be quarantined.
+ */
 const LEVELS: u32 = 16;
 const MAX_THRESHOLD_LEVEL: u32 = 12;
 /**
@@ -93,8 +97,8 @@ export function sparseBytes(): f64 {
 
 /**
  * Ends any previous quarantine, then quarantines the slabs that are worth emptying and returns their number.
- * The host then runs a defragmentation pass (host/defrag.ts) and calls this function again or
- * `endQuarantine`.
+ * The caller must then run a defragmentation pass (host/defrag.ts), and afterwards call either this function
+ * again or `endQuarantine`.
  */
 export function beginQuarantine(): u32 {
   endQuarantine();
@@ -138,8 +142,9 @@ function isPartlyUsed(record: usize): bool {
 }
 
 /**
- * Returns the highest level such that moving the blocks out of all slabs below it saves at least a third of
- * those slabs, or 0 if there is no such level.
+ * Returns the threshold level for a size class, or 0 if no slab is worth emptying. The threshold is the
+ * highest level for which moving the blocks out of all slabs below that level frees at least a third of those
+ * slabs.
  */
 function thresholdLevel(index: u32): u32 {
   const capacity = load<u32>(CLASS_CAPACITY + (index << 2));

@@ -1,6 +1,6 @@
-// Transfers collection elements between the engine and the host, for SORT. The elements of a list, set or
-// sorted set are copied into one buffer, whose format is independent of the value's encoding. `setList`
-// creates a list from such a buffer.
+// Transfers collection elements between this WebAssembly module and the TypeScript implementation of SORT.
+// The elements of a list, set or sorted set are copied into one buffer, whose format is independent of the
+// value's encoding. `setList` creates a list from such a buffer.
 //
 //   | length u32 | bytes | padding to 4 bytes | length u32 | ...
 import {
@@ -43,16 +43,18 @@ let length: u32 = 0;
 
 /**
  * Looks up a key for SORT and stores its element count in STATE_RESULT_NUMBER. As in Redis, a
- * listpack-encoded sorted set is converted to the large encoding.
- * @returns the key's TYPE_ constant, or REFUSED_WRONG_TYPE if the type cannot be sorted
+ * listpack-encoded sorted set is converted to the encoding for large sorted sets.
+ * @returns the key's TYPE_ constant (TYPE_NONE if the key is missing), or REFUSED_WRONG_TYPE if the type
+ * cannot be sorted
  */
 export function collectionOf(key: usize, keyLength: u32): i32 {
   const entry = lookupRead(slotOf(key, keyLength), key, keyLength);
   const type = entry == 0 ? <u32>TYPE_NONE : Entry.type(entry);
   if (type == TYPE_STRING || type == TYPE_HASH || type == TYPE_STREAM) return REFUSED_WRONG_TYPE;
   store<f64>(STATE_RESULT_NUMBER, entry == 0 ? 0 : <f64>countElements(entry));
-  // The conversion is optional: the listpack can still be read if memory is full. A large listpack is not
-  // converted, because a read must not move a value that may be in the middle of incremental serialisation.
+  // The conversion may fail when memory is full, which is harmless because the listpack can still be read. A
+  // large listpack is not converted: a snapshot or DUMP may be partway through writing it, so a read command
+  // must not move it.
   const isListpack = type == TYPE_ZSET && Entry.encoding(entry) == ENCODING_LISTPACK;
   if (isListpack && Entry.valueLength(entry) <= WHOLE_TEXT) unpack(entry);
   return <i32>type;

@@ -1,10 +1,10 @@
-// Active defragmentation. A pass visits every key and value, moves each block that is in a quarantined slab
-// (a sparsely used page; see heap/quarantine.ts), and updates the pointers to it. The pass runs in small
-// steps between requests.
+// Active defragmentation. A pass visits every key and value. It moves each heap block that is in a sparsely
+// used page selected for emptying (heap/quarantine.ts), and updates the pointers to the block. The pass runs
+// in small steps between requests. An "entry" is the heap block that contains a key and its value.
 //
 // The cursor between steps consists of a database, a slot, a bucket and a position within a large value.
 // Insertions, deletions and table resizes during a pass can cause blocks to be missed; the next pass handles
-// them.
+// the missed blocks.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
 import { relocate } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";

@@ -71,7 +71,7 @@ function mixNumber(digest: usize, value: u32): void {
   mix(digest, NUMBER, 4);
 }
 
-/** Mixes in an entry's type, its value and whether it has an expiry. */
+/** Mixes a key's type and value into the digest, and also whether the key has an expiry. */
 function mixValue(digest: usize, entry: usize): void {
   const type = Entry.type(entry);
   mixNumber(digest, RedisType.of(type));
@@ -110,9 +110,9 @@ function mixEntries(digest: usize, stream: usize): void {
 }
 
 /**
- * Stores the digest of a key's value in STATE_RESULT_PTR and STATE_RESULT_LENGTH, or zeros if the key does
- * not exist. An expired key counts until it is deleted, so two nodes that both still store it return the same
- * digest.
+ * Stores the digest of a key's value in STATE_RESULT_PTR and STATE_RESULT_LENGTH. The digest is all zeros if
+ * the key does not exist. An expired key counts as existing until it is deleted, so two nodes that both still
+ * store the key return the same digest.
  */
 export function digestKey(key: usize, length: u32): void {
   memory.fill(KEY, 0, BYTES);
@@ -123,8 +123,8 @@ export function digestKey(key: usize, length: u32): void {
 
 /**
  * Stores the digest of all databases in STATE_RESULT_PTR and STATE_RESULT_LENGTH, without expiring any key.
- * Keys in the staging databases of slot migration count as part of database 0, because a Redis replica of
- * this node stores them there.
+ * Slot migration keeps the keys of importing and exported slots in two separate staging databases. These keys
+ * count as part of database 0, because a Redis replica of this node stores them in database 0.
  */
 export function digestAll(): void {
   memory.fill(ALL, 0, BYTES);

@@ -1,5 +1,6 @@
 // Listpack introspection for debugging and memory analysis: reports the elements of a listpack-encoded value
-// and the nodes of a list. The host requests them one at a time, and no command may run between those calls.
+// and the nodes of a list. The TypeScript host requests one element or node per call, and no command may run
+// between those calls.
 import {
   ENCODING_LISTPACK,
   STATE_RESULT_LENGTH,
@@ -36,7 +37,8 @@ export function listpackElement(key: usize, length: u32, offset: u32): u32 {
 }
 
 /**
- * Fills NODE with the statistics of one list node and returns it by reference.
+ * Fills NODE with the statistics of one list node, and stores the address and size of NODE in
+ * STATE_RESULT_PTR and STATE_RESULT_LENGTH.
  * @param node 0 for the first node, or the "next node" value from the previous call
  * @returns false if the key is not a list
  */

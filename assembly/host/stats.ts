@@ -1,5 +1,5 @@
 // Heap and hash table statistics for debugging and memory analysis. The results are u32 arrays, which the
-// host formats.
+// TypeScript host formats.
 import {
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
@@ -25,7 +25,10 @@ const WORD: u32 = 4;
 const HEAP: usize = memory.data(2064);
 const CLASS_WORDS: u32 = 4;
 const TABLES: usize = memory.data(32);
-/** The last word of TABLES counts buckets with this many cache lines or more. */
+/**
+ * A bucket is a chain of one or more cache lines. The last word of TABLES counts the buckets with at least
+ * this many lines.
+ */
 const LONG_CHAIN: u32 = 4;
 
 function add(at: usize, n: u32): void {

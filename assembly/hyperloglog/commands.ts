@@ -36,7 +36,8 @@ export function pfadd(): i32 {
     const refused = checkHll(entry);
     if (refused < 0) return refused;
     Entry.setEncoding(entry, ENCODING_RAW);
-    // Without elements, skip the copy: the registers are not read, so corruption is not reported.
+    // If the request has no elements, skip the copy. The registers are not read then, so corrupt registers
+    // must not cause an error.
     if (!Hll.isSparse(Entry.value(entry)) || Args.count() == 2) hll = Entry.value(entry);
     else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_CORRUPT;
   }
@@ -57,8 +58,8 @@ export function pfadd(): i32 {
 }
 
 /**
- * Adds the most recently hashed element to the draft, converting it to dense if needed. Returns 1 if a
- * register changed, 0 if not, or CORRUPT.
+ * Adds the most recently hashed element to the draft, and converts the draft to the dense encoding if needed.
+ * Returns 1 if a register changed, 0 if not, or CORRUPT.
  */
 function raiseDraft(): i32 {
   Draft.rewind();
@@ -69,9 +70,10 @@ function raiseDraft(): i32 {
 }
 
 /**
- * Stores the draft under a key, which must be the most recent key lookup. Returns false if out of memory.
+ * Stores the draft under a key. The most recent key lookup must have been for this key. Returns false if out
+ * of memory.
  * @param key argument index of the key
- * @param entry the existing entry, or 0 if the key does not exist
+ * @param entry the key's entry (the heap block with the key and its value), or 0 if the key does not exist
  */
 export function storeDraft(slot: u32, key: u32, entry: usize): bool {
   const length = Draft.length();
@@ -125,8 +127,9 @@ function countOne(): i32 {
     estimate = estimateRegisters();
   }
   replyInteger(estimate);
-  // A replica's value must stay byte-identical to its master's. Its cache is updated only when the master
-  // propagates a PFCOUNT.
+  // EXPIRED_HIDDEN means that this node is a replica or has paused writes, so the value must not change. A
+  // replica's value must stay byte-identical to its master's. The replica updates its cached estimate only
+  // when the master propagates a PFCOUNT.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_HIDDEN) return 0;
   Hll.setEstimate(hll, estimate);
   Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));
@@ -154,7 +157,10 @@ export function pfmerge(): i32 {
 /** True if any input of the last `mergeAll` was dense. */
 let hasDense: bool = false;
 
-/** Merges all keys of the request into REGISTERS. Returns 0 or a REFUSED_ code. */
+/**
+ * Merges all keys of the request into REGISTERS, a scratch array with one byte per register. Returns 0 or a
+ * REFUSED_ code.
+ */
 function mergeAll(): i32 {
   memory.fill(REGISTERS, 0, REGISTER_COUNT);
   hasDense = false;

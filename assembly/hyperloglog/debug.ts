@@ -38,7 +38,8 @@ const RUN_ROOM: u32 = 8;
 /**
  * PFDEBUG subcommand key
  *
- * An unknown subcommand is passed on to the TypeScript handler, which includes its name in the error.
+ * An unknown subcommand is passed on to the TypeScript handler, which writes an error that quotes the
+ * subcommand.
  */
 export function pfdebug(): i32 {
   const slot = Args.slot();
@@ -61,8 +62,8 @@ export function pfdebug(): i32 {
 }
 
 /**
- * Converts a key to the dense encoding. Returns 1 if it was sparse (REGISTERS then contains its registers), 0
- * if it was already dense, or a REFUSED_ code.
+ * Converts a key to the dense encoding. Returns 1 if the value was sparse, 0 if it was already dense, or a
+ * REFUSED_ code. After a result of 1, the scratch array REGISTERS contains the value's registers.
  */
 function makeDense(slot: u32, entry: usize): i32 {
   const hll = Entry.value(entry);
@@ -85,8 +86,8 @@ function replyRegisters(slot: u32, entry: usize): i32 {
 }
 
 /**
- * Replies with the sparse runs as text, such as `Z:16000 v:3,2 z:382`. The bulk header needs the length, so
- * the text is first built in reserved space after the reply.
+ * Replies with the runs of the sparse encoding as text, such as `Z:16000 v:3,2 z:382`. The bulk header needs
+ * the length, so the text is first built in reserved space after the reply.
  */
 function replyRuns(entry: usize): i32 {
   const hll = Entry.value(entry);
@@ -127,8 +128,8 @@ export function pfselftest(): i32 {
 }
 
 /**
- * Checks that writing registers one at a time and packing them all at once give the same bytes, and that
- * unpacking restores them.
+ * Checks that writing registers one at a time gives the same bytes as packing them all at once, and that
+ * unpacking restores the registers.
  */
 function testRegisters(): bool {
   Hll.init(DENSE);

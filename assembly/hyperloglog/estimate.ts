@@ -6,18 +6,18 @@ import { REGISTERS } from "./registers";
 import { Run } from "./sparse";
 
 /**
- * Histogram of ranks. It has four tables so that neighbouring registers with the same rank do not stall on
- * one counter. The totals end up in the first table.
+ * Histogram of ranks. The counts are spread over four tables, so that the CPU need not wait on one counter
+ * when neighbouring registers have the same rank. The tables are then summed into the first table.
  */
 const COUNTS: usize = memory.data(1024);
 const TABLE: u32 = 256;
-/** If at most this many registers in a group of 64 are nonzero, only the nonzero ones are visited. */
+/** If at most this many registers in a group of 64 are nonzero, only the nonzero registers are visited. */
 const MAX_FEW_NONZERO: u32 = 16;
 /** Number of hash bits that determine a rank. The highest possible rank is RANKS + 1. */
 const RANKS: u32 = 50;
 const ALPHA: f64 = 0.721347520444481703680; // prettier-ignore
 
-/** Returns the estimated cardinality of the registers in REGISTERS. */
+/** Returns the estimated cardinality for REGISTERS, the scratch array with one byte per register. */
 export function estimateRegisters(): u64 {
   memory.fill(COUNTS, 0, 4 * TABLE);
   let empty: u32 = 0;

@@ -31,7 +31,7 @@ export abstract class Hll {
   @inline static setSparse(hll: usize, isSparse: bool): void {
     store<u8>(hll, isSparse ? SPARSE : DENSE, 4);
   }
-  /** Returns the cached estimate, which is meaningless if it is stale. */
+  /** Returns the cached estimate. The result is meaningless if `isStale` is true. */
   @inline static estimate(hll: usize): u64 {
     return load<u64>(hll, 8);
   }

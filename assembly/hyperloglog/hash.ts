@@ -1,4 +1,6 @@
-// Maps an element to a HyperLogLog register index and a rank, using MurmurHash64A with Redis's seed.
+// Maps an element to a HyperLogLog register index and a rank, using MurmurHash64A with Redis's seed. The low
+// bits of the hash select the register. The rank is the number of trailing zeros in the remaining bits, plus
+// one.
 import { REGISTER_COUNT } from "./format";
 
 const FACTOR: u64 = 0xc6a4a7935bd1e995;
@@ -8,7 +10,7 @@ const SHIFT: u64 = 47;
 const INDEX_BITS: u64 = 14;
 const REST_BITS: u64 = 50;
 
-/** Results of `hashElement`: the register index, and the rank (the minimum new value of that register). */
+/** Results of `hashElement`. Adding the element raises register `elementIndex` to at least `elementRank`. */
 export let elementIndex: u32 = 0;
 export let elementRank: u32 = 0;
 

@@ -7,8 +7,8 @@ export const REGISTERS: usize = memory.data(16384);
 const GROUPS: u32 = REGISTER_COUNT / 16;
 
 /**
- * Sets a register of a dense HyperLogLog to `rank` if that is higher than its value. Returns true if the
- * register changed.
+ * Sets a register of a dense HyperLogLog to the value `rank`, if `rank` is higher than the register's current
+ * value. Returns true if the register changed.
  */
 export function raiseDense(hll: usize, index: u32, rank: u32): bool {
   const bit = index * 6;

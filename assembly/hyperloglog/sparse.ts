@@ -23,8 +23,8 @@ const MAX_SHORT_ZERO_RUN: u32 = 64;
 const JOIN_WINDOW: u32 = 5;
 
 /**
- * Results of `raiseSparse` other than 1 (changed) and 0 (unchanged): the dense encoding is needed; the runs
- * are corrupt.
+ * Special results of `raiseSparse`. TOO_DENSE: the change needs the dense encoding. CORRUPT: the runs are
+ * invalid.
  */
 export const TOO_DENSE: i32 = 2;
 export const CORRUPT: i32 = -1;
@@ -86,7 +86,7 @@ export abstract class Draft {
     length = <u32>(writeRun(DRAFT + HLL_HEAD, 0, REGISTER_COUNT) - DRAFT);
     Draft.rewind();
   }
-  /** Copies a HyperLogLog into the draft. Returns false if it is too long to be valid. */
+  /** Copies a HyperLogLog into the draft. Returns false if the HyperLogLog is too long to be valid. */
   static copy(hll: usize, bytes: u32): bool {
     if (bytes > MAX_SPARSE_BYTES) return false;
     memory.copy(DRAFT, hll, bytes);
@@ -100,7 +100,10 @@ export abstract class Draft {
     seekIndex = 0;
     seekBefore = 0;
   }
-  /** Converts the draft to the dense encoding, with the register values from REGISTERS. */
+  /**
+   * Converts the draft to the dense encoding, with the register values from the scratch array REGISTERS
+   * (registers.ts).
+   */
   static takeRegisters(): void {
     Hll.setSparse(DRAFT, false);
     packDense(DRAFT);
@@ -144,8 +147,9 @@ export function mergeSparse(hll: usize, bytes: u32): bool {
 }
 
 /**
- * Sets a register of the sparse draft to `rank` if that is higher than its value. Successive calls must use
- * ascending indexes, or call `Draft.rewind` in between.
+ * Sets a register of the sparse draft to the value `rank`, if `rank` is higher than the register's current
+ * value. The caller must use ascending indexes, or call `Draft.rewind` between calls.
+ * @returns 1 if the register changed, 0 if not, TOO_DENSE or CORRUPT
  */
 export function raiseSparse(index: u32, rank: u32): i32 {
   if (rank > MAX_SPARSE_RANK) return TOO_DENSE;
@@ -154,8 +158,9 @@ export function raiseSparse(index: u32, rank: u32): i32 {
   let first = seekIndex;
   let before = seekBefore;
   let count: u32 = 0;
-  // The next search can resume at the run before the match, because earlier runs do not move. If the first
-  // run examined is the match, that position is unknown, so rewind.
+  // Find the run that contains the register. The next search can resume at the preceding run, because the
+  // change does not move that run. If the loop finds the register in the first run that it examines, it has
+  // saved no preceding run, and the next search restarts from the beginning.
   seekAt = 0;
   while (at < end) {
     count = Run.count(at, end);

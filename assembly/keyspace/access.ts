@@ -1,4 +1,6 @@
-// Single-key operations on the selected database, exported for the TypeScript command handlers.
+// Single-key operations on the selected database, exported for the TypeScript command handlers. A key's
+// "entry" is the heap block that contains the key, its expiry time and its value (table/entry.ts). For a
+// large value, the entry contains only a header that points to further blocks.
 //
 // Keys and values are passed as (ptr, length) and must not point into the reply buffer. Results returned by
 // reference are stored in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
@@ -98,7 +100,8 @@ export function expireAtOf(key: usize, length: u32, mode: u32): f64 {
 }
 
 /**
- * Sets a key's expiry time; `atMs` 0 removes it. Returns 1, 0 if the key does not exist, or a REFUSED_ code.
+ * Sets a key's expiry time, or removes the expiry if `atMs` is 0. Returns 1 on success, 0 if the key does not
+ * exist, or a REFUSED_ code.
  */
 export function setExpiry(key: usize, length: u32, atMs: f64): i32 {
   const slot = slotOf(key, length);
@@ -199,7 +202,7 @@ export function placeIn(database: u32, entry: usize): bool {
   return done;
 }
 
-/** Like `placeIn`, but emits the key creation events even when it overwrites a key. */
+/** Like `placeIn`, but emits the key creation events even if an existing key is overwritten. */
 export function placeAsNew(database: u32, entry: usize): bool {
   if (!placeIn(database, entry)) return false;
   if (!hasReplaced) return true;

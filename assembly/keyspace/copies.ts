@@ -1,12 +1,13 @@
-// Deep-copies values for the COPY command. Inline values are copied as bytes; larger values are copied piece
-// by piece.
+// Deep-copies values for the COPY command. A key's "entry" is the heap block that contains the key and its
+// value. A value that is stored entirely in the entry is copied as bytes. Any other value is copied block by
+// block (kinds/kind.ts).
 import { Entry, createEntry } from "../table/entry";
 import { copyRecord, isInlineValue } from "../kinds/kind";
 import { dispose } from "./lazyfree";
 
 /**
- * Returns a deep copy of an entry under another key name, not yet inserted into a database, or 0 if out of
- * memory.
+ * Returns a deep copy of an entry under another key name, or 0 if out of memory. The copy is not yet inserted
+ * into a database.
  */
 export function copyOf(entry: usize, key: usize, keyLength: u32): usize {
   const length = Entry.valueLength(entry);

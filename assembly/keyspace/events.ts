@@ -1,11 +1,12 @@
-// Buffer of key events, filled while a command runs and read by the host afterwards. Expired and evicted keys
-// are always recorded, because the host must propagate a DEL for them. Other events, such as keyspace
-// notifications and wake-ups of blocked clients, are recorded only if the host has enabled their class.
+// Buffer of key events. A command fills the buffer while it runs, and the TypeScript host reads the buffer
+// afterwards. Expired and evicted keys are always recorded, because the host must propagate a DEL for them.
+// Other events, such as keyspace notifications and wake-ups of blocked clients, are recorded only if the host
+// has enabled their class (a CLASS_ constant in abi.ts).
 //
 //   | kind u16 | database u16 | length u32 | replyOffset u32 | slot u32 | key bytes | padding to 4 bytes |
 //
-// `replyOffset` is the length of the reply buffer when the event occurred. It allows a client that is
-// notified of its own change to receive replies and notifications in the original order.
+// `replyOffset` is the length of the reply buffer when the event occurred. If a client is notified of its own
+// change, the host uses this offset to send the replies and notifications in their original order.
 import {
   CLASS_MODIFIED,
   CLASS_NEW,
@@ -66,8 +67,8 @@ export abstract class Events {
     if ((load<u32>(STATE_EVENTS_WANTED) & CREATED) != 0) emitCreated(entry);
   }
   /**
-   * Reports that a value is being deleted or overwritten. Clients blocked on a stream must learn that it is
-   * gone.
+   * Reports that a value is being deleted or overwritten. This matters only for a stream, because clients
+   * blocked on the stream must be woken up.
    */
   @inline static removing(entry: usize): void {
     if (Entry.type(entry) == TYPE_STREAM) emitReady(entry);

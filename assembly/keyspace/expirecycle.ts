@@ -1,8 +1,9 @@
 // Active expiry: finds and deletes expired keys that no client accesses.
 //
 // The sweep cycles through the hash buckets of all databases, does a bounded amount of work per call, and
-// resumes where it stopped. It reads only keys that have an expiry: bucket tags mark those keys, and counters
-// identify slots and databases that have none.
+// resumes where it stopped. A bucket is a chain of cache lines, each with up to twelve keys
+// (table/bucket.ts). The sweep reads only keys that have an expiry: a flag in the line marks such keys, and
+// counters identify the slots and databases that have no such keys.
 import { DATABASE_COUNT, SLOT_COUNT, STATE_DB, STATE_NOW_MS, STATE_RESULT_NUMBER } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell, removedLine } from "../table/chain";
@@ -31,9 +32,10 @@ let ttlSum: f64 = 0;
 let ttlCount: f64 = 0;
 
 /**
- * Continues the sweep for about `budget` bucket lines, and at most about one full cycle. The host calls it
- * repeatedly while it has time and many keys are expiring, and never while expired keys must be kept. Sets
- * STATE_RESULT_NUMBER to the number of keys examined.
+ * Continues the sweep for about `budget` bucket lines, and for at most about one full cycle. Sets
+ * STATE_RESULT_NUMBER to the number of keys examined. The TypeScript host calls this function repeatedly
+ * while there is time and many keys are expiring. The host must not call it while expired keys must be kept,
+ * as on a replica.
  * @returns the number of keys deleted
  */
 export function expireCycle(budget: f64): i32 {
@@ -102,7 +104,7 @@ function sweepChain(db: usize, first: usize): f64 {
         expired++;
         cost += DELETE_COST;
         if (removedLine && isLast) return cost;
-        // The chain's last entry has moved into this position, so examine the position again.
+        // The bucket's last key has moved into this position, so examine the position again.
         lanes = Bucket.expiring(line) & (-1 << index);
       } else {
         if (restMs >= 0) {

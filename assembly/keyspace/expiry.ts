@@ -1,7 +1,9 @@
 // Key lookups with lazy expiry: an expired key is deleted when a command accesses it. expirecycle.ts deletes
-// the others.
+// the expired keys that are never accessed. A lookup returns the key's "entry", the heap block that contains
+// the key and its value.
 //
-// Each deletion is recorded as an event, so that the host propagates a DEL to replicas and the AOF.
+// Each deletion is recorded as an event, so that the TypeScript host propagates a DEL to replicas and the
+// AOF.
 import {
   EVENT_EXPIRED,
   EVENT_KEYMISS,
@@ -21,8 +23,11 @@ export function hasExpired(entry: usize): bool {
 }
 
 /**
- * Returns a key's entry, or 0 if the key is missing or expired. Deletes an expired key if STATE_KEEP_EXPIRED
- * allows it.
+ * Returns a key's entry, or 0 if the key is missing. The treatment of an expired key depends on
+ * STATE_KEEP_EXPIRED:
+ * - EXPIRED_DELETED: deletes the key and returns 0.
+ * - EXPIRED_HIDDEN (a replica, or paused writes): keeps the key and returns 0.
+ * - EXPIRED_ALIVE (a command from the master): returns the entry.
  */
 export function lookup(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
@@ -42,8 +47,8 @@ export function lookupForDelete(slot: u32, key: usize, length: u32): usize {
 }
 
 /**
- * Deletes the expired entry that was just found, unless expired keys must be kept. Returns true if it was
- * deleted.
+ * Deletes the expired entry that was just found, unless expired keys must be kept. Returns true if the entry
+ * was deleted.
  */
 function removeExpired(slot: u32, entry: usize): bool {
   // If there is no memory for the event, keep the key. A later lookup or sweep deletes it.
@@ -82,8 +87,8 @@ export function lookupRead(slot: u32, key: usize, length: u32): usize {
 }
 
 /**
- * Like `lookup`, for commands that modify the key. Updates the access clock, and deletes an expired key even
- * on a replica.
+ * Like `lookup`, for commands that modify the key. Updates the access clock. Deletes an expired key even
+ * under EXPIRED_HIDDEN.
  */
 export function lookupWrite(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);

@@ -15,8 +15,8 @@ import { TableRecord } from "../table/record";
  */
 const LAST_WORD: usize = 0xfffffffc;
 /**
- * Maximum number of lines to follow in a bucket. A longer chain is assumed to be a cycle caused by
- * corruption.
+ * Maximum number of chained cache lines to follow in a hash table bucket. A longer chain is assumed to be a
+ * cycle caused by corruption.
  */
 const MAX_LINES: u32 = 64;
 
@@ -27,8 +27,8 @@ export function fault(kind: u32): u32 {
 }
 
 /**
- * Returns a key's type and encoding like `typeAndEncodingOf`, from a keyspace that may be corrupt. It writes
- * nothing and always terminates, but may trap.
+ * Returns a key's type and encoding like `typeAndEncodingOf` (access.ts), or 0 if the key is not found. The
+ * keyspace may be corrupt. This function writes nothing and always terminates, but may trap.
  */
 export function inspect(slot: u32, key: usize, length: u32): u32 {
   const record = Database.slot(Database.selected(), slot);

@@ -1,5 +1,5 @@
-// Builds a list of keys to return to the host, as a growable array of (ptr, length, type) triples. The
-// pointers refer to the stored keys and are valid only until the next call that may modify the keyspace.
+// Builds a list of keys to return to the TypeScript host, as a growable array of (ptr, length, type) triples.
+// The pointers refer to the stored keys and are valid only until the next call that may modify the keyspace.
 import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Entry } from "../table/entry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
@@ -17,7 +17,10 @@ export function beginList(): void {
   list = 0;
 }
 
-/** Appends an entry's key. `type` overrides the reported type. Returns false if out of memory. */
+/**
+ * Appends the key of a keyspace entry (table/entry.ts). `type` overrides the reported type. Returns false if
+ * out of memory.
+ */
 export function addToList(entry: usize, type: u32 = Entry.type(entry)): bool {
   if (list == 0) {
     list = alloc(1024);

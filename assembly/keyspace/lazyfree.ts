@@ -1,15 +1,18 @@
 // Lazy freeing: frees large deleted values, slots and databases incrementally.
 //
-// A deletion unlinks the data from the keyspace in one step and queues it here. The host calls
-// `releaseWaiting` between requests, and the allocator calls it before reporting out of memory. Queueing
-// never allocates, because the links are stored in the deleted data itself:
+// A deletion unlinks the data from the keyspace in one step and queues the data here. The TypeScript host
+// calls `releaseWaiting` between requests, and the allocator calls it before reporting out of memory.
+// Queueing never allocates, because each queue node is stored in the deleted data itself:
 //
 //   queue node: | next u32 | kind u8 | unused u8 | length u16 | value or table header, `length` bytes |
 //
-// - Large value: the node overwrites the key's entry. `kind` is the value's type.
-// - Slot: the node overwrites the table's first bucket, which is emptied first. `kind` is KEYS.
-// - Database: its slot directory (database.ts) goes on a separate list. The expiry counter of slot 0 is
-//   reused as the `next` pointer, and that of slot 1 as the next slot to free.
+// - Large value: the node overwrites the key's entry (the heap block that contained the key and the value's
+//   header). `kind` is the value's type.
+// - Slot: the node overwrites the first bucket of the slot's hash table, after the keys in that bucket have
+//   been disposed of. `kind` is KEYS.
+// - Database: its directory, the array of per-slot table headers (database.ts), goes on a separate list. Two
+//   counters of keys with an expiry are reused: slot 0's as the `next` pointer, and slot 1's as the number of
+//   the next slot to free.
 // - Parts trimmed from long streams are queued by entrylog/idrelease.ts.
 import { SLOT_COUNT, TYPE_NONE } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
@@ -28,8 +31,8 @@ const LAZYFREE_THRESHOLD: u32 = 64;
 const KEYS: u32 = TYPE_NONE;
 const NODE_HEAD: usize = 8;
 /**
- * Working copy of the header being freed, because freeing may release the block that contains the original.
- * Fits the largest header.
+ * Working copy of the value or table header being freed. The copy is needed because freeing may release the
+ * block that contains the original. The buffer is large enough for any header.
  */
 const CURRENT_RECORD: usize = memory.data(96);
 

@@ -54,8 +54,8 @@ let isComplete: bool = true;
 
 export abstract class Scan {
   /**
-   * Returns the entry being scanned, or 0 if the key does not exist, in which case the reply is already
-   * written.
+   * Returns the keyspace entry (table/entry.ts) of the collection being scanned. Returns 0 if the key does
+   * not exist; the reply is then already written.
    */
   @inline static entry(): usize {
     return entry;
@@ -120,7 +120,9 @@ export function scanTable(record: usize): i32 {
   return isComplete ? endScan(group) : Scan.fail();
 }
 
-/** Appends the matching items of one bucket to the reply. Clears `isComplete` if out of memory. */
+/**
+ * Appends the matching members or fields of one bucket to the reply. Clears `isComplete` if out of memory.
+ */
 function appendChain(first: usize, type: u32): void {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {

@@ -1,5 +1,6 @@
-// Pins keyspace entries while they are being serialised incrementally. Deleting a pinned key removes it from
-// the keyspace immediately, but its memory stays intact until the last pin is released.
+// Pins keyspace entries while they are being serialised incrementally. An entry is the heap block that
+// contains a key and its value. Deleting a pinned key removes the key from the keyspace immediately, but its
+// entry stays intact until the last pin is released.
 //
 //   pin: | entry u32, 0 = unused | deleted u32 |
 
@@ -24,8 +25,8 @@ export function pin(entry: usize): bool {
 }
 
 /**
- * Releases one pin. Returns true if this was the last pin of a deleted entry, which the caller must then
- * free.
+ * Releases one pin. Returns true if this was the last pin and the key has been deleted. The caller must then
+ * free the entry.
  */
 export function unpin(entry: usize): bool {
   let found: usize = 0;
@@ -47,8 +48,8 @@ export function isPinned(entry: usize): bool {
 }
 
 /**
- * Marks an entry's pins as deleted. Returns true if the entry is pinned and must not be freed until it is
- * unpinned.
+ * Records in an entry's pins that its key has been deleted. Returns true if the entry is pinned and must not
+ * be freed until it is unpinned.
  */
 export function deferFreeIfPinned(entry: usize): bool {
   let isKept = false;

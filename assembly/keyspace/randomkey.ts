@@ -13,15 +13,19 @@ import { shrink } from "../table/growth";
 import { dispose } from "./lazyfree";
 import { removeAt } from "./slottable";
 
-/** A replica cannot delete expired keys, so it returns an expired key after this many attempts. */
+/**
+ * Where expired keys cannot be deleted, as on a replica, an expired key is returned after this many attempts
+ * to find a live key.
+ */
 const TRIES: u32 = 100;
 
 /** Slot of the last key picked. */
 let slot: u32 = 0;
 
 /**
- * Stores a random unexpired key of the selected database in STATE_RESULT_PTR and STATE_RESULT_LENGTH. Returns
- * false if there is none.
+ * Stores a random key of the selected database in STATE_RESULT_PTR and STATE_RESULT_LENGTH. Expired keys are
+ * deleted or skipped, except as described at TRIES. Returns false if the database is empty, or if there is no
+ * memory to record an expiry event.
  */
 export function randomKey(seed: f64): bool {
   seedRandom(reinterpret<u64>(seed));
@@ -47,7 +51,7 @@ function removeDrawn(db: usize, cell: usize): void {
   shrink(Database.slot(db, slot));
 }
 
-/** Returns the address of the table's pointer to a random key, which may be expired. */
+/** Picks a random key, which may be expired. Returns the address of the hash table's pointer to that key. */
 function drawKey(db: usize): usize {
   slot = drawSlot(db);
   return draw(Database.slot(db, slot));

@@ -20,8 +20,8 @@ import { List, addToList, beginList, endList } from "./keylist";
 import { TableRecord } from "../table/record";
 
 /**
- * Limit on bucket lines visited per requested key, so that scanning a sparse table cannot block other
- * clients.
+ * Maximum number of cache lines of hash table buckets to visit per requested key. The limit keeps the scan of
+ * a sparse table from blocking other clients.
  */
 const MAX_LINES_PER_KEY: u32 = 10;
 

@@ -1,5 +1,6 @@
 // Finds, inserts and removes keys in the hash table of one hash slot. table/bucket.ts defines the layout, and
-// table/growth.ts resizes the table.
+// table/growth.ts resizes the table. An "entry" is the heap block that contains a key and its value. A "cell"
+// is the word in a bucket that points to an entry.
 import { Bucket, EXPIRING_TAG, TAGS, bucketOf } from "../table/bucket";
 import { createFirstBucket } from "../table/bucketstorage";
 import { Cell, Chain, appendToChain, takeFromChain } from "../table/chain";
@@ -13,16 +14,13 @@ import { free } from "../heap/heap";
 import { dispose } from "./lazyfree";
 import { TableRecord } from "../table/record";
 
-/**
- * Saved by `find` for the operation that follows: the key's hash, and the address of the table's pointer to
- * the entry.
- */
+/** The key's hash and cell, which `find` saves for the operation that follows. */
 export let foundHash: u64 = 0;
 let foundCell: usize = 0;
 
 /**
- * Returns a key's entry in the selected database, even if expired, or 0 if not found. Sets `foundHash` and
- * `foundCell`.
+ * Returns a key's entry in the selected database, even if expired, or 0 if not found. Sets `foundHash`, and
+ * also `foundCell` if the key is found.
  */
 export function find(slot: u32, key: usize, length: u32): usize {
   const hash = hashOf(key, length);
@@ -62,8 +60,8 @@ export function replaceFound(slot: u32, entry: usize): void {
 }
 
 /**
- * Like `replaceFound`, but frees only the old entry's own block: `entry` has taken over the value's external
- * data.
+ * Like `replaceFound`, but frees only the old entry's own block. The new `entry` has taken over any other
+ * blocks of the value.
  */
 export function reshapeFound(slot: u32, entry: usize): void {
   free(exchangeFound(slot, entry));
@@ -108,8 +106,9 @@ export function unlinkFound(slot: u32): usize {
 }
 
 /**
- * Removes and returns the entry in `cell` of the bucket `first`. The bucket's last entry fills the gap. The
- * table is not shrunk, so the caller can continue iterating and must call `shrink` afterwards.
+ * Removes and returns the entry that `cell` points to. `first` is the address of the cell's bucket. The
+ * bucket's last entry moves into the freed cell. The table is not shrunk, so the caller can continue
+ * iterating and must call `shrink` afterwards.
  */
 export function removeAt(db: usize, slot: u32, first: usize, cell: usize): usize {
   const entry = takeFromChain(first, cell);

@@ -1,4 +1,5 @@
-// Stores and grows string values. Shared by all commands that write strings.
+// Stores and grows string values. Shared by all commands that write strings. A string is stored in its key's
+// "entry": one heap block with a header, the key and the value (table/entry.ts).
 import { EMBSTR_LIMIT, ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, STATE_LFU, TYPE_STRING } from "../abi";
 import { Bytes } from "../base/bytes";
 import { Entry, createEntry, entrySize, canHoldValue, stringBytes, stringLength } from "../table/entry";
@@ -99,8 +100,8 @@ export function storeEncoded(
 }
 
 /**
- * Returns true if the new value can overwrite the old one in place: same header format and same allocation
- * size.
+ * Returns true if the new value can overwrite the old value in place. This requires the same entry header
+ * format and the same allocation size.
  */
 function isSameShape(entry: usize, keyLength: u32, length: u32, expires: bool): bool {
   if (Entry.type(entry) != TYPE_STRING || Entry.expires(entry) != expires) return false;
@@ -121,7 +122,7 @@ export function createZeros(slot: u32, key: usize, keyLength: u32, length: u32):
 
 /**
  * Converts the string found by the last lookup to the raw encoding and zero-pads it to at least `length`
- * bytes. If it must be reallocated, it gets spare capacity for further growth.
+ * bytes. If the string must be reallocated, the new block gets spare capacity for further growth.
  * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed)
  */
 export function extendString(slot: u32, entry: usize, length: u32): NewAddress {

@@ -1,7 +1,9 @@
-// Creates, resizes and re-encodes the value stored in a keyspace entry.
+// Creates, resizes and re-encodes the value stored in a keyspace entry. An entry is the heap block that
+// contains a key and its value (table/entry.ts).
 //
-// These functions use the table position saved by the most recent lookup (`find` or `lookup…`), which must
-// have been for the same key. After looking up or inserting another key, the caller must repeat the lookup.
+// These functions use the hash table position saved by the most recent lookup (`find` or `lookup…`). That
+// lookup must have been for the same key. After looking up or inserting another key, the caller must repeat
+// the lookup.
 import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
 import { NewAddress, free, roundUp, sizeOf } from "../heap/heap";
 import { foundHash, insert, isFound, movedFound } from "./slottable";

@@ -1,4 +1,6 @@
-// Iterates, frees, copies, measures and defragments hash-table-encoded hashes and sets (see kind.ts).
+// Iterates, frees, copies, measures and defragments hash-table-encoded hashes and sets. kind.ts documents
+// these operations. A `record` is the header of a hash table. An "item" is the heap block of one member, or
+// of one field and its value.
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
 import { copyIfQuarantined } from "../heap/sparse";
@@ -75,9 +77,9 @@ export function copyItem(item: usize, to: usize, type: u32): usize {
 }
 
 /**
- * Defragments a table's buckets and items, starting at bucket `from`. Returns the next bucket, or RELOCATED
- * when finished.
- * @param tree a sorted set's tree, whose item pointers must also be updated, or 0
+ * Defragments a table's buckets and items, starting at bucket `from`. Returns the bucket to resume at, or
+ * RELOCATED when finished.
+ * @param tree a sorted set's B+tree, whose pointers to the items must also be updated; 0 for other types
  */
 export function relocateItems(record: usize, from: u32, tree: usize): u32 {
   for (let index = from; index < TableRecord.buckets(record); index++) {
@@ -91,7 +93,7 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
         const moved = copyIfQuarantined(item);
         if (moved == 0) continue;
         Cell.setElement(cell, moved);
-        // Searching the tree still reads the old item, so free it afterwards.
+        // `movedItem` searches the tree, which still reads the old item. Free the old item only afterwards.
         if (tree != 0) movedItem(tree, moved);
         free(item);
       }

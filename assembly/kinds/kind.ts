@@ -104,8 +104,8 @@ export function externalBytes(entry: usize, samples: u32): f64 {
 }
 
 /**
- * Moves an external value's blocks out of slabs that defragmentation is emptying, until `DefragBudget` is
- * used up.
+ * Moves an external value's blocks out of the sparsely used heap pages that defragmentation is emptying,
+ * until `DefragBudget` is used up.
  * @param from the cursor returned by the previous call, or 0 to start
  * @returns the cursor to resume at, or RELOCATED when finished
  */

@@ -11,8 +11,8 @@ let node: usize = 0;
 let at: usize = 0;
 
 /**
- * Moves the iterator to the start of node `next` (0 ends it). The iteration ends early if there is no memory
- * to decompress the node.
+ * Moves the iterator to the start of the node `next`. The iteration ends if `next` is 0, or if there is no
+ * memory to decompress the node.
  */
 function enter(next: usize): void {
   const lp: usize = next == 0 ? 0 : readNode(next);

@@ -15,7 +15,9 @@ export abstract class DefragBudget {
 }
 
 /**
- * Relocates the parts of a table's bucket storage (block, directory or segment) that start at bucket `index`.
+ * Relocates the heap blocks of a table's bucket storage that start at bucket `index`. A small table has all
+ * its buckets in one block. A large table has a directory that points to segments of buckets. The single
+ * block and the directory are relocated when `index` is 0.
  */
 export function relocateBuckets(record: usize, index: u32): void {
   const root = TableRecord.root(record);
@@ -34,8 +36,8 @@ export function relocateBuckets(record: usize, index: u32): void {
 }
 
 /**
- * Relocates the overflow line that follows `line`, if needed. Returns its address, or 0 if `line` is the
- * bucket's last.
+ * Relocates the overflow line that follows `line`, if needed. A bucket is a chain of such cache lines
+ * (table/bucket.ts). Returns the overflow line's address, or 0 if `line` is the last line of its bucket.
  */
 export function relocatedLine(line: usize): usize {
   const next = Bucket.next(line);

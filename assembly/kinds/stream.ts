@@ -42,8 +42,8 @@ export abstract class StreamKind {
   }
 
   /**
-   * Defragments the index, skipping its first `from` leaves. Consumer groups are not moved, because pending
-   * entries point to their consumers.
+   * Defragments the index tree and its listpacks, skipping the first `from` leaves. Consumer groups are not
+   * moved, because each pending entry has a pointer to its consumer that would become invalid.
    */
   static relocate(stream: usize, from: u32): u32 {
     const index = Stream.index(stream);

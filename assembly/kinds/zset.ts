@@ -1,5 +1,6 @@
-// Iterates, frees, copies, measures and defragments large sorted sets (see kind.ts). Such a set consists of a
-// hash table of members and a B+tree ordered by score. The tree's header directly follows the table's header.
+// Iterates, frees, copies, measures and defragments large sorted sets. kind.ts documents these operations. A
+// large sorted set consists of a hash table of members and a B+tree ordered by score. Both point to the same
+// "items", one heap block per member. The tree's header directly follows the table's header (`record`).
 import { TYPE_ZSET } from "../abi";
 import { Item } from "../table/item";
 import { releaseMembers } from "../table/members";
@@ -14,8 +15,8 @@ import { DefragBudget, NODE_COST, RELOCATED } from "./relocation";
 import { copyItem, relocateItems } from "./hashtable";
 
 /**
- * Flag in the defragmentation cursor: the other bits are a rank in the tree, not a bucket index. Both are
- * always below 2^31.
+ * Flag in the defragmentation cursor. If it is set, the other bits are a member's rank in the tree. Otherwise
+ * they are a bucket index in the hash table. Ranks and bucket indexes are always below 2^31.
  */
 const IN_TREE: u32 = 0x80000000;
 
@@ -52,7 +53,9 @@ export abstract class ZsetKind {
     return releaseTree(record + TABLE_RECORD, budget) && releaseMembers(record, budget);
   }
 
-  /** Copies the members in order, so that each one is appended at the right end of the new tree. */
+  /**
+   * Copies the members in ascending order, so that each member is appended at the right end of the new tree.
+   */
   static copy(from: usize, to: usize): bool {
     if (TableRecord.count(from) == 0) return true;
     seekRank(from + TABLE_RECORD, 0);

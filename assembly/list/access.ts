@@ -35,7 +35,10 @@ export function openToWrite(): i32 {
   return open(lookupWrite(Args.slot(), Args.ptr(1), Args.length(1)));
 }
 
-/** Like `openToRead`, for an entry that the caller has already looked up (0 if the key does not exist). */
+/**
+ * Like `openToRead`, for a key that the caller has already looked up. `entry` is the result of that lookup,
+ * which is 0 if the key does not exist.
+ */
 export function open(entry: usize): i32 {
   if (entry == 0) return 0;
   if (Entry.type(entry) != TYPE_LIST) return REFUSED_WRONG_TYPE;
@@ -65,8 +68,8 @@ export function notifyPush(key: usize, keyLength: u32, atFront: bool): void {
 }
 
 /**
- * Fires the `lpop` or `rpop` event, and deletes the key if the current list is empty. The key must be the
- * most recent key lookup.
+ * Fires the `lpop` or `rpop` event, and deletes the key if the current list is empty. The most recent key
+ * lookup must have been for this key.
  */
 export function notifyPop(slot: u32, key: usize, keyLength: u32, fromFront: bool): void {
   Events.changed(fromFront ? EVENT_LPOP : EVENT_RPOP, key, keyLength);
@@ -74,7 +77,8 @@ export function notifyPop(slot: u32, key: usize, keyLength: u32, fromFront: bool
 }
 
 /**
- * Deletes the key and fires `del` if the current list is empty. The key must be the most recent key lookup.
+ * Deletes the key and fires `del` if the current list is empty. The most recent key lookup must have been for
+ * this key.
  */
 export function removeIfEmpty(slot: u32, key: usize, keyLength: u32): void {
   if (List.count() != 0) return;

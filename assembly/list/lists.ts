@@ -19,7 +19,7 @@ import {
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull, replyNullArray } from "../wire/reply";
 import { removeFound } from "../keyspace/slottable";
 
-/** Size in bytes from which a block is allocated as a separate page run. */
+/** Size in bytes above which the allocator gives a block its own 64 KiB pages. */
 const LARGE: u32 = 32768;
 
 /** LPUSH key element [element ...] */
@@ -80,7 +80,8 @@ function bytesToPush(): u32 {
  */
 export function hasRoomToPush(bytes: u32): bool {
   if (bytes < LARGE) return canAllocate(<f64>bytes * 3 + 16384, 65536);
-  // A 64 KiB node needs an extra page, and the first node can be twice its needed size while it grows.
+  // Allow for overhead: a list node of 64 KiB takes an extra page, and the first node may have twice the
+  // capacity that it needs while it grows.
   return canAllocate(<f64>bytes, <f64>bytes * 2 + 262144);
 }
 
@@ -125,8 +126,8 @@ function pop(fromFront: bool): i32 {
 }
 
 /**
- * Removes `count` elements from one end of the current list and replies with them. Returns false if out of
- * memory; nothing is changed then.
+ * Removes `count` elements from one end of the list that the command has opened (access.ts), and replies with
+ * them. Returns false if out of memory; nothing is changed then.
  */
 export function popMany(count: u32, fromFront: bool): bool {
   const start = fromFront ? 0 : List.count() - count;

@@ -45,7 +45,8 @@ function move(fromFront: bool, toFront: bool): i32 {
   const written = Reply.written();
   const at = endElement(fromFront);
   if (at == 0 || !replyOne(at)) return REFUSED_OUT_OF_MEMORY;
-  // Push the copy that is in the reply arena, because it does not move when the lists change.
+  // The element has just been copied to the reply buffer. Push from that copy, which does not move when the
+  // lists change.
   readText(at);
   const length = elementLength;
   const ptr = Reply.end() - 2 - length;
@@ -132,8 +133,8 @@ function popFromFirst(keys: u32, count: i64, fromFront: bool): i32 {
 }
 
 /**
- * Pops from the open list, whose key is argument `key`. The command is propagated as LPOP or RPOP on that
- * key.
+ * Pops from the list that `open` has just selected, whose key is argument number `key`. The command is
+ * propagated as LPOP or RPOP on that key.
  */
 function popFromKey(slot: u32, key: u32, count: u32, fromFront: bool): i32 {
   const ptr = Args.ptr(key);

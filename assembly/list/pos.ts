@@ -60,7 +60,7 @@ function readOptions(): i32 {
   return 0;
 }
 
-/** Iterator over the matches in the current list. Its state is in the module variables below. */
+/** Iterator over the matches in the request's list. The iterator's state is in the module variables below. */
 abstract class Search {
   static begin(): void {
     isForward = rank > 0;
@@ -73,8 +73,8 @@ abstract class Search {
     setSearchText(Args.ptr(2), Args.length(2));
   }
   /**
-   * Returns the index of the next match after those that RANK skips, -1 if there is none, or
-   * REFUSED_OUT_OF_MEMORY.
+   * Returns the index of the next match, -1 if there is none, or REFUSED_OUT_OF_MEMORY. The first call skips
+   * the matches that the RANK option excludes.
    */
   static next(): i64 {
     const ptr = Args.ptr(2);

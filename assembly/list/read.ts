@@ -67,8 +67,8 @@ function replyRange(start: u32, count: u32): bool {
 }
 
 /**
- * Replies with `count` consecutive elements of one listpack. `end` is the address after the last one, or 0 if
- * unknown; if it is known, space is reserved only once.
+ * Replies with `count` consecutive elements of one listpack. `end` is the address after the last of these
+ * elements, or 0 if unknown. If `end` is known, reply space is reserved once for all elements.
  */
 function replyRun(at: usize, count: u32, end: usize): bool {
   if (end != 0 && Reply.reserve(<u32>(end - at) + count * ELEMENT_REPLY_ROOM)) {

@@ -1,12 +1,12 @@
-// Storage of a list. A short list is one listpack stored inline in the key's entry. A longer list is a
-// quicklist.
+// Storage of a list. A short list is one listpack stored inline in the key's entry (the heap block that
+// contains the key). A longer list is a quicklist.
 //
 //   ENCODING_LISTPACK  | listpack |          at most MAX_INLINE_BYTES, and within the limits of one node
 //   ENCODING_RECORD    | quicklist header |
 //
 // Commands see both encodings as a sequence of chunks: either the quicklist's nodes, or the single chunk
-// INLINE. All functions operate on the current list, which `openList` sets. Its entry must be the result of
-// the most recent key lookup whenever an operation can resize it.
+// INLINE. All functions operate on the current list, which `openList` sets. Before an operation that may
+// resize the entry, the most recent key lookup must have been for this list's key.
 import { NewAddress } from "../heap/heap";
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
 import { Entry } from "../table/entry";
@@ -167,8 +167,8 @@ export function popElement(atFront: bool): void {
 }
 
 /**
- * Like `spliceNode`, for the inline listpack: replaces `oldSize` bytes at `offset` with a gap of `size` bytes
- * and adds `more` to the element count. Returns the gap's address, or 0 if out of memory.
+ * Replaces `oldSize` bytes at `offset` of the inline listpack with an uninitialised gap of `size` bytes, and
+ * adds `more` to the element count. Returns the gap's address, or 0 if out of memory.
  */
 function spliceInline(offset: u32, oldSize: u32, size: u32, more: i32): usize {
   const total = Listpack.bytes(List.value()) - oldSize + size;
@@ -200,8 +200,8 @@ export abstract class Chunk {
     return chunk == INLINE ? listpackCount(List.value()) : Node.count(chunk);
   }
   /**
-   * Returns a chunk's listpack for reading, or 0 if out of memory. It is valid until the list changes or
-   * other chunks are read.
+   * Returns a chunk's listpack for reading, or 0 if out of memory. The listpack is valid until the list
+   * changes or other chunks are read.
    */
   @inline static read(chunk: usize): usize {
     return chunk == INLINE ? List.value() : readNode(chunk);
@@ -241,7 +241,7 @@ export function writableChunk(chunk: usize, growth: u32): NewAddress {
   return convertToQuicklist() ? Quicklist.head(List.value()) : 0;
 }
 
-/** Like `spliceNode`, for a chunk returned by `writableChunk`. Also updates the list's element count. */
+/** Like `spliceInline`, for any chunk returned by `writableChunk`. Also updates the list's element count. */
 export function spliceChunk(chunk: usize, offset: u32, oldSize: u32, size: u32, more: i32): usize {
   if (chunk == INLINE) return spliceInline(offset, oldSize, size, more);
   const at = spliceNode(chunk, offset, oldSize, size, more);

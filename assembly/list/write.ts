@@ -1,4 +1,5 @@
-// LSET, LINSERT, LREM and LTRIM: the commands that modify the interior of a list.
+// LSET, LINSERT, LREM and LTRIM: the commands that modify the interior of a list. A list is a sequence of
+// listpacks, called chunks (value.ts). Each chunk is a quicklist node, or the only listpack of a short list.
 import {
   EVENT_LINSERT,
   EVENT_LREM,
@@ -45,9 +46,9 @@ import {
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 
 /**
- * Memory that LREM may need to read, decompress and recompress nodes. SCAN_ROOM covers a few 64 KiB blocks.
- * SCAN_SIZES covers small blocks: nodes can have any size, and the first block of each size class needs a new
- * page.
+ * Bytes that LREM may need to read, decompress and recompress nodes. SCAN_ROOM covers a few 64 KiB blocks.
+ * SCAN_SIZES covers small blocks: nodes can have any size, and the allocator needs a new page for the first
+ * block of each size class.
  */
 const SCAN_ROOM: f64 = 196608;
 const SCAN_SIZES: f64 = 262144;
@@ -230,8 +231,8 @@ function removeBackward(chunk: usize, ptr: usize, length: u32, limit: u32): u32 
 }
 
 /**
- * Removes an element from a chunk. Returns false if that freed the chunk. The caller has checked that there
- * is memory to decompress it.
+ * Removes an element from a chunk. Returns false if the chunk became empty and was freed. The caller must
+ * have checked that there is memory to decompress the chunk.
  */
 function removeAt(chunk: usize, offset: u32, bytes: u32): bool {
   assert(unpackChunk(chunk));

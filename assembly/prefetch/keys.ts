@@ -1,9 +1,9 @@
 // Prefetches the keys of a batch of pipelined requests into the CPU cache.
 //
-// In a large keyspace, a lookup has two cache misses: one for the bucket and one for the entry. Running
-// requests one at a time serialises these misses. This code loads the buckets of all keys and then their
-// entries, so that the misses overlap. members.ts then does the same for members of large collections.
-// Prefetching affects only performance.
+// In a large keyspace, a lookup has two cache misses: one for the hash table bucket and one for the entry
+// (the heap block with the key and its value). Running requests one at a time serialises these misses. This
+// code loads the buckets of all keys and then their entries, so that the misses overlap. members.ts then does
+// the same for members of large collections. Prefetching affects only performance.
 import { slotOf } from "../base/crc16";
 import { Database } from "../keyspace/database";
 import { hashOf } from "../base/siphash";
@@ -22,7 +22,8 @@ const RECORDS: usize = memory.data(64);
 const HASHES: usize = memory.data(128);
 const LINES: usize = memory.data(64);
 /**
- * Per key, the first entry whose hash tag byte matches. It is probably, but not necessarily, the key's entry.
+ * For each key, the first entry in its bucket whose tag (a byte derived from the hash) matches. This is
+ * probably, but not necessarily, the key's entry.
  */
 const ENTRIES: usize = memory.data(64);
 
@@ -81,15 +82,15 @@ function prefetchLines(count: u32): u32 {
     const entry: usize = matches == 0 ? <usize>0 : Bucket.entry(line, ctz(matches));
     store<u32>(ENTRIES + (i << 2), <u32>entry);
     if (entry != 0) sink ^= load<u32>(entry) ^ load<u8>(secondLine(entry));
-    // No match in this line, so prefetch the bucket's next overflow line.
+    // The bucket's first cache line has no match, so prefetch its overflow line.
     else if (line != 0 && Bucket.next(line) != 0) sink ^= load<u32>(Bucket.next(line));
   }
   return sink;
 }
 
 /**
- * Returns an address in the block's next cache line, or the block itself if that line could be past the end
- * of memory.
+ * Returns an address in the cache line after the block's first line. Returns the block's own address if that
+ * next line could be past the end of memory.
  */
 function secondLine(block: usize): usize {
   return (block & 0xffff) < 0xffc0 ? block + 64 : block;

@@ -1,15 +1,15 @@
-// Scans ahead in a pipeline of requests in order to prefetch their keys as a batch. It collects each
-// request's first key and the next two arguments, which may be collection members.
+// Scans ahead in a pipeline of requests in order to prefetch their keys into the CPU cache as a batch. The
+// scan collects each request's first key and the next two arguments, which may be collection members.
 //
-// This is only a performance hint and does not affect the host's request parser. It understands only the
-// usual RESP form, `*argc $length name $length key ...`, and assumes that the key is the first argument, or
-// the third for a script call. Any other input ends the scan.
+// The scan is only a performance hint and does not affect the real request parser, which is in TypeScript. It
+// understands only the usual RESP form, `*argc $length name $length key ...`, and assumes that the key is the
+// first argument, or the third for a script call. Any other input ends the scan.
 import { KEYS, isWorthPrefetching, prefetchKeys } from "./keys";
 import { MEMBER_ARGS } from "./members";
 
 /** Maximum number of requests per batch. */
 const MAX_REQUESTS: u32 = 16;
-/** A longer argument ends the scan. */
+/** Maximum length of an argument in bytes. A longer argument ends the scan. */
 const MAX_ARGUMENT_BYTES: u32 = 65536;
 
 /** Address just after the line that `readNumber` last parsed. */
@@ -44,8 +44,8 @@ function saveArgument(at: usize, ptr: usize, length: u32, end: usize): void {
 }
 
 /**
- * Returns true if the command name starts like EVAL or FCALL, whose first key follows the script and
- * `numkeys`.
+ * Returns true if the command name has the same first two letters as EVAL or FCALL. In these commands, the
+ * first key follows the script and `numkeys`.
  */
 function callsScript(name: usize): bool {
   const start = load<u16>(name) | 0x2020;

@@ -1,10 +1,11 @@
 // Prefetches members of large hashes, sets and sorted sets into the CPU cache, for a batch of requests or for
 // the arguments of one request. For a batch, keys.ts has already prefetched the keys.
 //
-// A member lookup in a large table has two more cache misses: one for the bucket and one for the item. As in
-// keys.ts, each stage runs for all members before the next stage, so that the misses overlap. For a batch,
-// the member is guessed: it is the first argument after the key, or for a sorted set the second if there is
-// one (as in ZADD). A wrong guess only wastes a little time.
+// After the key lookup, a member lookup in a large table has two more cache misses: one for the bucket and
+// one for the item (the member's heap block). This code loads the buckets of all members and then their
+// items, so that the misses overlap. For a batch, the member is guessed. The guess is the first argument
+// after the key. For a sorted set, it is the second argument after the key if that exists (as in ZADD). A
+// wrong guess only wastes a little time.
 import { ENCODING_RECORD, TYPE_HASH, TYPE_SET, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { Bucket, bucketOf } from "../table/bucket";
@@ -69,7 +70,7 @@ function readLine(i: u32, record: usize, member: usize, length: u32): u32 {
   return load<u32>(line);
 }
 
-/** Loads the items with matching tags from the first `count` buckets in LINES. */
+/** Loads the items in the first `count` buckets of LINES whose tag (a byte derived from the hash) matches. */
 function readItems(count: u32): u32 {
   let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
@@ -81,7 +82,7 @@ function readItems(count: u32): u32 {
 
 function hasBigTable(entry: usize): bool {
   const type = Entry.type(entry);
-  // Lists and streams are records too, but have no hashtable.
+  // Lists and streams also use ENCODING_RECORD, but have no hashtable.
   if (type != TYPE_HASH && type != TYPE_SET && type != TYPE_ZSET) return false;
   if (Entry.encoding(entry) != ENCODING_RECORD) return false;
   return isBigTable(Entry.value(entry));
@@ -97,7 +98,10 @@ function memberOf(entry: usize, memberArgs: usize): usize {
   return load<u32>(at) == 0 ? 0 : at;
 }
 
-/** Loads the items in a bucket line whose tag matches. If none matches, loads the next overflow line. */
+/**
+ * Loads the items with a matching tag from one cache line of a bucket. If no tag matches, loads the bucket's
+ * next overflow line.
+ */
 function readMatches(line: usize, tag: u8): u32 {
   let matches = Bucket.matches(line, tag);
   if (matches == 0) return Bucket.next(line) == 0 ? 0 : load<u32>(Bucket.next(line));

@@ -9,8 +9,8 @@ import { Listpack } from "../formats/listpack";
 import { lzfCompress, lzfDecompress } from "../base/lzf";
 
 /**
- * Size range of listpacks to compress. Smaller ones save too little, and larger ones would block for too
- * long.
+ * Size range in bytes of the listpacks to compress. Compressing a smaller listpack saves too little, and
+ * compressing a larger one would block clients for too long.
  */
 const MIN_COMPRESS_BYTES: u32 = 64;
 const MAX_COMPRESS_BYTES: u32 = 65536;
@@ -49,8 +49,8 @@ export function decompressNode(node: usize): bool {
 }
 
 /**
- * Returns a node's listpack for reading, or 0 if out of memory. It stays valid while up to three other nodes
- * are read.
+ * Returns a node's listpack for reading, or 0 if out of memory. The listpack stays valid while one other node
+ * is read. Further reads may evict it from the cache.
  */
 export function readNode(node: usize): usize {
   if (!Node.isCompressed(node)) return Node.listpack(node);

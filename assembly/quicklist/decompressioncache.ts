@@ -1,5 +1,5 @@
-// Cache of the decompressed listpacks of the four most recently read compressed quicklist nodes. A client
-// that reads some elements of a node is likely to read the following elements too.
+// Cache of the decompressed listpacks of up to four recently read compressed quicklist nodes. A client that
+// reads some elements of a node is likely to read the following elements too.
 //
 //   cache entry: | node u32 | listpack buffer u32 |    both 0 if unused
 //
@@ -11,14 +11,15 @@ const cache: usize = memory.data(32);
 let nextVictim: u32 = 0;
 
 /**
- * Returns a node's cached listpack, or 0 if it is not cached. The listpack stays valid while up to three
- * other nodes are read.
+ * Returns a node's cached listpack, or 0 if the node is not cached. The listpack stays valid while one other
+ * node is read. Further reads may evict it.
  */
 export function cachedListpack(node: usize): usize {
   for (let i: u32 = 0; i < CACHE_SIZE; i++) {
     const cacheEntry = cache + (i << 3);
     if (load<u32>(cacheEntry) != <u32>node) continue;
-    // The caller may still hold pointers into this listpack, so make it the last entry to be replaced.
+    // The caller may still hold pointers into this listpack, so restart the round-robin replacement just
+    // after this cache entry.
     nextVictim = (i + 1) & (CACHE_SIZE - 1);
     return load<u32>(cacheEntry, 4);
   }

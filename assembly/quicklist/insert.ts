@@ -86,8 +86,8 @@ function split(
 }
 
 /**
- * Merges adjacent nodes that fit in one node: first the pair on each side of `node`, then `node` with each
- * neighbour.
+ * Merges adjacent nodes that fit in one node. Tries the two nodes before `node`, then the two nodes after it,
+ * and then `node` with each of its neighbours.
  */
 function mergeAround(list: usize, node: usize): void {
   const prev = Node.prev(node);

@@ -40,7 +40,10 @@ export function canMerge(bytes: u32, otherBytes: u32, count: u32): bool {
   return fits(<u64>bytes + otherBytes - MERGED, count);
 }
 
-/** Returns true if a node of this size could contain an element large enough to need a node of its own. */
+/**
+ * Returns true if a node of `bytes` bytes could contain an element of at least `large` bytes. Such an element
+ * needs a node of its own.
+ */
 function isLarge(bytes: u32, large: u32): bool {
   return bytes > <u32>LISTPACK_EMPTY + large;
 }

@@ -28,8 +28,8 @@ const CAPACITY: usize = 28;
 const MIN_SHRINK_CAPACITY: u32 = 256;
 
 /**
- * Incremented whenever a node is freed or moved (wraps around). A saved node address is valid while this is
- * unchanged.
+ * Counter that is incremented whenever any node is freed or moved. It wraps around. A saved node address is
+ * valid as long as the counter is unchanged.
  */
 export let nodeGeneration: u32 = 0;
 
@@ -111,8 +111,8 @@ export function copyNode(lp: usize, count: u32): usize {
 }
 
 /**
- * Copies a node, keeping it compressed if it is. The caller links the copy into a list. Returns 0 if out of
- * memory.
+ * Copies a node. The copy of a compressed node is also compressed. The caller links the copy into a list.
+ * Returns 0 if out of memory.
  */
 export function cloneNode(node: usize): usize {
   if (!Node.isCompressed(node)) return copyNode(Node.listpack(node), Node.count(node));
@@ -136,7 +136,10 @@ export function freeNode(node: usize): void {
   free(node);
 }
 
-/** Moves a node and its block out of slabs that defragmentation is emptying. Returns the node's address. */
+/**
+ * Moves a node and its block out of the sparsely used heap pages that defragmentation is emptying. Returns
+ * the node's address.
+ */
 export function relocateNode(node: usize): NewAddress {
   const isCompressed = Node.isCompressed(node);
   const gap = isCompressed ? 0 : Node.gapBefore(node);
@@ -190,7 +193,8 @@ export function prependToNode(node: usize, ptr: usize, length: u32): bool {
 
 /**
  * Replaces the `oldSize` bytes of whole elements at `offset` in an uncompressed node's listpack with an
- * uninitialised gap of `size` bytes. Moves whichever side of the listpack is shorter.
+ * uninitialised gap of `size` bytes. Moves either the bytes before the range or the bytes after it, whichever
+ * are fewer.
  * @param countDelta change in the number of elements
  * @returns the gap's address, or 0 if out of memory (nothing is changed). Shrinking never fails.
  */
@@ -218,7 +222,8 @@ export function spliceNode(node: usize, offset: u32, oldSize: u32, size: u32, co
 }
 
 /**
- * Resizes the range in place; the side that moves must have enough free space. Returns the listpack's
+ * Resizes the range at `offset` from `oldSize` to `size` bytes within the current block. The block must have
+ * enough free space before the listpack if `isNearFront`, and otherwise after it. Returns the listpack's
  * address.
  */
 function makeGap(node: usize, offset: u32, oldSize: u32, size: u32, isNearFront: bool): usize {
@@ -254,7 +259,8 @@ function moveShort(to: usize, from: usize, length: u32): void {
 }
 
 /**
- * Moves the listpack to a larger block and opens the gap, leaving the free space on the side that is growing.
+ * Moves the listpack to a larger block and resizes the range at `offset` to `size` bytes. The block's free
+ * space is left on the side that is growing. Returns the listpack's address, or 0 if out of memory.
  */
 function moveListpack(node: usize, offset: u32, oldSize: u32, size: u32, isNearFront: bool): usize {
   const lp = Node.listpack(node);

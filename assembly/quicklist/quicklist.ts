@@ -14,7 +14,9 @@ import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } fr
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 
 export const QUICKLIST_BYTES: u32 = 16;
-/** Number of nodes at each end that are never compressed. list-compress-depth can raise it. */
+/**
+ * Minimum number of nodes at each end that are left uncompressed. list-compress-depth can raise the number.
+ */
 const MIN_COMPRESS_DEPTH: u32 = 3;
 
 /** Result of `seekNode`: a node, and the element's index within that node. */
@@ -28,7 +30,10 @@ export abstract class Quicklist {
   @inline static tail(list: usize): usize {
     return load<u32>(list, 8);
   }
-  /** Returns the number of elements. The field has the same offset as the count in a hash table's header. */
+  /**
+   * Returns the number of elements. The field has the same offset as the count in a hash table's header, so
+   * generic code can read the size of either structure.
+   */
   @inline static count(list: usize): u32 {
     return load<u32>(list, 4);
   }
@@ -89,7 +94,8 @@ export function releaseQuicklist(list: usize, budget: u32): bool {
 }
 
 /**
- * Moves up to `limit` nodes, starting at node number `index`, out of slabs that defragmentation is emptying.
+ * Moves up to `limit` nodes, starting at node number `index`, out of the sparsely used heap pages that
+ * defragmentation is emptying.
  * @returns the index to resume at, which equals the number of nodes when finished
  */
 export function relocateNodes(list: usize, index: u32, limit: u32): u32 {

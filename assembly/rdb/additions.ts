@@ -1,6 +1,6 @@
 // Converts the RDB encoding of a large collection into commands that add its elements in batches: HSET, SADD,
-// ZADD or RPUSH. A value of any size is then applied in short steps, both on this node and by the readers of
-// the mutation log (replicas and the AOF).
+// ZADD or RPUSH. A value of any size can then be applied in short steps: on this node, on its replicas, and
+// when the AOF is loaded.
 import {
   REFUSED_OUT_OF_MEMORY,
   STATE_RECORD_LENGTH,
@@ -53,12 +53,12 @@ export function rdbCount(ptr: usize, length: u32): u32 {
 
 /**
  * Builds one command that adds the first elements in the given RDB bytes to a key. The command, in RESP, is
- * returned in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
+ * returned in STATE_RESULT_PTR and STATE_RESULT_LENGTH. The result is one of:
+ * - The number of elements read. STATE_RESULT_NUMBER is the number of bytes consumed.
+ * - 0 if the first element is incomplete. STATE_RESULT_NUMBER is the minimum number of missing bytes.
+ * - RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY.
  * @param type RDB_TYPE_HASH, RDB_TYPE_SET, RDB_TYPE_ZSET_2 or RDB_TYPE_LIST_QUICKLIST_2
  * @param limit the maximum number of elements (for a list: nodes) to read
- * @returns the number of elements read, with the bytes consumed in STATE_RESULT_NUMBER; 0 if the first
- * element is incomplete, with the minimum number of missing bytes in STATE_RESULT_NUMBER; or
- * RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY
  */
 export function rdbAdditions(
   type: u32,

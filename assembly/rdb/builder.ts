@@ -1,8 +1,10 @@
 // Shared state of the value builders, which construct a value from its RDB elements. The value is built in an
-// entry outside the keyspace and is inserted in one step when it is complete.
+// "entry", the heap block that contains a key and its value. The entry stays outside the keyspace until the
+// value is complete, and is then inserted in one step.
 //
-// The builders work on one entry at a time, `built`. A caller that builds a value over several engine calls
-// must call `resumeBuild` first, and save `built` afterwards because the entry may have moved.
+// The builders work on one entry at a time, `built`. A caller that builds a value over several steps must
+// call `resumeBuild` before each step. After the step, the caller must save `built`, because the entry may
+// have moved.
 //
 // Builder functions return true on success. On failure they set `buildError`. The value can then still be
 // freed, even if it contains a partial element.
@@ -43,8 +45,8 @@ export function siblingOf(entry: usize, encoding: u32, length: u32, capacity: u3
 }
 
 /**
- * Grows the value to `length` bytes. If it has to be reallocated, adds 50% spare capacity where memory
- * allows.
+ * Grows the value to `length` bytes. If the entry has to be reallocated, it gets 50% spare capacity where
+ * memory allows.
  */
 export function growBuilt(length: u32): bool {
   if (canHoldValue(built, length)) {
@@ -61,7 +63,7 @@ export function growBuilt(length: u32): bool {
   return true;
 }
 
-/** Releases the value's spare capacity if a smaller size class would fit it. */
+/** Releases the value's spare capacity if the entry would fit in a smaller heap block. */
 export function trimBuilt(): void {
   const length = Entry.valueLength(built);
   if (roundUp(entrySize(Entry.keyLength(built), length, Entry.expires(built))) == sizeOf(built)) return;

@@ -50,7 +50,8 @@ const CURSOR: usize = 40;
 const KEY: u32 = 80;
 
 /**
- * Writes the DUMP payload of an entry in one call if the value is small. Does not modify the entry.
+ * Writes the DUMP payload of a key in one call if the value is small. `entry` is the heap block that contains
+ * the key and its value, and is not modified.
  * @returns RDB_DUMP_WHOLE if the payload is in the output buffer (write.ts); RDB_DUMP_OPEN if the value is
  * too large and needs `rdbDumpBegin`; or REFUSED_OUT_OF_MEMORY
  */
@@ -96,7 +97,10 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32): i32 {
   return 1;
 }
 
-/** Returns a key's entry, or 0 if the key does not exist or has expired. Has no side effects. */
+/**
+ * Returns a key's entry, or 0 if the key does not exist. An expired key counts as missing, except in a
+ * command from the master (EXPIRED_ALIVE). Has no side effects.
+ */
 function entryOf(database: u32, slot: u32, key: usize, length: u32): usize {
   const record = Database.slot(Database.at(database), slot);
   if (record == 0 || TableRecord.buckets(record) == 0) return 0;
@@ -107,8 +111,8 @@ function entryOf(database: u32, slot: u32, key: usize, length: u32): usize {
 }
 
 /**
- * A value's type, encoding and sizes. If they are unchanged between steps, the saved cursor still points
- * inside the value.
+ * The shape of a value: its type, encoding and sizes. If the shape is unchanged between steps, the saved
+ * cursor still points inside the value.
  */
 abstract class Shape {
   static save(dump: usize, entry: usize): void {
@@ -129,12 +133,18 @@ abstract class Shape {
   }
 }
 
-/** Returns the element count from the header of a large value, or 0 for a value stored inline. */
+/**
+ * Returns the element count of a large value (for a stream, its number of listpacks), or 0 for a value that
+ * is stored entirely in its entry.
+ */
 function elementsOf(entry: usize): u32 {
   return isInlineValue(entry) ? 0 : TableRecord.count(Entry.value(entry));
 }
 
-/** Returns the bucket count of a hashtable value, or 0 for a list or an inline value. */
+/**
+ * Returns the bucket count of a hashtable value, or 0 for a list or for a value that is stored entirely in
+ * its entry. For a stream, the result is another word of its header, which serves equally for comparison.
+ */
 function bucketsOf(entry: usize): u32 {
   return isInlineValue(entry) || Entry.type(entry) == TYPE_LIST ? 0 : TableRecord.buckets(Entry.value(entry));
 }

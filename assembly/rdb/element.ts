@@ -91,15 +91,18 @@ export function isBlob(type: u32): bool {
   }
 }
 
-/** Passes a builder failure on to `Input`, as out of memory or as corrupt input. Returns `isAdded`. */
+/**
+ * Returns `isAdded`, the result of a builder function. If it is false, marks `Input` as out of memory or
+ * corrupt, according to `buildError`.
+ */
 function checked(isAdded: bool): bool {
   if (!isAdded) Input.refuse(buildError == REFUSED_OUT_OF_MEMORY);
   return isAdded;
 }
 
 /**
- * Reads the next element and, if `isKept`, adds it to the value. Returns false if the input is incomplete or
- * corrupt, or if out of memory.
+ * Reads the next element and adds it to the value. If `isKept` is false, the element is only read and is then
+ * discarded. Returns false if the input is incomplete or corrupt, or if out of memory.
  */
 export function addElement(type: u32, isKept: bool): bool {
   if (type == RDB_TYPE_LIST_QUICKLIST || type == RDB_TYPE_LIST_QUICKLIST_2) return addListNode(type, isKept);

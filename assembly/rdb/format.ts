@@ -26,8 +26,8 @@ export const RDB_TYPE_STRING = 0;
 export const RDB_TYPE_LIST = 1;
 export const RDB_TYPE_SET = 2;
 /**
- * A count, then members with text scores. A score is a length byte and digits, or one byte: 253 NaN, 254
- * +inf, 255 -inf.
+ * A count, then members with text scores. A score is a length byte followed by digits, or a single byte: 253
+ * for NaN, 254 for +inf, 255 for -inf.
  */
 export const RDB_TYPE_ZSET = 3;
 /** A count, then alternating fields and values. */
@@ -66,7 +66,7 @@ export const RDB_NODE_PACKED = 2;
 export const RDB_LENGTH_6 = 0;
 /** 01: a 14-bit length. The low six bits are its high part, and the next byte is its low part. */
 export const RDB_LENGTH_14 = 1;
-/** 10: these first bytes are followed by a big-endian 32-bit or 64-bit length. */
+/** 10: a first byte of 0x80 is followed by a big-endian 32-bit length, and 0x81 by a 64-bit length. */
 export const RDB_LENGTH_32 = 0x80;
 export const RDB_LENGTH_64 = 0x81;
 /** 11: a specially encoded string instead of a length. The low six bits select the encoding. */

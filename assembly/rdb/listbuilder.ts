@@ -40,7 +40,7 @@ export function addNode(lp: usize, bytes: u32): bool {
   return true;
 }
 
-/** Converts the inline listpack to a quicklist with that listpack as its first node. */
+/** Converts the list from a single listpack to a quicklist. A non-empty listpack becomes the first node. */
 function convertToQuicklist(): bool {
   const lp = Entry.value(built);
   emptyQuicklist(RECORD);

@@ -19,8 +19,8 @@ export function appendText(ptr: usize, length: u32): bool {
 }
 
 /**
- * Validates an untrusted listpack and makes a copy of it the value. `isPairs` is true for a hash or sorted
- * set.
+ * Validates an untrusted listpack and copies it into the value under construction. `isPairs` is true for a
+ * hash or sorted set.
  */
 export function takeListpack(lp: usize, bytes: u32, isPairs: bool): bool {
   if (!isListpack(lp, bytes)) return failCorrupt();

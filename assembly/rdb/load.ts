@@ -6,11 +6,13 @@
 //     | entry u32 | RDB type u8 | kept u8 | counted u8 | unused u8 | left u64 | read u32 | written u32 |
 //     | stream load state, 40 bytes (stream/builder.ts) |
 //
+//     entry:    the heap block with the key and the value under construction
 //     kept:     0 if the value is only validated
-//     counted:  0 until the element count has been read; `left` is then the number of remaining elements
+//     counted:  0 until the element count has been read
+//     left:     the number of remaining elements, once the count has been read
 //
-// An element is consumed completely or not at all. If it is incomplete, the host must pass its bytes again,
-// followed by more.
+// An element is consumed completely or not at all. If an element is incomplete, the caller must pass its
+// bytes again, followed by more input.
 import {
   ENCODING_EMBSTR,
   ENCODING_INTSET,
@@ -92,7 +94,10 @@ export abstract class Value {
   @inline static isCounted(value: usize): bool {
     return load<u8>(value, 6) != 0;
   }
-  /** Progress in a long string: compressed bytes read, and (`written`) uncompressed bytes written. */
+  /**
+   * Progress in a long string: `read` is the number of compressed bytes read, and `written` is the number of
+   * uncompressed bytes written.
+   */
   @inline static read(value: usize): u32 {
     return load<u32>(value, 16);
   }
@@ -201,9 +206,11 @@ function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize
 
 /**
  * Passes the next input bytes to the loader. The number of bytes consumed is returned in STATE_RESULT_LENGTH.
- * @returns RDB_VALUE_WHOLE; RDB_VALUE_EMPTY or an error code, after which the caller must call `rdbClose`; or
- * RDB_VALUE_OPEN, after which the caller must pass the unconsumed bytes again, followed by at least
- * STATE_RESULT_NUMBER more
+ * The result is one of:
+ * - RDB_VALUE_WHOLE: the value is complete.
+ * - RDB_VALUE_OPEN: the caller must pass the unconsumed bytes again, followed by at least STATE_RESULT_NUMBER
+ *   more bytes.
+ * - RDB_VALUE_EMPTY or an error code: the caller must call `rdbClose`.
  */
 export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   Input.begin(ptr, length);
@@ -289,8 +296,8 @@ export function rdbFeedBytes(value: usize, ptr: usize, length: u32, size: u32): 
 }
 
 /**
- * Copies or decompresses the next part of a long string. Its complete RDB encoding must be passed on every
- * call.
+ * Copies or decompresses the next part of a long string. The string's complete RDB encoding must be passed on
+ * every call.
  * @param budget the approximate number of bytes to produce in this call
  * @returns RDB_VALUE_OPEN, RDB_VALUE_WHOLE, RDB_VALUE_SHORT (use `rdbFeed` instead) or an error code
  */

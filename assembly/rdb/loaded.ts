@@ -1,5 +1,5 @@
-// Tracks the longest elements of loaded listpacks, for the consistency checks of the debug engine. The
-// release engine does not run this code.
+// Tracks the longest elements of loaded listpacks, for the consistency checks of the debug build
+// (debug/checkvalue.ts). The release build does not run this code.
 //
 // As in redis-server, loading a listpack enforces the configured limit on the number of elements, but not the
 // limit on their length. The checks must therefore tolerate elements that were stored under other settings.
@@ -9,8 +9,8 @@ import { Listpack } from "../formats/listpack";
 import { textLength } from "../formats/listpackelement";
 
 /**
- * Maximum lengths loaded so far, in bytes: of a field or value in a listpack hash, and of a member in a
- * listpack sorted set.
+ * Maximum lengths loaded so far, in bytes. `longestInHash` is for the fields and values of listpack-encoded
+ * hashes, and `longestMember` for the members of listpack-encoded sorted sets.
  */
 export let longestInHash: u32 = 0;
 export let longestMember: u32 = 0;

@@ -1,5 +1,5 @@
-// Fast path for RDB loading: loads a run of consecutive keys from an input buffer in one engine call. Passing
-// keys in one at a time would cost the host as much time as loading them.
+// Fast path for RDB loading: loads a run of consecutive keys from an input buffer in one call. With one
+// WebAssembly call per key, the TypeScript host would spend as much time on the calls as on the loading.
 //
 // The run stops at anything unusual, which the host then handles: an opcode other than a millisecond expiry,
 // an expired key, or a value that is incomplete, corrupt, empty or of an unsupported type.
@@ -29,8 +29,8 @@ export function rdbLoadKeys(ptr: usize, length: u32, liveFromMs: f64): u32 {
 }
 
 /**
- * Loads one key. Returns the address after it, or 0, with nothing changed, if the host has to handle this
- * key.
+ * Loads one key and returns the address after it. Returns 0 and changes nothing if the host has to handle
+ * this key.
  */
 function loadKey(from: usize, length: u32, liveFromMs: f64): usize {
   Input.begin(from, length);

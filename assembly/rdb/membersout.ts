@@ -7,11 +7,11 @@ import { MemberIterator } from "../table/memberiterator";
 import { LongText, writeText } from "./text";
 import { Out } from "./write";
 
-/** The hashtable, and the iterator position of the next item to write (0 when done). */
+/** The hashtable's header, and the iterator position of the next member or field to write (0 when done). */
 let record: usize = 0;
 let position: u64 = 0;
 let hasValues: bool = false;
-/** True if the current item's field has been written and its value is not finished. */
+/** True if the current hash field has been written and its value is not finished. */
 let isInside: bool = false;
 
 export abstract class MembersOut {
@@ -26,7 +26,10 @@ export abstract class MembersOut {
     return position != 0;
   }
 
-  /** Continues writing. See `writeMore` in value.ts. */
+  /**
+   * Continues writing until the output has about `budget` bytes or the table is finished. Returns false if
+   * out of memory.
+   */
   static more(budget: u32): bool {
     while (position != 0 && Out.length() < budget) {
       const item = MemberIterator.item(position);
@@ -46,8 +49,10 @@ export abstract class MembersOut {
   }
 
   /**
-   * Saves the position without addresses: | isInside u32 | bucket index u32 | index in the bucket's chain u32
-   * |
+   * Saves the position at `to`. The position contains no addresses, because the table may move before
+   * `resume`:
+   *
+   *   | isInside u32 | bucket index u32 | index in the bucket's chain u32 |
    */
   static suspend(to: usize): void {
     const bucket = <u32>(position >> 32);
@@ -64,7 +69,10 @@ export abstract class MembersOut {
   }
 }
 
-/** Returns the index of the cell `at` in the bucket chain that starts at `first`. */
+/**
+ * Returns the index of an element within its bucket. `at` is the address of the bucket's pointer to the
+ * element, and `first` is the first cache line of the bucket's chain.
+ */
 function indexInChain(first: usize, at: usize): u32 {
   let before: u32 = 0;
   for (let line = first; line != Cell.line(at); line = Bucket.next(line)) before += BUCKET_ENTRIES;

@@ -1,5 +1,7 @@
-// The list of keys of one MIGRATE command. It keeps a copy of the key names until the target has replied. The
-// functions here write the RESTORE commands, many per call, and delete the keys that the target has accepted.
+// The list of keys of one MIGRATE command. The list keeps a copy of the key names until the target has
+// replied. The functions here write the RESTORE commands, many per call, and delete the keys that the target
+// has accepted. The TypeScript host sends the commands, which it reads from the `Record` buffer
+// (wire/record.ts).
 //
 //   key list:  | end u32 | next u32 | index u32 | mask u32 | key | key | … | index cell u32 | index cell u32 | …
 //   key:       | length u32 | status u32 (a MIGRATE_ constant) | key bytes | padding to 4 bytes |
@@ -10,7 +12,7 @@
 //     mask:   number of index cells minus 1
 //
 // The index is a hashtable with linear probing, at most half full. A cell contains the address of a key (the
-// first occurrence if the key is listed twice), or 0 if it is free.
+// first occurrence if the key is listed twice), or 0 if the cell is free.
 import {
   EVENT_DEL,
   MIGRATE_DELETED,
@@ -264,8 +266,8 @@ function returnName(key: usize): void {
 }
 
 /**
- * Writes the RESTORE command for the next key to the `Record` buffer, without its large payload, which the
- * host inserts. Marks the key as sent.
+ * Writes the RESTORE command for the next key to the `Record` buffer, but leaves out the large payload. The
+ * host inserts the payload. Marks the key as sent.
  * @returns 1, with the offset at which the payload belongs in STATE_RESULT_NUMBER; 0 if the key no longer
  * exists; or REFUSED_OUT_OF_MEMORY
  */

@@ -24,7 +24,10 @@ export abstract class NodesOut {
     return node != 0;
   }
 
-  /** Continues writing. See `writeMore` in value.ts. */
+  /**
+   * Continues writing until the output has about `budget` bytes or the list is finished. Returns false if out
+   * of memory.
+   */
   static more(budget: u32): bool {
     while (node != 0 && Out.length() < budget) {
       if (!isInside) {

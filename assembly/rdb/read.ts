@@ -28,7 +28,10 @@ const KEPT_ROOM: u32 = 1048576;
  */
 const MAX_LZF_RATIO: u64 = 88;
 
-/** Length bytes of a text double that stand for NaN and +infinity. 255 is -infinity. */
+/**
+ * Special values of the length byte of a double stored as text: 253 is NaN, 254 is +infinity, and 255 is
+ * -infinity.
+ */
 const TEXT_NAN: u32 = 253;
 const TEXT_INFINITY: u32 = 254;
 
@@ -266,8 +269,8 @@ export function readTextDouble(): bool {
 }
 
 /**
- * Decompresses an LZF string for the host. The result, in STATE_RESULT_PTR and STATE_RESULT_LENGTH, is valid
- * until the next RDB read.
+ * Decompresses an LZF string for the TypeScript host. The result, in STATE_RESULT_PTR and
+ * STATE_RESULT_LENGTH, is valid until the next RDB read.
  * @returns 0 on success, RDB_PAYLOAD_DAMAGED if the data does not decompress to `size` bytes, or
  * REFUSED_OUT_OF_MEMORY
  */

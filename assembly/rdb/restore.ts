@@ -49,7 +49,8 @@ const ABSTTL: u64 = 0x4c5454534241;
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] */
 export function restore(): i32 {
-  // In a master's stream, a restored key may belong to a slot that is being imported. The handler notifies the cluster.
+  // EXPIRED_ALIVE means that the command comes from this node's master. The key may then belong to a slot
+  // that is being imported, and only the TypeScript handler can notify the cluster code of that.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE && load<u32>(STATE_DB) == 0) return LEFT_TO_HANDLER;
   const count = Args.count();
   let replaces = false;
@@ -125,7 +126,10 @@ function reserveRecord(count: u32): bool {
   return Record.reserve(length);
 }
 
-/** Propagates the command with ABSTTL and the absolute expiry time in place of the relative TTL. */
+/**
+ * Records the command to propagate instead of the request: the same RESTORE, with ABSTTL and the absolute
+ * expiry time in place of the relative TTL.
+ */
 function propagateAbsolute(count: u32, expireAtMs: i64): void {
   Record.request(count + 1);
   Record.bytes(Args.ptr(0), Args.length(0));

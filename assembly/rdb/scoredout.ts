@@ -7,7 +7,10 @@ import { foundCell, foundLeaf, seekRank } from "../tree/search";
 import { LongText, writeText } from "./text";
 import { Out, reserve } from "./write";
 
-/** The number of members left to write, the current tree leaf, and the number of its cells left to write. */
+/**
+ * The number of members left to write, the current leaf of the sorted set's B+tree, and the number of members
+ * left to write in that leaf.
+ */
 let left: u32 = 0;
 let leaf: usize = 0;
 let cell: u32 = 0;
@@ -26,7 +29,10 @@ export abstract class ScoredOut {
     return left != 0;
   }
 
-  /** Continues writing. See `writeMore` in value.ts. */
+  /**
+   * Continues writing until the output has about `budget` bytes or the sorted set is finished. Returns false
+   * if out of memory.
+   */
   static more(budget: u32): bool {
     while (left != 0 && Out.length() < budget) {
       if (cell == 0) {
@@ -43,7 +49,10 @@ export abstract class ScoredOut {
     return true;
   }
 
-  /** Saves the position without addresses: | members left u32 | */
+  /**
+   * Saves the position at `to`, as the number of members left (u32). The leaf's address is not saved, because
+   * the leaf may move before `resume`.
+   */
   static suspend(to: usize): void {
     store<u32>(to, left);
   }

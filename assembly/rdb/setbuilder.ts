@@ -64,8 +64,8 @@ function convertToHashtable(): bool {
 }
 
 /**
- * Validates an untrusted intset and makes a copy of it the value. Converts it to a hashtable if it exceeds
- * set-max-intset-entries.
+ * Validates an untrusted intset and copies it into the value under construction. Converts the value to a
+ * hashtable if it exceeds set-max-intset-entries.
  */
 export function takeIntset(set: usize, bytes: u32): bool {
   if (bytes == INTSET_HEAD && Intset.count(set) == 0) return true;

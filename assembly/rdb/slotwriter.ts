@@ -1,15 +1,18 @@
 // Incremental point-in-time snapshot of one slot in RDB format. Every key is written as it was when the
 // writer was opened, even though commands run between the steps. To achieve this, a key that is about to
-// change is written first, ahead of the scan. If its value is too large for one call, it is written in
-// several steps and must not change until it is complete.
+// change is written first, ahead of the scan. A value that is too large for one call is written in several
+// steps, and must not change until it is completely written.
 //
 //   RDB entry:  | EXPIRE_MS u8, Unix ms i64 | IDLE u8, seconds | FREQ u8, counter u8 | type u8 | key | value |
 //               (EXPIRE_MS only if the key has a TTL; IDLE or FREQ only under an LRU or LFU eviction policy)
 //
 // The writer scans one group of buckets at a time (table/scangroups.ts), in the same order as SCAN. A key's
-// rank is the low 32 bits of its hash, reversed. All keys below the writer's rank are done, however the table
-// has grown or shrunk. Keys at or above that rank that must be skipped, because they were written early or
-// created later, are kept in the "early" set until the scan passes them.
+// "rank" is its position in that order: the low 32 bits of its hash, reversed. The writer's rank is the
+// position that the scan has reached. All keys with a lower rank are done, even if the table has been
+// resized. Some keys that the scan has not reached must be skipped, because they were written early or were
+// created after the writer was opened. The "early" set contains these keys until the scan passes them.
+//
+// Apart from "RDB entry", an "entry" is the heap block that contains a key and its value.
 //
 //   writer (80 bytes):
 //     | database u32 | slot u32 | rank u64 (2^32 when done) | early set: hashtable header, 16 bytes |
@@ -55,8 +58,8 @@ const ALL: u64 = 0x100000000;
 /** Maximum number of bytes before the key in an RDB entry. */
 const ENTRY_HEAD: u32 = 16;
 /**
- * Longest string that a snapshot compresses, in bytes. Compression runs between requests, and their latency
- * matters more than the bytes saved.
+ * Longest string that a snapshot compresses, in bytes. Compression delays the requests that are waiting, and
+ * their latency matters more than the bytes saved.
  */
 const COMPRESS_LIMIT: u32 = 262144;
 /** A value counts as large if its RDB encoding does not fit in about this many bytes. */
@@ -106,7 +109,8 @@ export function rdbSlotOpen(database: u32, slot: u32): usize {
 }
 
 /**
- * Writes the next part of the slot. Expired keys are included, because the reader sees their expiry time.
+ * Writes the next part of the slot. Expired keys are included with their expiry time, so the loader can
+ * decide whether to keep them.
  * @param budget the approximate number of bytes after which to stop
  * @returns RDB_SLOT_WHOLE, RDB_SLOT_OPEN, RDB_SLOT_INSIDE (stopped inside a value, whose rest must be the
  * next output) or REFUSED_OUT_OF_MEMORY
@@ -151,8 +155,8 @@ export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
 }
 
 /**
- * Starts writing a large value ahead of the scan, if the snapshot still needs it. No other value may be
- * partially written.
+ * Starts writing a large value ahead of the scan, if the snapshot still needs the value. Must not be called
+ * while another value is partially written.
  * @returns the same codes as `rdbSlotMore`
  */
 export function rdbSlotLong(writer: usize, key: usize, length: u32, budget: u32): i32 {
@@ -162,7 +166,7 @@ export function rdbSlotLong(writer: usize, key: usize, length: u32, budget: u32)
   return endStep(writer, entry == 0 || writeLong(writer, entry, budget));
 }
 
-/** Points the writer at another database index, after its database has been swapped. */
+/** Points the writer at another database index, after SWAPDB has moved the writer's database there. */
 export function rdbSlotSetDatabase(writer: usize, database: u32): void {
   store<u32>(writer, database);
 }
@@ -234,8 +238,9 @@ function isBeingWritten(writer: usize, key: usize, length: u32): bool {
 }
 
 /**
- * Writes the keys of the scan group at the current rank and advances the rank. If the group has an
- * unwritten large value, starts on only that value instead. Returns false if out of memory.
+ * Writes the keys in the group of buckets at the current rank, and advances the rank. If the group has an
+ * unwritten value that may be large, only starts writing that value and leaves the rank unchanged. Returns
+ * false if out of memory.
  */
 function writeFamily(writer: usize, budget: u32): bool {
   const record = tableOf(writer);
@@ -265,8 +270,8 @@ function writeFamily(writer: usize, budget: u32): bool {
 }
 
 /**
- * Returns the first entry in a bucket chain that is unwritten and may be large (a long string or a value that
- * is not stored inline), or 0 if there is none.
+ * Returns the first entry in a bucket chain that is unwritten and may be large, or 0 if there is none. An
+ * entry may be large if its value is longer than WHOLE_TEXT or has data outside the entry.
  */
 function findLongEntry(writer: usize, first: usize, mayContainPassed: bool): usize {
   for (let line = first; line != 0; line = Bucket.next(line)) {
@@ -297,8 +302,8 @@ function writeChain(writer: usize, first: usize, mayContainPassed: bool): bool {
 }
 
 /**
- * Starts writing a large entry, and pins it if it is not finished, so that deleting the key does not free it.
- * If no pin is available, writes the whole value now.
+ * Starts writing a large entry. If the value is not finished in this call, pins the entry (keyspace/pins.ts)
+ * so that deleting the key does not free it. If no pin is available, writes the whole value now.
  */
 function writeLong(writer: usize, entry: usize, budget: u32): bool {
   if (!Early.add(writer, Entry.key(entry), Entry.keyLength(entry))) return false;

@@ -1,6 +1,7 @@
-// Incremental loader for an RDB-encoded stream; out.ts describes the format. It is a state machine that reads
-// one part at a time into the value under construction (../builder.ts). A part is consumed completely or not
-// at all. The machine's state is stored in the load state of ../load.ts.
+// Incremental loader for an RDB-encoded stream; out.ts describes the format. The loader is a state machine
+// that reads one part of the stream (see the constants below) at a time into the value under construction
+// (../builder.ts). A part is consumed completely or not at all. The machine's state is stored in the load
+// state of ../load.ts.
 import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
 import { insertId } from "../../entrylog/idchange";
 import {
@@ -25,8 +26,8 @@ import { RDB_TYPE_STREAM, RDB_TYPE_STREAM_3 } from "../format";
 import { Input, lengthRead, readLength, readString, textLength, textPtr } from "../read";
 
 /**
- * The next part to read, in order: listpack count, a listpack, stream metadata, group header, a pending ID of
- * the group, consumer count, consumer header, a pending ID of the consumer.
+ * The states, each named after the next part to read. In order: listpack count, a listpack, stream metadata,
+ * group header, a pending ID of the group, consumer count, consumer header, a pending ID of the consumer.
  */
 const PACKS: u32 = 0;
 const PACK: u32 = 1;
@@ -167,7 +168,9 @@ export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
   }
 }
 
-/** Counts one repeated part as read. After the last one, continues with the part `next`. */
+/**
+ * Decrements the number of listpacks or IDs left to read. When it reaches 0, switches to the state `next`.
+ */
 function countDown(state: usize, next: u32): bool {
   const left = LoadState.left(state) - 1;
   LoadState.setLeft(state, left);
@@ -207,8 +210,8 @@ function readPack(stream: usize, isKept: bool): bool {
 const METADATA: usize = memory.data(64);
 
 function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
-  // The fields are the length and last ID, followed in newer formats by the first ID, the greatest deleted ID
-  // and entries added. An ID is two fields.
+  // The fields are the stream's length and last ID. Newer formats add the first ID, the greatest deleted ID
+  // and the entries-added counter. Each ID takes two fields.
   const fieldCount = type == RDB_TYPE_STREAM ? 3 : 8;
   for (let i = 0; i < fieldCount; i++) {
     if (!readLength()) return false;
