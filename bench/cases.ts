@@ -1,4 +1,4 @@
-// The table of benchmarks: name, topic, required programs and estimated duration.
+// Lists all benchmarks with their name, topic, required programs and estimated duration.
 import { run as bigkey, runLarge as bigfields } from "./bigkey.ts";
 import { run as bus } from "./cluster/bus.ts";
 import { run as crowd } from "./cluster/crowd.ts";
@@ -149,7 +149,10 @@ export const HEADLINE: Readonly<Record<string, Case>> = {
   failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 40 },
 };
 
-/** Looks up the benchmarks named on the command line. Throws an Error for an unknown name. */
+/**
+ * Looks up the benchmarks named on the command line. Returns the default benchmarks if no name is given.
+ * Throws an Error for an unknown name.
+ */
 export function selectCases(names: readonly string[]): readonly (readonly [name: string, found: Case])[] {
   if (names.length === 0) return Object.entries(HEADLINE);
   return names.flatMap((name) => {

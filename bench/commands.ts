@@ -10,7 +10,10 @@ const RANGE = 1_000_000;
 
 interface Case {
   readonly name: string;
-  /** The trailing redis-benchmark arguments for each run: `-t` with a built-in test, or a command. */
+  /**
+   * The last redis-benchmark arguments of each run: either `-t` and the name of a built-in test, or a Redis
+   * command with its arguments.
+   */
   readonly loads: readonly (readonly string[])[];
   /** For each run, the prefix of its line in redis-benchmark's report. */
   readonly tests: readonly string[];
@@ -18,8 +21,8 @@ interface Case {
   readonly requests: number;
   readonly pipelines: readonly number[];
   /**
-   * True if `__rand_int__` ranges over the request count instead of `RANGE`, to match the entries that the
-   * first run added.
+   * True if `__rand_int__` ranges over the request count instead of `RANGE`. The random stream IDs of a later
+   * run then match the entries that the case's first run added.
    */
   readonly usesRequestRange?: boolean;
   /** A request sent to the empty server before each round. */
@@ -29,8 +32,8 @@ interface Case {
 }
 
 /**
- * Creates a case from redis-benchmark's built-in tests. List a test that adds elements before one that
- * removes them.
+ * Creates a case from a comma-separated list of redis-benchmark's built-in tests. A test that adds elements
+ * must come before the test that removes them.
  */
 function builtInCase(tests: string): Case {
   return {
@@ -111,7 +114,7 @@ function* bitmaps(): Generator<Argument[]> {
     yield ["SET", key, Buffer.from(Uint32Array.from({ length: BITS_BYTES / 4 }, (_, i) => (i + 1) * step * 40_503).buffer)];
 } // prettier-ignore
 
-/** Creates two dense HyperLogLogs of 100 000 elements and two sparse ones of 400. */
+/** Creates two dense HyperLogLogs of 100 000 elements and two sparse HyperLogLogs of 400 elements. */
 function* hyperLogLogs(): Generator<Argument[]> {
   for (const [key, count] of [["a", 100_000], ["b", 100_000], ["c", 400], ["d", 400]] as const)
     for (let i = 0; i < count; i += 100)
@@ -119,8 +122,8 @@ function* hyperLogLogs(): Generator<Argument[]> {
 } // prettier-ignore
 
 /**
- * The request counts are high enough that JIT compilation during the first thousand requests has little
- * effect.
+ * Cases for `bun bench bits`. The request counts are high enough that JIT compilation during the first
+ * thousand requests has little effect on the result.
  */
 const BIT_CASES: readonly Case[] = [
   readCase("BITCOUNT of 1 MB", ["BITCOUNT", "{b}a"], 4_000, bitmaps),

@@ -17,7 +17,10 @@ export function readSaved(file: string): Saved {
   }
 }
 
-/** Returns one table for each benchmark in both runs, with the figures that both runs contain. */
+/**
+ * Returns one table for each benchmark that appears in both runs. Each table lists the figures that both runs
+ * contain.
+ */
 export function compareRuns(before: Saved, after: Saved): Table[] {
   return Object.entries(before.results).flatMap(([name, { figures }]) => {
     const later = after.results[name]?.figures;

@@ -9,7 +9,8 @@ const ARGUMENTS = 1024;
 const DOLLAR = 36;
 
 /**
- * Copies the bytes into memory laid out like the server's request arena: the input, then the argument table.
+ * Copies the bytes into a buffer with the layout that the server's decoder expects: the input bytes, followed
+ * by a table of argument positions and lengths.
  */
 function createRequestMemory(bytes: Buffer): RequestMemory {
   const argv = Math.ceil(bytes.length / 8) * 2;

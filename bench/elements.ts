@@ -44,7 +44,10 @@ const SHAPES: readonly Shape[] = [
   { name: "100 000 hashes of 10 fields", elements: 1e5, requests: each(smallHash) },
 ]; // prettier-ignore
 
-/** Elements added and flushed before the baseline reading, so that one-time allocations are not counted. */
+/**
+ * Number of elements added and flushed in each warm-up round. The warm-up runs before the baseline memory
+ * reading, so that one-time allocations are not counted.
+ */
 const WARM_ELEMENTS = 1000;
 const WARM_ROUNDS = 50;
 

@@ -1,6 +1,6 @@
-// Benchmark: how well each eviction policy keeps frequently used keys. It accesses a tenth of the keys
-// repeatedly, sets `maxmemory` to the current usage and writes more keys. The result is the fraction of the
-// hot keys that remain.
+// Benchmark: how well each eviction policy keeps frequently used keys. It accesses a tenth of the keys (the
+// "hot" keys) repeatedly, sets `maxmemory` to the current usage and writes more keys. The result is the
+// fraction of the hot keys that remain.
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";

@@ -17,7 +17,8 @@ const VALUE = "v".repeat(32);
 
 interface Found {
   /**
-   * Peak fraction of the stored keys that had expired. Sampling stops when only a tenth of the keys are live.
+   * Peak fraction of the stored keys that had expired but were not deleted yet. Sampling stops once 90% of
+   * the keys have reached their expiry time.
    */
   readonly share: number;
   readonly worstMs: number;
@@ -31,8 +32,8 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
     for (const [i, afterMs] of expiriesMs.entries())
       yield ["SET", `key:${i}`, VALUE, "PXAT", Math.floor(firstMs + afterMs)];
   }
-  // The first pass measures how long writing takes, so that the second pass can set TTLs that expire only
-  // after it ends.
+  // Write the keys twice. The first pass measures how long writing takes. The second pass uses that duration
+  // to choose expiry times that all fall after the writing has finished.
   const startMs = Date.now();
   await feed(target.port, writes(startMs + HOUR_MS));
   const firstMs = Date.now() + 2 * (Date.now() - startMs) + 1000;

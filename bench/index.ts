@@ -38,7 +38,10 @@ function compare([before, after, ...more]: readonly string[]): void {
   compareRuns(readSaved(before), readSaved(after)).forEach(printTable);
 }
 
-/** Runs benchmarks, prints their tables and saves their figures. Returns false if one failed or none ran. */
+/**
+ * Runs benchmarks, prints their tables and saves their figures. Returns false if any benchmark failed or if
+ * none ran.
+ */
 async function measure(names: readonly string[], options: Options, file: string): Promise<boolean> {
   const selected = selectCases(names);
   const environment = describeEnvironment();

@@ -141,8 +141,9 @@ export function residentBytes(pid: number): number {
 
 const STEADY_BYTES = 256 * 1024;
 /**
- * Number of consecutive readings, 250 ms apart, that must agree. An idle server releases freed memory after
- * about a second.
+ * Number of consecutive memory readings, 250 ms apart, that must lie within `STEADY_BYTES` of each other. The
+ * readings must span more than a second, because an idle server takes about that long to release freed
+ * memory.
  */
 const STEADY_READINGS = 10;
 

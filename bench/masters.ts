@@ -1,5 +1,5 @@
-// The cluster that all slot migration benchmarks start from: four masters, either all slotmesh or all
-// redis-server. The first three own all slots, and the fourth is the migration target.
+// Sets up the cluster that all slot migration benchmarks start from: four masters, either all slotmesh or all
+// redis-server. The first three masters own all slots, and the fourth is the migration target.
 import type { Scope } from "../test/support/cleanup.ts";
 import { type NodeLine, untilAgreed, untilOk } from "../test/support/cluster.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
@@ -66,8 +66,8 @@ export class Masters {
   slotsToMove(count: number, sources = 3): readonly number[] {
     const owned = this.nodes.slice(0, sources).map(({ slots }) => slots.map(rangeOf));
     const total = owned.flat().reduce((sum, [from, to]) => sum + to - from + 1, 0);
-    // May include one extra slot per master: redis-cli rounds the first master's share up and the other
-    // shares down.
+    // Each master's share is rounded up here, whereas redis-cli rounds up only the first master's share. The
+    // result may therefore include one extra slot per master.
     return owned.flatMap((ranges) => {
       const size = ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0);
       const share = Math.ceil((count / total) * size);

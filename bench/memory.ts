@@ -4,7 +4,10 @@ import { fill, countKeys, ourTarget, redisTarget, steadyBytes, type Target, VALU
 import { type Findings, type Options, ratio } from "./report.ts";
 
 const KEY_BYTES = 16;
-/** Keys written repeatedly before the baseline reading, so that one-time allocations are not counted. */
+/**
+ * Number of keys written in each warm-up round. The warm-up runs before the baseline memory reading, so that
+ * one-time allocations are not counted.
+ */
 const WARM_KEYS = 1000;
 const WARM_ROUNDS = 100;
 

@@ -1,5 +1,9 @@
-// Benchmark: atomic slot migration in slotmesh, compared with key-by-key migration of redis-server by
-// redis-cli. It measures speed, extra memory on the source, and the latency and errors that clients see.
+// Benchmark: atomic slot migration in slotmesh, compared with key-by-key migration between redis-server nodes
+// using redis-cli. It measures speed, extra memory on the source, and the latency and errors that clients
+// see.
+//
+// An atomic migration ends with a short "pause", during which no node serves the slots while their ownership
+// is transferred.
 import { readFileSync, writeFileSync } from "node:fs";
 import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
@@ -21,7 +25,10 @@ const KEYS_PER_SLOT = 250;
 const VALUE_BYTES = 200;
 /** Number of fields in the large hash that `longHash` migrates. */
 const ELEMENTS = 1_000_000;
-/** `--quick` divides the work by this factor. A smaller migration would finish too soon to measure. */
+/**
+ * `--quick` divides the work by this factor. With a larger factor, a migration would finish too soon to
+ * measure.
+ */
 const QUICK = 20;
 
 const MOVERS = [

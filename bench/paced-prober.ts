@@ -3,10 +3,14 @@
 //
 // Usage: bun paced-prober.ts PORT PID [PORT PID]...
 //
-// It prints `ready`. For each line on standard input it then prints, per server and since the previous line:
-// the p99.9 latency, the maximum latency, and the most CPU time that the server's event loop used during one
-// PING. The rest of a latency is time that the server or the probe waited for a CPU. One process probes all
-// servers, to keep its own CPU usage low.
+// The probe first prints `ready`. Each time it receives a line on standard input, it prints three figures per
+// server, which cover the period since the previous line:
+// - the p99.9 latency
+// - the maximum latency
+// - the most CPU time that the server's event loop used while one PING was outstanding
+//
+// Any latency beyond that CPU time is time that the server or the probe spent waiting for a CPU. One process
+// probes all servers, to keep the CPU usage of probing low.
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 

@@ -18,7 +18,7 @@ const EXPIRING = 0.2;
 const MAX_TTL_MS = 120_000;
 
 type Kind = "string" | "list" | "hash" | "set" | "zset";
-/** Indexed by key number, so that a key always has the same type. */
+/** The type of key number `i` is `KINDS[i % KINDS.length]`, so a key always has the same type. */
 const KINDS: readonly Kind[] = [
   "string",
   "string",

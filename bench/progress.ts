@@ -3,7 +3,10 @@
 import { writeSync } from "node:fs";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
 
-/** The benchmark that has started, or null when it has finished. */
+/**
+ * A message to the worker thread: the benchmark that has just started, or null when that benchmark has
+ * finished.
+ */
 type Message = { readonly name: string; readonly periodMs: number } | null;
 
 /** Formats a duration as `40 s` or `3 min`. */

@@ -87,8 +87,8 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
 }
 
 /**
- * A client that sends one SET per millisecond. Without the pause, its worst latency would only measure CPU
- * contention.
+ * A client that sends SET in a loop and sleeps for a millisecond between requests. Without the sleep, the
+ * worst latency would only measure CPU contention.
  */
 class Writer {
   /** Time of the last successful write, from `performance.now()`. */
@@ -121,8 +121,10 @@ class Writer {
 }
 
 /**
- * Kills one shard's master. Returns the milliseconds from +switch-master to the next successful write through
- * the proxy, and the worst latency and the number of errors on the other shard.
+ * Starts two shards behind the proxy and kills the first shard's master.
+ * @returns `recoveryMs`, the time from +switch-master to the next successful write to that shard through the
+ * proxy; `otherMs` and `otherFailed`, the worst latency and the number of errors on the second shard through
+ * the proxy; and `directMs`, the worst latency on the second shard without the proxy
  */
 async function failOver(): Promise<{
   recoveryMs: number;
@@ -201,7 +203,7 @@ function present(cells: readonly (readonly (readonly Measured[])[])[], rounds: n
     const [theirs = [], ours = [], direct = []] = cells[i]!;
     const of = (runs: readonly Measured[], field: keyof Measured): number[] =>
       runs.map((each) => each[field]);
-    // A ratio of 2 means twice as many requests for the same CPU time.
+    // A ratio of 2 means that slotmesh serves twice as many requests as Twemproxy in the same CPU time.
     const ratio = pairedRatio(of(theirs, "processorUs"), of(ours, "processorUs"));
     figures[`${name}: requests per processor second against nutcracker's`] = ratio;
     const mid = (runs: readonly Measured[], field: keyof Measured): string =>

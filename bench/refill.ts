@@ -102,7 +102,8 @@ async function measure(start: (scope: Scope) => Promise<Target>, keys: number): 
     return { full, deleted, again };
   });
   const fresh = await within(async (target) => {
-    // Write the equivalent of the surviving 10%, then the refill.
+    // Write a dataset equivalent to the first server's: as many keys as survived the deletion, then the same
+    // refill keys.
     await feed(target.port, writes("a", Math.floor(keys / KEPT), 1, 1));
     await feed(target.port, writes("b", later, 3, 1.6));
     return settledBytes(target);

@@ -22,8 +22,8 @@ export interface Options {
   readonly isQuick: boolean;
   readonly rounds: number;
   /**
-   * Runs only the rows whose name contains this text, in benchmarks with independent rows. "" selects all
-   * rows.
+   * The `--only` filter. A benchmark whose table rows are measured independently runs only the rows whose
+   * name contains this text. An empty string selects all rows.
    */
   readonly only: string;
 }

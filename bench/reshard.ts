@@ -21,11 +21,17 @@ const VALUE_BYTES = 200;
  * Values for --cluster-pipeline: redis-cli's default, and a larger value at which round trips matter less.
  */
 const PIPELINES = [10, 100] as const;
-/** Keys written to each slot before the migration under load. The load adds its own keys. */
+/**
+ * Number of keys written to each slot before the migration under load. The clients that generate the load
+ * write additional keys.
+ */
 const LOADED_KEYS_PER_SLOT = 50;
 const ELEMENTS = 1_000_000;
 const STEP_SLOTS = 1000;
-/** `--quick` divides the work by this factor. A smaller migration would finish too soon to measure. */
+/**
+ * `--quick` divides the work by this factor. With a larger factor, a migration would finish too soon to
+ * measure.
+ */
 const QUICK = 20;
 
 interface Move {

@@ -9,7 +9,8 @@ import { compact, type Findings, median, type Options, pairedRatio, type Table, 
 
 const REQUESTS: Readonly<Record<number, number>> = { 1: 200_000, 16: 1_500_000 };
 /**
- * Number of in-process clusters started per round. The first includes compilation and is reported separately.
+ * Number of in-process clusters started per round. The first cluster's startup time includes compilation, so
+ * it is reported separately.
  */
 const CLUSTERS = 5;
 

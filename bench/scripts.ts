@@ -24,7 +24,7 @@ interface Case {
   readonly name: string;
   /**
    * Runs the case and returns the figures for each of its table rows.
-   * @param divisor divisor for the amount of work
+   * @param divisor factor by which to reduce the amount of work (1 for a full run)
    */
   readonly run: (target: Target, divisor: number) => Promise<readonly Figures[]>;
   /** Row name suffixes, for a case with several rows. */

@@ -5,7 +5,7 @@ import { type Implementation, startReplicated, watch } from "../test/support/sen
 import { type Findings, median, type Options, ratio } from "./report.ts";
 
 const DOWN_AFTER_MS = 1000;
-/** Number of failovers for each of the `--rounds`. */
+/** Number of failovers per round (see `--rounds`). */
 const FAILOVERS_PER_ROUND = 7;
 /** The combinations of sentinel and monitored server to measure. */
 const SETS: readonly (readonly [name: string, sentinels: Implementation, servers: Implementation])[] = [
@@ -15,7 +15,8 @@ const SETS: readonly (readonly [name: string, sentinels: Implementation, servers
 ];
 
 /**
- * Kills the master. Returns the milliseconds until the first and the last sentinel publish +switch-master.
+ * Starts a master, a replica and three sentinels, then kills the master. Returns two times in milliseconds:
+ * until the first sentinel publishes +switch-master, and until the last sentinel does.
  */
 async function failOver(
   sentinels: Implementation,
@@ -29,7 +30,7 @@ async function failOver(
     });
     const clients = await Promise.all(watchers.map((watcher) => watcher.connect()));
     for (const client of clients) await client.ask("SUBSCRIBE", "+switch-master");
-    // Kill at a random point between two PINGs.
+    // Kill the master at a random point between two sentinel PINGs.
     await Bun.sleep(Math.random() * 1000);
     const killedAtMs = performance.now();
     process.kill(pair[0]!.child.pid, "SIGKILL");

@@ -23,8 +23,8 @@ function keyOf(i: number): string {
 }
 
 /**
- * Fills the engine. Each operation works as in the server: it fills the argument table, computes the slot and
- * writes a reply.
+ * Fills the engine with `count` keys and returns its GET and SET operations. Each operation does the same
+ * work as in the server: it passes the arguments, computes the hash slot and writes a reply.
  */
 function fillEngine(count: number): Filled {
   const memory = new Memory({ seed: [1, 2, 3, 4] });
@@ -65,7 +65,10 @@ function fillEngine(count: number): Filled {
   return filled;
 }
 
-/** Fills a Map for its best case: the keys are already strings and all keys share one value. */
+/**
+ * Fills a Map under the conditions most favourable to it: the keys are already strings and all keys share one
+ * value.
+ */
 function fillMap(count: number): Filled {
   const map = new Map<string, string>();
   const keys = Array.from({ length: count }, (_, i) => keyOf(i));

@@ -22,7 +22,10 @@ interface Cell {
   readonly processorUs: number[];
 }
 
-/** @param share the fraction of the usual number of requests to send */
+/**
+ * Runs the benchmark.
+ * @param share the fraction of the usual number of requests to send
+ */
 export async function run({ isQuick, rounds }: Options, share = 1): Promise<Findings> {
   const keys = isQuick ? 20_000 : 1_000_000;
   const loads = (["set", "get"] as const).flatMap((command) =>

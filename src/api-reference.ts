@@ -1,5 +1,6 @@
-// Generates the body of docs/api.md from the text of src/embed/api.ts. That file contains only declarations, each with a
-// docstring, and the formatter fixes their indentation. Splitting it at the docstrings is therefore enough.
+// Generates the body of docs/api.md from the text of src/embed/api.ts. No TypeScript parser is needed: api.ts
+// contains only declarations, each has a docstring, and the formatter keeps their indentation uniform. The
+// text is simply split at the docstrings.
 
 interface Declaration {
   /** The docstring as Markdown. */

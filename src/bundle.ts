@@ -24,8 +24,8 @@ const LIBRARY = `${ROOT}src/embed/index.ts`;
 const MAIN = `${ROOT}src/main.ts`;
 
 /**
- * Replaces the module that reads the WebAssembly files from a checkout with one that embeds the release
- * engine and the Lua interpreter.
+ * A bundler plugin that replaces src/engine/wasm-files.ts, which reads the WebAssembly files from disk. The
+ * replacement embeds the release build of the keyspace engine and the Lua interpreter as base64.
  */
 const withEngine: Bun.BunPlugin = {
   name: "engine",
@@ -52,8 +52,10 @@ const withEngine: Bun.BunPlugin = {
 };
 
 /**
- * Routes the `require("fs")` calls of bundled CommonJS packages through `builtin`. Bun would emit
- * `createRequire(import.meta.url)` for them, which throws once a user's bundler has converted the library to CommonJS.
+ * A bundler plugin that routes `require` calls for Node built-ins, such as `require("fs")` in bundled
+ * CommonJS packages, through `builtin` in src/io/runtime.ts. Bun would otherwise emit
+ * `createRequire(import.meta.url)` for these calls. That expression throws once a user's bundler has
+ * converted the library to CommonJS.
  */
 const withPortableRequire: Bun.BunPlugin = {
   name: "portable-require",
@@ -71,8 +73,8 @@ const withPortableRequire: Bun.BunPlugin = {
 };
 
 /**
- * Globals that DOM test environments (jsdom, happy-dom) remove or replace with objects of another realm, and the built-in
- * module that exports the runtime's own.
+ * Globals that DOM test environments (jsdom, happy-dom) remove, or replace with objects from another
+ * JavaScript realm. Each item names the built-in module that exports the original object.
  */
 const RUNTIME_GLOBALS = [
   { name: "Buffer", module: "node:buffer", exported: "Buffer" },
@@ -81,14 +83,18 @@ const RUNTIME_GLOBALS = [
   { name: "performance", module: "node:perf_hooks", exported: "performance" },
 ] as const;
 
-/** Build options that make the library use the runtime's own globals, without changing the globals of its host. */
+/**
+ * Returns build options that make the library import the objects in `RUNTIME_GLOBALS` instead of reading the
+ * globals. The globals of the application that loads the library are not modified.
+ */
 function withRuntimeGlobals(format: Output["format"]): Pick<Bun.BuildConfig, "banner" | "define"> {
   const imports = RUNTIME_GLOBALS.map(({ name, module, exported }) =>
     format === "esm"
       ? `import { ${exported} as runtime$${name} } from "${module}";`
       : `const { ${exported}: runtime$${name} } = require("${module}");`,
   );
-  // In jsdom a Buffer is not an instance of the global Uint8Array.
+  // In jsdom, a Buffer is not an instance of the global Uint8Array. Use the Uint8Array class that Buffer
+  // extends.
   const bytes = "const runtime$Uint8Array = Object.getPrototypeOf(runtime$Buffer.prototype).constructor;";
   const names = [...RUNTIME_GLOBALS.map(({ name }) => name), "Uint8Array"];
   return {
@@ -104,8 +110,8 @@ interface Output {
   readonly file: string;
   readonly format: "esm" | "cjs";
   /**
-   * The output's first line. The sources cannot contain a shebang, because Bun would then bundle for the
-   * runtime that it names.
+   * The output's first line, used for a shebang. The shebang cannot be in the source file, because Bun would
+   * then bundle for the runtime that the shebang names.
    */
   readonly banner?: string;
 }
@@ -120,7 +126,7 @@ async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
   const inputs: string[] = [];
   for (const { entry, file, format, banner } of OUTPUTS) {
-    // Not minified: Node prints the whole source line of an uncaught error.
+    // The output is not minified, because Node prints the whole source line of an uncaught error.
     const build = await Bun.build({
       entrypoints: [entry],
       outdir: fresh,

@@ -11,7 +11,8 @@ export interface SentMessage {
   readonly link: number;
   readonly message: BusMessage;
   /**
-   * True if the message must use Redis's format, because the link is new and the peer's formats are unknown.
+   * True if the message must use Redis's format, because the link is new and the sender does not yet know
+   * whether the peer supports the compact format.
    */
   readonly inRedisFormat: boolean;
 }
@@ -28,7 +29,10 @@ export interface Cost {
 }
 
 export interface ReplayJob {
-  /** Messages that fill the compact format's per-link state before the first phase. They are not measured. */
+  /**
+   * Messages that are replayed before the first phase and are not measured. The compact format keeps state
+   * per link, and these messages initialise that state.
+   */
   readonly before: readonly SentMessage[];
   readonly phases: readonly Phase[];
   readonly runs: number;

@@ -27,7 +27,8 @@ function record(size: number, seconds: number): Omit<ReplayJob, "runs"> {
   let messages: SentMessage[] = [];
   sender.listener = (link, message, isOffer) => {
     const node = state.links.get(link)?.node;
-    // As in link-codec.ts, messages to unknown peers use Redis's format, which needs no per-link state.
+    // As in link-codec.ts, two kinds of message use Redis's format: the message that offers the compact
+    // format to a peer, and any message to an unknown peer.
     messages.push({ link, message, inRedisFormat: isOffer || node === undefined || isInHandshake(node) });
     header = message.header;
     if ("gossip" in message.body) for (const entry of message.body.gossip) gossipEntries.set(entry.id, entry);
@@ -39,7 +40,8 @@ function record(size: number, seconds: number): Omit<ReplayJob, "runs"> {
   };
   const links = [...sender.ends.keys()];
   const idle = recordPhase("idle");
-  // Model long-lived links, which have already carried a gossip entry for every node.
+  // Build warm-up messages that send a gossip entry for every node over every link. The replay then starts
+  // from the codec state that long-lived links would have.
   const body = { type: "pong", gossip: [...gossipEntries.values()], extensions: {} } as const;
   const before = links.map((link) => ({ link, message: { header: header!, body }, inRedisFormat: false }));
   const { ip } = cluster.start();

@@ -10,7 +10,10 @@ import { type Findings, median, type Options } from "../report.ts";
 const SIZES = [60, 100];
 const HOST = fileURLToPath(new URL("crowd-host.ts", import.meta.url));
 const TIMEOUT_MS = 60_000;
-/** Length of each of the two CPU measurements. The first includes the initial gossip and JIT compilation. */
+/**
+ * Length of each of the two CPU measurements. The first measurement includes the initial gossip and JIT
+ * compilation.
+ */
 const PERIOD_MS = 60_000;
 
 const COLUMNS = ["ready, ms", "open files", "% of a core at first", "% of a core at rest"] as const;

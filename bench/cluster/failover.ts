@@ -96,7 +96,7 @@ class Shards {
     const client = await Client.open(replica.port);
     const index = this.#servers.findIndex(({ port }) => port === master.port);
     const { port, dir, child } = this.#servers[index]!;
-    // Kill at a random point between two PINGs.
+    // Kill the master at a random point between two cluster bus PINGs.
     await Bun.sleep(Math.random() * 1000);
     const killedAtMs = Date.now();
     child.kill("SIGKILL");

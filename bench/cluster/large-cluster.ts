@@ -1,6 +1,9 @@
 // A lightweight simulator for benchmarks of up to 1000 cluster nodes in one process. It runs the production
-// cluster state machines in virtual time. Messages pass between nodes as objects, because codec state for a
-// million links would not fit in memory. There is no packet loss and there are no client writes.
+// cluster state machines in virtual time. There is no packet loss and there are no client writes.
+//
+// Real nodes encode bus messages in Redis's frame format or in slotmesh's smaller "compact format". Here
+// messages pass between nodes as objects, because the encoder state for a million links would not fit in
+// memory.
 import { CompactWriter } from "../../src/cluster/bus/compact/writer.ts";
 import { Profiles } from "../../src/cluster/bus/compact/profiles.ts";
 import { encodeMessage } from "../../src/cluster/bus/codec.ts";
@@ -21,7 +24,9 @@ const START_MS = 1_700_000_000_000;
 const DELAY_MS = 1;
 /** Initial connections are spread over this period, so that the messages in flight fit in memory. */
 const BOOT_MS = 5000;
-/** Time after startup until no node treats another node as new and the traffic is steady. */
+/**
+ * Time to wait after startup, so that no node still treats another node as new and the bus traffic is steady.
+ */
 const SETTLING_MS = 15_000;
 
 /**
@@ -41,17 +46,21 @@ interface End {
   readonly link: LinkId;
   peer: End | undefined;
   /**
-   * True until an outbound link has offered the compact format. Like the real codec, it does so in its first
-   * heartbeat.
+   * True if this is an outbound link that has not yet told the peer that it supports the compact format. As
+   * in the real bus, the first heartbeat on the link carries this offer.
    */
   needsOffer: boolean;
-  /** Messages sent at the same virtual time, delivered as one event. A master failure causes large bursts. */
+  /**
+   * Messages sent at the same virtual time. They are delivered as one event, because a master failure causes
+   * large bursts of messages.
+   */
   batch: { readonly atMs: number; readonly messages: BusMessage[] } | undefined;
 }
 
 /**
  * Called for each message that a node sends.
- * @param isOffer true if the message offers the compact format, and therefore uses Redis's format itself
+ * @param isOffer true if the message announces support for the compact format. Such a message is itself
+ * encoded in Redis's format.
  */
 type Listener = (link: LinkId, message: BusMessage, isOffer: boolean) => void;
 
@@ -204,7 +213,10 @@ export class LargeCluster {
     this.#drain(node);
   }
 
-  /** Processes the node's queued events. All effects of one step execute before the next step starts. */
+  /**
+   * Feeds the node's queued events to its state machine. All effects of one event are executed before the
+   * next event is processed.
+   */
   #drain(node: Node): void {
     if (node.isBusy) return;
     node.isBusy = true;

@@ -23,7 +23,7 @@ const SAMPLE_MS = 50;
 const WRITES = 100;
 /** Duration of the baseline measurement before BGSAVE. */
 const IDLE_MS = 5000;
-/** Time after loading until the server has released its temporary memory. */
+/** Time to wait after loading, so that the server can release its temporary memory. */
 const SETTLED_MS = 3000;
 
 interface Subject {
@@ -55,7 +55,7 @@ interface Costs {
   /** p99.9 latency of PING under the write load, during BGSAVE. */
   readonly p999Ms: number;
   readonly worstMs: number;
-  /** Peak memory during BGSAVE, minus the peak before it under the same write load. */
+  /** Peak memory during BGSAVE, minus the peak before BGSAVE under the same write load. */
   readonly extraBytes: number;
   readonly fileBytes: number;
 }
@@ -176,7 +176,8 @@ async function load(
 }
 
 /**
- * Loads the file while a client sends PING. This is a separate run because the client slows the load down.
+ * Loads the file while a client sends PING. This measurement needs a separate run, because the client slows
+ * down loading.
  */
 async function loadWhileProbed(
   scope: Scope,
