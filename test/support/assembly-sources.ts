@@ -1,4 +1,5 @@
-// Parses the engine's sources with the AssemblyScript parser, for tests that enforce coding rules on them.
+// Parses the sources of the engine (the WebAssembly module in assembly/) with the AssemblyScript parser.
+// Tests use the syntax trees to enforce coding rules.
 import { dirname, join } from "node:path";
 import { readFileSync } from "node:fs";
 import { ROOT } from "./servers.ts";
@@ -33,8 +34,8 @@ export interface SourceFunction {
   readonly body: SyntaxNode;
 }
 
-// The cast to string skips the package's type declarations, which describe the compiler's own sources and do
-// not type-check here.
+// The cast to string makes TypeScript ignore the package's type declarations. Those declarations describe the
+// compiler's own sources and do not type-check in this project.
 const compiler = (await import("assemblyscript" as string)) as Compiler;
 
 export const KIND = compiler.NodeKind;

@@ -48,7 +48,8 @@ export function untilMigrationEnds(client: Client): Promise<Job> {
 }
 
 /**
- * Migrates those of `slots` that `source` owns to the node with ID `target`. Throws if the migration fails.
+ * Migrates every slot in `slots` that `source` owns to the node with ID `target`. Throws if the migration
+ * fails.
  * @returns how long writes to the slots were paused, in milliseconds
  */
 export async function migrateSlots(

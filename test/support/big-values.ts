@@ -1,19 +1,19 @@
-// A test keyspace with random values of every type and encoding. Many sizes are near the threshold above
-// which a value is serialized incrementally.
+// A test keyspace with random values of every type and encoding. The engine serializes a large value
+// incrementally, in several steps. Many of the generated sizes are near the threshold for that.
 import * as abi from "../../assembly/abi.ts";
 import { Rdb } from "../../src/engine/rdb.ts";
 import { Keyspace } from "./keyspace.ts";
 import type { Random } from "./random.ts";
 
 /**
- * Size in bytes of the longest string that is serialized in one step. Also the approximate size of one step
- * of a hash or list.
+ * Size in bytes of the longest string that is serialized in a single step. One step of a large hash or list
+ * also produces about this many bytes.
  */
 export const WHOLE = 65536;
 export const DATABASE = 3;
 /**
- * Element count of the largest collections, which are about three times WHOLE in bytes. Filling a listpack
- * takes quadratic time, which limits this number.
+ * Number of elements in the largest collections, whose size in bytes is about three times `WHOLE`. The number
+ * is not higher because filling a listpack takes quadratic time.
  */
 export const MANY = 8000;
 
@@ -89,7 +89,10 @@ export class BigValues extends Keyspace {
     }
   }
 
-  /** Adds one stream entry per string, then reads some through a consumer group so that they are pending. */
+  /**
+   * Adds one stream entry per string. Then reads some entries through a consumer group, so that they are
+   * pending.
+   */
   #addEntries(key: string, texts: readonly string[]): void {
     for (const text of texts) this.run("xadd", key, "*", "field", text);
     this.run("xgroupcreate", "CREATE", key, "group", "0");

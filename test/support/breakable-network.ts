@@ -6,8 +6,8 @@ import { run } from "./process.ts";
 const BUS = 10_000;
 
 /**
- * Returns the nftables table. The `opened` chain marks each new connection with its node's port, and `cut`
- * holds the drop rules.
+ * Returns the definition of the nftables table. The `opened` chain marks each new connection with the port of
+ * the node that opened it. The `cut` chain holds the drop rules.
  */
 function tableFor(name: string, ports: readonly number[]): string {
   const marks = ports.map((port) => `${port} : ${port}`).join(", ");
@@ -39,8 +39,9 @@ export class BreakableNetwork {
   }
 
   /**
-   * Creates the nftables table. Call this before starting the nodes, and start them with `groupByPort`: the
-   * rules use a process's group ID to identify the node that opened a connection.
+   * Creates the nftables table. Call this before starting the nodes. Start the nodes with the `groupByPort`
+   * option, which sets a process's group ID to its port: the rules use the group ID to identify the node that
+   * opened a connection.
    */
   static async begin(scope: Scope, ports: readonly number[]): Promise<BreakableNetwork> {
     const network = new BreakableNetwork(ports);

@@ -37,9 +37,9 @@ async function runAll(undo: readonly Undo[]): Promise<unknown[]> {
 }
 
 /**
- * Default test timeout. It is long because real servers are slow on a busy machine. Each wait inside a test
- * has its own shorter timeout, because Bun kills the processes of the whole file when a test reaches this
- * one.
+ * Default test timeout. It is long because real servers are slow on a busy machine. When a test reaches this
+ * timeout, Bun kills the child processes of the whole test file. Each wait inside a test therefore has its
+ * own shorter timeout.
  */
 const TEST_TIMEOUT_MS = 120_000;
 
@@ -56,7 +56,7 @@ let listening = false;
 
 /**
  * Registers a synchronous handler that runs when this process exits or is interrupted. Returns a function
- * that unregisters it.
+ * that unregisters the handler.
  */
 export function atExit(handler: () => void): () => void {
   if (!listening) {

@@ -60,7 +60,7 @@ export class Client {
         resolve();
       });
     });
-    socket.on("error", () => {}); // always followed by close
+    socket.on("error", () => {}); // a "close" event always follows an error
   }
 
   static async open(port: number, options: ConnectOptions = {}): Promise<Client> {
@@ -230,7 +230,7 @@ function isError(value: Value): boolean {
   return value.kind === "error" || value.kind === "bulkError";
 }
 
-/** Sends one request on a new connection and returns the reply. */
+/** Sends one request on a new connection and returns the reply as plain JavaScript values. */
 export async function ask(
   { port }: { readonly port: number },
   ...words: readonly string[]

@@ -3,7 +3,7 @@
 import type { Scope } from "./cleanup.ts";
 import { spawn } from "./process.ts";
 
-/** A prompt, or the end of a prompt, and the text to type in response. */
+/** The text of a prompt (or just its end), and the text to type in response. */
 export type Answer = readonly [question: string, typed: string];
 
 export interface CliResult {
@@ -18,8 +18,8 @@ export interface ManageOptions {
 }
 
 /**
- * redis-cli is killed after this long without output. A total timeout would not work: moving 4000 slots takes
- * from ten seconds to minutes, but prints a line per slot.
+ * redis-cli is killed after this long without output. A limit on the total time would not work: moving 4000
+ * slots takes anywhere from ten seconds to several minutes. However, redis-cli prints a line for every slot.
  */
 const SILENCE_MS = 40_000;
 /** Timeout for a prompt to appear. */
@@ -76,7 +76,10 @@ export async function managed(
   return output;
 }
 
-/** Matches the lines of a reshard plan. They are indented, but each counts as a separate statement. */
+/**
+ * Matches the lines of a reshard plan. `statements` treats each of these lines as a separate statement,
+ * although they are indented.
+ */
 const PLAN_LINE = /^ +(Moving slot|M:|Source nodes:|Destination node:|Resharding plan:)/;
 
 /** A node's stable name for comparisons, with its port and ID in this run. */
@@ -107,7 +110,8 @@ export function statements(output: string, nodes: readonly Named[]): string[] {
       .replace(/^(Moving slot .*: )\.*/, "$1")
       .replace(/writing \d+ bytes/, "writing bytes")
       .trimEnd();
-    // Skip lines of dots, which redis-cli prints while it waits, and the replica assignment, which is random.
+    // Skip the lines of dots that redis-cli prints while it waits. Also skip the assignment of replicas to
+    // masters, because it is random.
     if (/^\.*$/.test(bare) || bare.startsWith("Adding replica ")) continue;
     const isPart = bare.startsWith(" ") && !PLAN_LINE.test(bare);
     if (isPart && found.length > 0) found[found.length - 1] += `\n${bare.trimStart()}`;

@@ -4,7 +4,10 @@ import { Client } from "./client.ts";
 import type { Argument, Plain } from "./resp.ts";
 import { RoutedClient } from "./routed-client.ts";
 
-/** Prefix of the keys of a `ClusterLoad`. They are ignored, because they change continuously. */
+/**
+ * Prefix of the keys that the background workload (cluster-load.ts) writes. This file ignores those keys,
+ * because they change continuously.
+ */
 const LOAD_PREFIX = "{load:";
 
 export interface ClusterContents {
@@ -17,7 +20,8 @@ export interface ClusterContents {
 /** Minimum TTL. Long enough that no key expires during a test. */
 const EXPIRY_MS = 3_600_000;
 /**
- * Tolerance for a later expiry time. MIGRATE sends the remaining TTL, so the transfer time is added to it.
+ * Maximum amount by which a key's expiry time may have moved later. MIGRATE sends the remaining TTL, so the
+ * key expires later by the duration of the transfer.
  */
 const TRAVEL_MS = 10_000;
 const BATCH = 500;
@@ -25,7 +29,10 @@ const BATCH = 500;
 const words = (count: number, make: (i: number) => string): string[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
-/** Commands that create each type, with sizes below and above the encoding thresholds. */
+/**
+ * The forms of test value. Each form has a name and a command that creates the value. The forms cover every
+ * type, with sizes below and above the encoding thresholds.
+ */
 const FORMS: readonly (readonly [name: string, command: (key: string) => readonly Argument[]])[] = [
   ["integer", (key) => ["SET", key, "1234567890"]],
   ["short", (key) => ["SET", key, `value of ${key}`]],
@@ -43,8 +50,8 @@ const FORMS: readonly (readonly [name: string, command: (key: string) => readonl
 ];
 
 /**
- * Writes `count` keys of each form through the node on `port`, following redirections. A third of the keys
- * get a TTL.
+ * Writes `count` keys for each entry of `FORMS`, through the node on `port` and following redirections. A
+ * third of the keys get a TTL.
  */
 export async function fill(port: number, count: number): Promise<void> {
   await Promise.all(FORMS.map(([name, command]) => fillForm(port, count, name, command)));

@@ -7,9 +7,9 @@
 //   const report = await load.stop(); // stops, and reads every key one last time
 //   expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
 //
-// A test that kills a node sets `nodesMayDie`. After the kill, it calls `pause()`, then `readVersions` for
-// each surviving node, then `verify(snapshots)` once the cluster has recovered, then `resume()`. An
-// acknowledged write may be lost only if no surviving node had it.
+// A test that kills a node sets `nodesMayDie`. After the kill, the test calls `pause()`, then `readVersions`
+// for each surviving node, then `verify(snapshots)` once the cluster has recovered, then `resume()`. An
+// acknowledged write may be lost only if no surviving node had that write.
 import { Client } from "./client.ts";
 import { ABSENT, type LoadKey, makeKeys, INVALID, type Piece, piecesOf, shapeOf } from "./load/keys.ts";
 import { Router } from "./load/router.ts";
@@ -36,7 +36,10 @@ export interface LoadOptions {
   readonly seed?: number;
 }
 
-/** The version of each key on one node, or ABSENT, in the order of `ClusterLoad.names`. */
+/**
+ * The version of each key on one node, in the order of `ClusterLoad.names`. A missing key has the version
+ * ABSENT.
+ */
 export type KeyVersions = Int32Array;
 
 const CLIENTS = 8;
@@ -78,7 +81,10 @@ export class ClusterLoad {
     this.resume();
   }
 
-  /** Resets the request counters and latencies. Errors and findings stay in the report. */
+  /**
+   * Resets the request counters and latencies. Errors and findings (lost, stale or wrong values) stay in the
+   * report.
+   */
   resetCounters(): void {
     this.#stats.resetCounters();
   }
@@ -122,7 +128,10 @@ export class ClusterLoad {
     this.#running = Promise.all(this.#clients.map((client) => client.run()));
   }
 
-  /** Reads the version of every key from a standalone server, which has loaded a cluster node's RDB file. */
+  /**
+   * Reads the version of every key from the standalone server on `port`. The caller starts that server from a
+   * cluster node's RDB file.
+   */
   async readVersions(port: number): Promise<KeyVersions> {
     const client = await Client.open(port);
     try {
@@ -141,8 +150,8 @@ export class ClusterLoad {
 
   /**
    * Reads every key through the cluster while the workload is paused. A key counts as lost if it is missing
-   * or older than required. The required version is the last acknowledged one or, with `snapshots`, the
-   * newest one on a surviving node.
+   * or older than its required version. Without `snapshots`, the required version is the last acknowledged
+   * version. With `snapshots`, it is the newest version on any surviving node.
    * @param snapshots the versions on each surviving node, read after another node died
    * @returns the number of keys whose last acknowledged write had not reached any surviving node
    */
@@ -234,7 +243,8 @@ class LoadClient {
       }
       key.acked = newest;
       key.attempted = newest;
-      // If some keys of a group lost a write, rewrite the group so that all its keys have the same version.
+      // One `LoadKey` may stand for several Redis keys (pieces) that are written together. If only some
+      // pieces lost a write, write again so that all pieces have the same version.
       if (oldest < newest) await this.#write(key);
     }
     return unreplicated;
@@ -249,7 +259,7 @@ class LoadClient {
   }
 
   async #write(key: LoadKey): Promise<void> {
-    // If the outcome of the previous write is unknown, read the key to find out.
+    // If the outcome of the previous write is unknown, read the key to learn whether that write was applied.
     if (key.attempted > key.acked) await this.#read(key);
     if (this.#shouldSkipWrite(key)) return;
     const { write, isIdempotent, trim } = shapeOf(key);

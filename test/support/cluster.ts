@@ -152,8 +152,9 @@ export async function untilInFile({ dir }: Server): Promise<void> {
 }
 
 /**
- * Directives that start a full sync immediately and give replicas a nonzero offset quickly. redis-server
- * omits a replica from CLUSTER SLOTS until then. The defaults are five and ten seconds.
+ * Directives that make replicas ready sooner. The first starts a full sync immediately (default: after 5 s).
+ * The second makes the master ping its replicas every second (default: 10 s), which gives them a nonzero
+ * offset. redis-server omits a replica from CLUSTER SLOTS while its offset is 0.
  */
 export const PROMPT_REPLICATION = ["repl-diskless-sync-delay 0", "repl-ping-replica-period 1"];
 

@@ -26,8 +26,9 @@ type Done = (error: Error | null) => void;
 const fs = { ...live };
 
 /**
- * Runs a function that writes under `directory`.
- * @param onCrash called synchronously for each distinct crash state, when that state arises
+ * Calls `run`, which writes files under `directory`, and simulates a crash after each change to the disk.
+ * @param onCrash called synchronously for each distinct state that a crash could leave, as soon as that state
+ * arises
  */
 export async function withCrashes(
   scope: Scope,
@@ -112,7 +113,7 @@ class States {
   }
 }
 
-/** The Linux boot ID, which changes on every boot. Journal files start with it. */
+/** Path of the Linux boot ID, which changes on every boot. The journal of nodes.conf starts with this ID. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 
 /**
@@ -157,8 +158,8 @@ function watchedCalls(states: States): Record<string, unknown> {
         done(error);
       });
     };
-  // Delete synchronously. On a worker thread, the deletion could change the directory while it is being
-  // copied.
+  // Replace the asynchronous `rm` with a synchronous deletion. The real `rm` runs on a worker thread, so it
+  // could change the directory while `capture` is copying the files.
   watched["rm"] = (path: string, options: live.RmOptions, done: Done): void => {
     fs.rmSync(path, options);
     states.capture(`rm ${path}`);

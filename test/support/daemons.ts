@@ -6,8 +6,8 @@ import { randomUUID } from "node:crypto";
 import type { Scope } from "./cleanup.ts";
 
 /**
- * The guard script. It waits for EOF on standard input, which also occurs if the test process dies. It then
- * kills processes with the marker until none is left.
+ * The shell script of the guard process. The script waits for EOF on standard input, which also occurs if the
+ * test process dies. It then kills the marked processes until none is left.
  */
 const GUARD = `cat > /dev/null
 marked() { grep -las -- "$1" /proc/[0-9]*/environ | cut -d / -f 3; }

@@ -1,5 +1,5 @@
-// Preload script that selects the debug build of the engine, for the test process and for the servers that it
-// starts.
+// Preload script that selects the debug build of the WebAssembly engine, which has assertions enabled. The
+// choice applies to the test process and to the servers that the tests start.
 import { chooseEngine } from "../../src/engine/binary.ts";
 
 chooseEngine("debug");

@@ -6,8 +6,8 @@ const LONGEST_PAUSE_MS = 50;
 const MIN_TIMEOUT_MS = 30_000;
 
 /**
- * Like `within`, but the timeout is at least MIN_TIMEOUT_MS. Use it when the test does not depend on how
- * quickly the condition becomes true.
+ * Like `within`, but the timeout is at least MIN_TIMEOUT_MS. Use this function when the test does not depend
+ * on how quickly the condition becomes true.
  */
 export function eventually<T>(
   condition: () => T | Promise<T>,

@@ -1,6 +1,6 @@
 // A fake cluster for testing the CLI commands that reshard a cluster. Its nodes reply like masters that
-// support atomic slot migration, and the test controls the outcome of each job. The nodes store no keys:
-// `keysOfSlot` supplies the key counts.
+// support atomic slot migration, and the test controls the outcome of each migration job. The nodes store no
+// keys: `keysOfSlot` supplies the key counts.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { rangesOf, rangeText } from "../../src/cluster/bus/slot-bitmap.ts";
 import type { Scope } from "./cleanup.ts";

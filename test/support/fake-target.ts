@@ -71,7 +71,7 @@ export class FakeTarget {
 
   #accept(socket: Socket): void {
     const connection = this.sockets.push(socket) - 1;
-    socket.on("error", () => {}); // always followed by close
+    socket.on("error", () => {}); // a "close" event always follows an error
     this.onConnect(socket);
     let input = Buffer.alloc(0);
     socket.on("data", (chunk: Buffer) => {

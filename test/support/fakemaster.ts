@@ -24,7 +24,7 @@ export async function startFakeMaster(
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
-    socket.on("error", () => {}); // always followed by close
+    socket.on("error", () => {}); // a "close" event always follows an error
     let input = "";
     socket.on("data", (chunk) => {
       input += chunk.toString("latin1");

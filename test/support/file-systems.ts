@@ -1,8 +1,9 @@
-// Replaces calls of node:fs in this process, to inject the errors and rules of other operating systems.
+// Replaces functions of node:fs in this process, to simulate the errors and rules of other operating systems
+// and file systems.
 import { mock } from "bun:test";
 import * as live from "node:fs";
 
-/** The real calls, also while they are replaced. */
+/** The original node:fs functions. They remain usable while node:fs is mocked. */
 export const realFs = { ...live };
 
 export type FsCalls = Partial<typeof live>;
@@ -10,7 +11,7 @@ type Callback = (error: Error | null) => void;
 
 export const systemError = (code: string): Error => Object.assign(new Error(code), { code });
 
-/** Runs a function with some calls of node:fs replaced. */
+/** Calls `run` while the node:fs functions in `changed` are replaced. */
 export async function withFs(changed: FsCalls, run: () => void | Promise<void>): Promise<void> {
   await mock.module("node:fs", () => ({ ...realFs, ...changed }));
   try {
@@ -20,7 +21,7 @@ export async function withFs(changed: FsCalls, run: () => void | Promise<void>):
   }
 }
 
-/** Runs a function with another value of `process.platform`. */
+/** Calls `run` while `process.platform` is set to `platform`. */
 export async function withPlatform(
   platform: NodeJS.Platform,
   run: () => void | Promise<void>,
@@ -34,7 +35,7 @@ export async function withPlatform(
   }
 }
 
-/** A file system on which the fsync of a directory fails with `code`. */
+/** Returns replacement functions that make the fsync of a directory fail with the error `code`. */
 export function failingDirectorySync(code: string): FsCalls {
   const isDirectory = (file: number): boolean => realFs.fstatSync(file).isDirectory();
   return {
@@ -49,12 +50,15 @@ export function failingDirectorySync(code: string): FsCalls {
   };
 }
 
-/** A file system that `statfs` reports with this magic number. */
+/** Returns a replacement for `statfsSync` that reports `type` as the file system's magic number. */
 export function fileSystemOfType(type: number): FsCalls {
   return { statfsSync: ((path: string) => ({ ...realFs.statfsSync(path), type })) as typeof live.statfsSync };
 }
 
-/** Calls `synced` with the path of every file and directory after a blocking sync of it. Linux only. */
+/**
+ * Returns replacements for `fsyncSync` and `fdatasyncSync` that call `synced` with the path of each synced
+ * file or directory. Linux only.
+ */
 export function watchingSyncs(synced: (path: string) => void): FsCalls {
   const sync = (file: number): void => {
     realFs.fsyncSync(file);
@@ -63,7 +67,7 @@ export function watchingSyncs(synced: (path: string) => void): FsCalls {
   return { fsyncSync: sync, fdatasyncSync: sync };
 }
 
-/** A system without /proc/sys/kernel/random/boot_id. */
+/** Replacement functions that simulate a system without /proc/sys/kernel/random/boot_id. */
 export const WITHOUT_BOOT_ID: FsCalls = {
   readFileSync: ((path: string, encoding: BufferEncoding) => {
     if (path === "/proc/sys/kernel/random/boot_id") throw systemError("ENOENT");
@@ -72,8 +76,9 @@ export const WITHOUT_BOOT_ID: FsCalls = {
 };
 
 /**
- * Runs a function under the rules of Windows. Each of these fails with EPERM: syncing a directory, renaming over an open
- * file, truncating through a descriptor opened for appending, and reusing the name of a deleted file that is still open.
+ * Calls `run` with the file system rules of Windows. Each of these operations fails with EPERM: syncing a
+ * directory, renaming over an open file, truncating through a descriptor opened for appending, and reusing
+ * the name of a deleted file that is still open.
  */
 export function withWindowsFs(run: () => void | Promise<void>): Promise<void> {
   const open = new Map<number, { path: string; readonly isAppending: boolean; isDeleted: boolean }>();

@@ -3,7 +3,7 @@ import type { FrameDecoder } from "../../src/cluster/bus/frames.ts";
 import type { BusMessage } from "../../src/cluster/bus/message.ts";
 
 /**
- * Feeds a chunk to the decoder. Returns the messages that it completes, and the error if a frame is
+ * Feeds a chunk to the decoder. Returns the messages that are now complete, and an error text if a frame is
  * malformed.
  */
 export function feed(

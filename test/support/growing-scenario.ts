@@ -14,8 +14,8 @@ const SEVEN = [...SIX, "8007"];
 const EIGHT = [...SEVEN, "8008"];
 
 /**
- * Number of hot slots in each moved range. They hold half of the workload's keys, so they migrate slowly
- * enough to cause ASK redirections.
+ * Number of hot slots in each moved range. The hot slots hold half of the workload's keys, so they migrate
+ * slowly enough to cause ASK redirections.
  */
 const HOT_SLOTS_PER_RANGE = 2;
 const KEYS_PER_CLIENT = 320;
@@ -33,8 +33,8 @@ const OWNED = [
 ] as const;
 
 /**
- * Splits each master's range into the lowest slots, which move, and the rest. 8002 owns one slot more than
- * the others, so it gives one more.
+ * Splits each master's range into its lowest slots, which move to 8007, and the slots that the master keeps.
+ * 8002 owns one slot more than the other masters, so it gives up one slot more.
  */
 function shares(movingSlots: number): { moved: Range[]; kept: Range[] } {
   const ends = OWNED.map(([first], i) => first + Math.floor(movingSlots / 3) + (i === 1 ? 1 : 0));
@@ -179,8 +179,9 @@ export const kinds = (six: Kind, seventh: Kind, eighth: Kind): Kind[] => [
 ];
 
 /**
- * An error that is tolerated from redis-server. If it learns that 8007 is a replica before it learns the new
- * owner of 8007's last slot, it briefly treats that slot as unassigned.
+ * An error that is tolerated from redis-server. A redis-server may learn that 8007 is a replica before it
+ * learns the new owner of 8007's last slot. It then briefly treats that slot as unassigned and replies
+ * CLUSTERDOWN.
  */
 const REDIS_CLUSTERDOWN = /^\w+: CLUSTERDOWN The cluster is down$/;
 
@@ -202,7 +203,8 @@ export function expectNothingLost({
   expect(load.requests).toBeGreaterThan(500);
   expect(load.moved).toBeGreaterThan(0);
   expect(load.asked).toBeGreaterThan(0);
-  // A soft reset keeps the node's configEpoch. 8007 got epoch 7 when it received the slots.
+  // `del-node` performs a soft reset, which keeps the node's configEpoch. 8007 got epoch 7 when it received
+  // the slots.
   expect(deleted).toEqual([
     { nodes: ["master 7"], keys: 0 },
     { nodes: ["master 0"], keys: 0 },

@@ -25,7 +25,7 @@ export type Kind = "subject" | "redis";
 export interface Step {
   /** The topology, one line per node, such as `8007 master 7 0-1332` or `8008 slave of 8007 7`. */
   readonly table: readonly string[];
-  /** The normalized output of redis-cli. See `statements`. */
+  /** The output of redis-cli, normalized by `statements` in cluster-cli.ts. */
   readonly cliOutput: readonly string[];
   /** Descriptions of the keys that have changed since `write`. */
   readonly changes: readonly string[];
@@ -33,7 +33,7 @@ export interface Step {
 
 /** The state of a node after its removal from the cluster. */
 export interface RemovedNode {
-  /** The flags, configEpoch and slots of each node in its CLUSTER NODES reply. */
+  /** The flags, configEpoch and slots from each line of the removed node's CLUSTER NODES reply. */
   readonly nodes: readonly string[];
   readonly keys: number;
 }

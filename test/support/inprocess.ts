@@ -1,5 +1,5 @@
-// Runs commands in the test process, using the real command table and engine but no server. Each call returns
-// the parsed reply and the commands that would be propagated to replicas.
+// Runs commands in the test process, using the real command table and WebAssembly engine but no server. Each
+// call returns the parsed reply and the commands that would be propagated to replicas.
 import * as abi from "../../assembly/abi.ts";
 import type { Client, Context, Server } from "../../src/commands/context.ts";
 import { commandTable } from "../../src/commands/families.ts";
@@ -35,7 +35,10 @@ export interface InProcessOptions {
   readonly protocol?: 2 | 3;
   readonly clusterEnabled?: boolean;
   readonly keepsExpired?: boolean;
-  /** If true, a command that has a shortcut (a fast path in the engine) uses it instead of its handler. */
+  /**
+   * If true, a command that has a shortcut (a fast path in the engine) runs the shortcut instead of its
+   * TypeScript handler.
+   */
   readonly shortcuts?: boolean;
   /** Maximum size of the WebAssembly memory. */
   readonly limitBytes?: number;
@@ -99,8 +102,8 @@ export class InProcess {
   }
 
   /**
-   * Writes a request to engine memory as the decoder does: the bytes to the request arena, and the pointers
-   * and lengths to the argv table.
+   * Writes a request to engine memory as the server's request decoder does. The arguments' bytes go to the
+   * request buffer, and their pointers and lengths go to the argv table.
    */
   #writeRequest(args: readonly Uint8Array[]): void {
     const { memory } = this;

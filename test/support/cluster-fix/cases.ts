@@ -1,6 +1,6 @@
-// Test cases for `redis-cli --cluster fix`: the states in which an interrupted key-by-key slot migration can
-// leave a cluster. Node A initially owns the slot, B is the usual target, and C and D are other masters. A
-// slot is "open" on a node that is importing or migrating it.
+// Test cases for `redis-cli --cluster fix` (`fix` below): the states in which an interrupted key-by-key slot
+// migration can leave a cluster. Node A initially owns the slot, B is the usual target, and C and D are other
+// masters. A slot is "open" on a node that is importing or migrating it.
 import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ownerIn, SlotFixture } from "./slot-fixture.ts";
@@ -16,25 +16,31 @@ export interface FixCase {
   readonly options?: readonly string[];
   /** Whether redis-cli is expected to repair the slot. */
   readonly outcome: "fixed" | "refused";
-  /** True if slotmesh keeps keys that redis-server deletes: those in `lost`, or all keys if `fix` refuses. */
+  /**
+   * True if slotmesh keeps keys that redis-server deletes. The affected keys are listed in `lost`. If the
+   * outcome is "refused", all keys of the slot are affected.
+   */
   readonly keepsKeys?: true;
   /**
    * True if a slotmesh source clears its migrating state by itself. redis-server 7.0 leaves the slot open.
    */
   readonly closesAlone?: boolean;
-  /** Suffixes of the keys that redis-server loses. */
+  /** The keys that redis-server loses, identified by the part of the name after the hash tag. */
   readonly lost?: readonly string[];
   /** True if redis-cli assigns the slot to a random node. */
   readonly anyOwner?: boolean;
   /** True if the default test run also runs this case in mixed Redis and slotmesh clusters. */
   readonly mixed?: boolean;
-  /** True if only the `long` group runs this case, because it takes seconds and is similar to another. */
+  /**
+   * True if only the `long` test group runs this case, because the case takes seconds and resembles another
+   * case.
+   */
   readonly long?: boolean;
 }
 
 /**
- * The keys that a partial migration moves. They are more than half, because redis-cli may make the node with
- * the most keys the owner.
+ * The keys that a partial migration moves. They are more than half of the slot's keys, because redis-cli may
+ * choose the node with the most keys as the owner.
  */
 const PART = SlotFixture.SAMPLES.slice(0, 5);
 const REST = SlotFixture.SAMPLES.slice(5);
@@ -520,8 +526,8 @@ export const FIX_CASES: readonly FixCase[] = [
 ];
 
 /**
- * Runs DELSLOTS on every node until the slot stays unassigned. A heartbeat in flight from the owner can
- * reassign it.
+ * Runs DELSLOTS on every node until the slot stays unassigned. One round may not be enough, because a
+ * heartbeat in flight from the owner can reassign the slot.
  */
 async function unassign({ cluster, slot }: SlotFixture): Promise<void> {
   const isUnassigned = async (): Promise<boolean> => {
@@ -549,8 +555,8 @@ async function fillAndMovePart(fixture: SlotFixture): Promise<void> {
 }
 
 /**
- * Makes a node the owner with the commands that `fix` sends first, and waits until all nodes agree. If A is a
- * redis-server, it then deletes its keys of the slot.
+ * Makes a node the slot's owner with the commands that `fix` sends first, and waits until all nodes agree. If
+ * A is a redis-server, also waits until A has deleted its keys of the slot.
  */
 async function makeOwner(fixture: SlotFixture, name: string): Promise<void> {
   const { cluster, slot } = fixture;
@@ -567,7 +573,7 @@ async function makeOwner(fixture: SlotFixture, name: string): Promise<void> {
   if (cluster.node("A").role.kind === "redis") await fixture.untilEmpty("A");
 }
 
-/** Makes D a second owner of the slot. A forgets D, so it does not learn of the conflict. */
+/** Makes D a second owner of the slot. A forgets D first, so that A does not learn of the conflict. */
 async function split(fixture: SlotFixture): Promise<void> {
   await settleEpochs(fixture);
   // With the highest configEpoch, D keeps its claim.

@@ -1,5 +1,6 @@
-// Differential test of `redis-cli --cluster fix`. It sets up the same interrupted slot migration in a Redis
-// cluster and in the clusters under test, runs `fix` on each, and compares the results.
+// Differential test of `redis-cli --cluster fix` (`fix` below). It sets up the same interrupted slot
+// migration in a Redis cluster and in the clusters under test, runs `fix` on each cluster, and compares the
+// results.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Scope } from "../cleanup.ts";
 import { subjectIsRedis } from "../servers.ts";
@@ -15,7 +16,9 @@ const NODE_TIMEOUT_MS = 2000;
 export const ENTRY = "C";
 const SLOTS = { A: "0-5460", B: "5461-10922", C: "10923-16379", D: "16380-16383" };
 
-/** The server implementation of node A, the migration source, and that of all other nodes. */
+/**
+ * The server implementations in a cluster: first for node A (the migration source), then for all other nodes.
+ */
 export type ClusterMix = readonly [source: Kind, others: Kind];
 
 function rolesOf([source, others]: ClusterMix): Role[] {
@@ -75,7 +78,7 @@ async function runCase(cluster: FixtureCluster, kind: FixCase, { tag, slot }: Ta
   try {
     await kind.make(fixture);
     const result = await checkAndFix(fixture, ENTRY, kind);
-    undo = undefined; // checkAndFix has already called it
+    undo = undefined; // checkAndFix has already called `undo`
     return kind.anyOwner === true ? { ...result, outcome: forAnyOwner(result.outcome) } : result;
   } finally {
     await undo?.(fixture);
@@ -100,8 +103,8 @@ function expectSame(result: FixResult, reference: Outcome, kind: FixCase, source
 }
 
 /**
- * For a case that `fix` cannot repair, expects the same result as with Redis, except that the keys are still
- * on A for a later `fix`.
+ * Checks a case that `fix` cannot repair. Expects the same result as with Redis, except that the keys are
+ * still on A, where a later `fix` can recover them.
  */
 function expectKept(ours: Outcome, reference: Outcome): void {
   expect([ours.before, ours.fix]).toEqual([reference.before, reference.fix]);
@@ -112,8 +115,8 @@ function expectKept(ours: Outcome, reference: Outcome): void {
 }
 
 /**
- * Checks the invariant for any server: a repaired slot has one owner, which has all its keys, and no other
- * node has any.
+ * Checks what must hold for both Redis and slotmesh after a repair: the slot has one owner, and every key of
+ * the slot is on that owner only. Only the keys in `lost` may be missing.
  */
 function expectFixed({ outcome, output }: FixResult, { lost = [] }: FixCase): void {
   const { before, fix, after, slot, keys } = outcome;

@@ -1,6 +1,7 @@
-// A `redis-cli --cluster fix` scenario with a dead node. Master D, which has no replica, is killed while it
-// imports one slot and migrates another. Keys that only D had are lost. `fix` repairs the rest when it is run
-// with --cluster-fix-with-unreachable-masters, and D's restart must not change the result.
+// A scenario for `redis-cli --cluster fix` (`fix` below) with a dead node. Master D, which has no replica, is
+// killed while it imports one slot and migrates another. Keys that only D had are lost. `fix` repairs both
+// slots when it is run with --cluster-fix-with-unreachable-masters, and D's restart must not change the
+// result.
 import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ENTRY } from "./compare.ts";
@@ -18,8 +19,8 @@ export interface DeadNodeResult {
   readonly fix: Pick<CliSummary, "code">;
   readonly after: CliSummary;
   /**
-   * State after the fix of the slot that was moving from A to D. `outgoing` is the slot that was moving from
-   * D to B.
+   * The states of the two slots after `fix`. `incoming` is the slot that was moving from A to D, and
+   * `outgoing` is the slot that was moving from D to B.
    */
   readonly incoming: SlotSnapshot;
   readonly outgoing: SlotSnapshot;

@@ -27,8 +27,8 @@ export interface Role {
 
 const ID_LENGTH = 40;
 /**
- * Node timeout during startup. With a short one, a busy machine could cause a failover before the cluster is
- * ready.
+ * Node timeout during startup. With a short timeout, a busy machine could cause a failover before the cluster
+ * is ready.
  */
 const STARTUP_NODE_TIMEOUT_MS = 15_000;
 /** Timeout for one round of heartbeats between all nodes. */
@@ -170,8 +170,8 @@ function formatLine({ id, flags, master, slots }: NodeLine): string {
 }
 
 /**
- * Returns the two-digit prefix of a node's ID. Masters sort in epoch order, and a replica shares its master's
- * first digit.
+ * Returns the two-digit prefix of a node's ID. The prefix makes the masters' IDs sort in epoch order. A
+ * replica's prefix has the same first digit as its master's prefix.
  */
 function orderOf(role: Role, roles: readonly Role[]): string {
   const masters = roles.filter(({ replicaOf }) => replicaOf === undefined);

@@ -1,22 +1,24 @@
-// Detects a race between `redis-cli --cluster fix` and gossip, and reruns the affected test case.
+// Detects a race between `redis-cli --cluster fix` (`fix` below) and gossip, and reruns the affected test
+// case.
 //
-// If several nodes have keys of an open slot, `fix` first makes one node the owner and then opens the slot on
-// the others to fetch their keys. The new owner's heartbeat can arrive between these steps, especially on a
-// busy machine. A redis-server then deletes its keys of the slot before `fix` can move them, while slotmesh
-// keeps them. The race can also make `fix` abort. Such a run cannot be compared with another. cases.ts has
-// separate cases that force this order of events.
+// If several nodes have keys of a slot that is being migrated, `fix` first makes one node the owner. It then
+// sets the slot to IMPORTING on the other nodes and moves their keys to the owner. The new owner's heartbeat
+// can reach those nodes between the two steps, especially on a busy machine. A redis-server then deletes its
+// keys of the slot before `fix` can move them, while slotmesh keeps them. The race can also make `fix` abort.
+// A run with this race cannot be compared with a run without it. cases.ts has separate cases that force this
+// order of events.
 import type { Tag } from "./tags.ts";
 
 /**
- * Maps a key's suffix to a space-separated list of `name:digest`, with one entry for each master that has the
- * key.
+ * Maps a key's suffix (its name after the hash tag) to a space-separated list of `nodeName:valueDigest`, with
+ * one entry for each master that has the key.
  */
 export type KeyLocations = Readonly<Record<string, string>>;
 
 /**
- * Returns the nodes that deleted keys on their own during a fix. A node qualifies if keys that only it had
- * are now missing, and `fix` left at least that many of its keys unmoved. A key that `fix` moved and that was
- * lost later does not count.
+ * Returns the names of the nodes that deleted keys on their own while `fix` ran. A node qualifies if some
+ * keys that only this node had are now missing, and `fix` left at least that many of the node's keys unmoved.
+ * A key that `fix` moved and that was lost later does not count.
  * @param output the output of `fix`, which has one dot for each moved key
  */
 export function deletersOf(before: KeyLocations, after: KeyLocations, output: string): string[] {
@@ -30,8 +32,9 @@ export function deletersOf(before: KeyLocations, after: KeyLocations, output: st
 }
 
 /**
- * True if `fix` aborted because of the race. DELSLOTS failed because the slot was unassigned, and the node
- * learned of an owner before redis-cli double-checked. redis-cli prints this error only in that situation.
+ * Returns true if `fix` aborted because of the race. In that case DELSLOTS failed on a node because the slot
+ * was unassigned there. redis-cli normally ignores this error after confirming that the slot has no owner,
+ * but the node had learned of the new owner by then.
  * @param output the output of `fix`
  */
 export function gaveUp(output: string): boolean {

@@ -1,5 +1,6 @@
-// Runs `redis-cli --cluster check` and `fix` on an interrupted slot migration, and collects a comparable
-// outcome: the output, the exit codes, each node's view of the slot and the location of each key.
+// Runs `redis-cli --cluster check` and `redis-cli --cluster fix` (`check` and `fix` below) on an interrupted
+// slot migration. Collects an outcome that can be compared between clusters: the output, the exit codes, each
+// node's view of the slot and the location of each key.
 import { nodesOf } from "../cluster.ts";
 import { eventually, within } from "../eventually.ts";
 import { subjectIsRedis } from "../servers.ts";
@@ -8,7 +9,10 @@ import { deletersOf, gaveUp, type KeyLocations } from "./gossip-race.ts";
 import { ownerIn, type SlotFixture } from "./slot-fixture.ts";
 import type { CliResult, FixtureCluster, FixtureNode } from "./fixture-cluster.ts";
 
-/** Timeouts for the nodes to agree after a fix, and for `clear` to close a slot that stayed open. */
+/**
+ * `SETTLE_MS` is the timeout for the nodes to agree after `fix`. `CLEAR_MS` is the timeout for `clear` to
+ * reset a slot that is still migrating, importing or disputed.
+ */
 const SETTLE_MS = 5000;
 const CLEAR_MS = 20_000;
 
@@ -40,7 +44,7 @@ export function summarize({ code, output }: CliResult): CliSummary {
   const lines = output
     .replace(COLOURS, "")
     .split("\n")
-    // Remove the progress dots, one per key, because the batches vary.
+    // Remove the progress dots. redis-cli prints one dot per moved key, and the count varies.
     .map((line) => line.replace(/: \.*$/, ":").trimEnd())
     .map(sortNames)
     .filter((line) => PROGRESS.test(line));
@@ -74,8 +78,9 @@ export function isSettled(views: SlotViews): boolean {
 }
 
 /**
- * Runs `check`, `fix` and `check` again. Before the second check, waits until the nodes agree or, if they do
- * not, until they have exchanged heartbeats.
+ * Runs `check`, `fix` and `check` again. Before the second `check`, waits until the nodes agree on the slot.
+ * If the case is not expected to be repaired or the nodes do not agree in time, waits for an exchange of
+ * heartbeats instead.
  */
 export async function checkAndFix(
   fixture: SlotFixture,
@@ -137,8 +142,8 @@ export function forAnyOwner(outcome: Outcome): Outcome {
 }
 
 /**
- * Resets the cluster after a case: deletes all keys and, if the slot is open or disputed, assigns it to
- * `owner`.
+ * Resets the cluster after a case. Deletes all keys. If the slot is still migrating, importing, unassigned or
+ * disputed, assigns the slot to `owner`.
  */
 export async function clear(fixture: SlotFixture, owner: string): Promise<void> {
   const { cluster, slot } = fixture;

@@ -42,7 +42,7 @@ export class SlotFixture {
     await this.run(at, ...this.samples());
   }
 
-  /** Suffixes of the keys that `fill` writes. */
+  /** Suffixes of the keys that `fill` writes. A suffix is the part of a key's name after the hash tag. */
   static readonly SAMPLES = ["string", "number", "list", "set", "ints", "hash", "zset", "expiring"];
 
   samples(): Argument[][] {
@@ -62,7 +62,7 @@ export class SlotFixture {
     await runOrThrow(this.cluster.node(at).client, commands);
   }
 
-  /** Like `run`, but sends ASKING before each command, so that an importing node accepts it. */
+  /** Like `run`, but sends ASKING before each command, so that an importing node accepts the command. */
   async runAsking(at: string, ...commands: readonly (readonly Argument[])[]): Promise<void> {
     await runOrThrow(
       this.cluster.node(at).client,
@@ -110,7 +110,7 @@ export class SlotFixture {
     const isOwner = async (): Promise<boolean> => {
       const views = await Promise.all(cluster.running.map(({ port }) => nodesOf(port)));
       if (views.every((lines) => ownerIn(lines, slot)?.id === cluster.node(name).id)) return true;
-      throw new Error(cluster.named(views.map(viewOf).join("\n--\n"))); // shown if the wait times out
+      throw new Error(cluster.named(views.map(viewOf).join("\n--\n"))); // `eventually` retries, and shows this error only if it times out
     };
     await eventually(isOwner, GOSSIP_TIMEOUT_MS, `every node reports ${name} as the owner of slot ${slot}`);
   }
@@ -124,8 +124,8 @@ export class SlotFixture {
   }
 
   /**
-   * Runs CLUSTER FORGET on node `at`, which then ignores the other node and treats its slots as unassigned.
-   * Disables `cluster-require-full-coverage` first, so that `at` keeps serving requests.
+   * Runs CLUSTER FORGET on node `at`. That node then ignores `other` and treats the slots of `other` as
+   * unassigned. Disables `cluster-require-full-coverage` first, so that `at` keeps serving requests.
    */
   async forget(at: string, other: string): Promise<void> {
     const { client } = this.cluster.node(at);
@@ -157,8 +157,8 @@ export class SlotFixture {
   }
 
   /**
-   * Maps the suffix of each key in the slot to `name:digest …`, with one entry for each master that has the
-   * key.
+   * Maps the suffix of each key in the slot to a space-separated list of `nodeName:valueDigest`, with one
+   * entry for each master that has the key.
    */
   async locateKeys(): Promise<Record<string, string>> {
     const found: Record<string, string[]> = {};

@@ -19,7 +19,10 @@ const STRIDE = 6007;
 const CHECKSUM = 8;
 const MANIFEST = "appendonly.aof.manifest";
 const LAST = "appendonly.aof.2.incr.aof";
-/** Number of commands in the last file. Each adds one key, so the keys show how many were replayed. */
+/**
+ * Number of commands in the last incremental file. Each command adds one key, so the keys show how many
+ * commands were replayed.
+ */
 const COUNTED = 8;
 
 const counted = (i: number): readonly Argument[] => ["SET", `counted:${i}`, "value"];
@@ -50,7 +53,10 @@ export class AofFuzzer implements Fuzzer {
   readonly #scope = new Scope();
   readonly #node: Node;
   readonly #directory: string;
-  /** Two intact sets of files: one with an RDB base, and one with a base of commands. */
+  /**
+   * Two intact sets of AOF files. One set has its base file in RDB format, and the other has a base file of
+   * plain commands.
+   */
   readonly #intactSets: readonly Files[];
 
   constructor(readonly seed: number) {
@@ -98,7 +104,10 @@ export class AofFuzzer implements Fuzzer {
     return isLoaded;
   }
 
-  /** Loads the AOF. Returns false if it is rejected with a one-line error and all files are unchanged. */
+  /**
+   * Loads the AOF. Returns true if it loads, and false if it is rejected with a one-line error and all files
+   * are unchanged. Throws in any other case.
+   */
   #load(files: Files): boolean {
     const { aof } = this.#node;
     try {
@@ -136,8 +145,8 @@ export class AofFuzzer implements Fuzzer {
 }
 
 /**
- * True if the checksum can detect the mutation. A mutation may change nothing, or zero the checksum and so
- * disable it.
+ * Returns true if the checksum can detect the mutation. It cannot if the mutation changed nothing, or set the
+ * checksum to zero, which disables verification.
  */
 function isDetectable(whole: Uint8Array, damaged: Uint8Array): boolean {
   const isSame = Buffer.from(damaged).equals(whole);

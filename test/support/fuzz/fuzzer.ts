@@ -1,5 +1,5 @@
-// The common interface of the fuzzers, and the function that tests call to run one. A fuzzer runs in a child
-// process (main.ts), so that a case that hangs can be killed and memory leaks can be measured.
+// The common interface of the fuzzers, and `runFuzzer`, which tests call to run a fuzzer. A fuzzer runs in a
+// child process (main.ts), so that a case that hangs can be killed and memory leaks can be measured.
 import { fileURLToPath } from "node:url";
 import type { InProcess } from "../inprocess.ts";
 import { run } from "../process.ts";

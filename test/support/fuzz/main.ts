@@ -11,8 +11,8 @@ import { RestoreFuzzer } from "./restore-fuzzer.ts";
 
 const PROGRESS_INTERVAL = 100;
 /**
- * The leak check reruns a tenth of the cases, at most REPEATED, for ROUNDS rounds. A leak grows memory use in
- * every round, whereas reusable buffers grow only once or twice.
+ * The leak check runs `ROUNDS` times over a tenth of the cases, but over no more than `REPEATED` cases. A
+ * leak increases memory use in every round, whereas reusable buffers grow only once or twice.
  */
 const REPEATED = 2000;
 const REPEATED_SHARE = 10;

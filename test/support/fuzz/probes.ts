@@ -1,5 +1,5 @@
-// Consistency checks for values that a fuzzer has loaded. All the ways to read a value must agree with each
-// other, both initially and after random commands have modified it.
+// Consistency checks for values that a fuzzer has loaded. All the commands that read a value must agree with
+// each other, both initially and after random commands have modified the value.
 import type { InProcess } from "../inprocess.ts";
 import type { Random } from "../random.ts";
 import { type Argument, plain, type Plain, type Value } from "../resp.ts";
@@ -259,7 +259,10 @@ function somethingIn(executor: InProcess, type: string): Buffer {
   return all[Math.floor(all.length / 2)] ?? Buffer.from("none");
 }
 
-/** Runs random commands for the value's type. Checks the value after some of them and at the end. */
+/**
+ * Runs random commands that suit the value's type. Checks the value after some of the commands and at the
+ * end.
+ */
 export function useValue(executor: InProcess, key: string, random: Random): void {
   const count = random.between(3, 10);
   for (let i = 0; i < count; i++) {

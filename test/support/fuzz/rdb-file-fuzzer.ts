@@ -2,8 +2,8 @@
 //
 // - `RdbFileFuzzer` generates malformed files with a valid checksum. The reader must either reject a file
 //   with a proper error or load consistent values.
-// - `RdbChecksumFuzzer` corrupts valid files after the checksum is computed. The reader must reject every
-//   one.
+// - `RdbChecksumFuzzer` corrupts files after the checksum is computed. The reader must reject every such
+//   file.
 import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { isDataError } from "../../../src/server/persistence/load-errors.ts";
@@ -91,7 +91,7 @@ export class RdbFileFuzzer implements Fuzzer {
     return usedWhenEmpty(this.executor);
   }
 
-  /** Feeds the file to the reader in chunks of random size. Returns false if it is rejected. */
+  /** Feeds the file to the reader in chunks of random size. Returns false if the reader rejects the file. */
   #load(file: Uint8Array, random: Random): boolean {
     const { memory, keys, rdb } = this.executor;
     const parts = { memory, keys, rdb, loadedDatabases: DATABASES };
@@ -133,11 +133,11 @@ export class RdbChecksumFuzzer extends RdbFileFuzzer {
   override file(index: number): Uint8Array {
     const random = new Random(this.seed + index * STRIDE);
     const body = Buffer.concat([this.body(random), Buffer.from([255])]);
-    body.write("REDIS0010"); // old RDB versions have no checksum
+    body.write("REDIS0010"); // force RDB version 10, because old versions have no checksum
     const whole = this.withChecksum(body);
     const damaged = Buffer.from(mutated(random, whole, whole));
-    // A mutation may change nothing, or zero the checksum and so disable it. Truncate the file instead in
-    // those cases, or if the header changed.
+    // The checksum cannot detect a mutation that changed nothing, zeroed the checksum (which disables
+    // verification) or changed the version header. In those cases, truncate the intact file instead.
     const isDetectable = !damaged.equals(whole) && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);
     return isDetectable && damaged.subarray(0, 9).equals(whole.subarray(0, 9))
       ? damaged

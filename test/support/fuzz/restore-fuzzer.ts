@@ -73,8 +73,8 @@ export class RestoreFuzzer implements Fuzzer {
     const wrong = this.payload(index);
     if (random.chance(0.1)) this.#setLimits(random);
     const isAccepted = this.#restore("k", wrong, 0xaa);
-    // Restore again with different bytes after the payload. An out-of-bounds read would give a different
-    // result.
+    // Restore again, with different bytes in memory after the payload. A read past the end of the payload
+    // would then give a different result.
     if (this.#restore("key 2", wrong, 0x55) !== isAccepted)
       throw new Error("the same payload was both accepted and rejected");
     if (isAccepted) {
@@ -105,8 +105,9 @@ export class RestoreFuzzer implements Fuzzer {
   #wrongBlob(random: Random, value: Uint8Array, blob: Uint8Array, other: Uint8Array): Uint8Array {
     const wrong = Buffer.from(mutated(random, blob, blobOf(other) ?? other));
     const type = value[0]!;
-    // Usually correct the blob's own size field. Otherwise the first check would reject it, and the rest
-    // would never be parsed.
+    // A blob is a listpack, ziplist or intset stored as one RDB string. In most cases, correct the size field
+    // in the mutated blob. Otherwise the size check would reject the blob, and its contents would never be
+    // parsed.
     const hasSizeHeader =
       type === 10 || type === 12 || type === 13 || type === 16 || type === 17 || type === 20;
     if (hasSizeHeader && wrong.length >= 7 && random.chance(0.8)) {
@@ -164,7 +165,7 @@ export class RestoreFuzzer implements Fuzzer {
 
 const TYPES = [0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 24, 255];
 
-/** Replaces the value's leading count or length with a wrong one. */
+/** Replaces the count or length at the start of the value with a wrong number. */
 function wrongCount(random: Random, value: Uint8Array): Uint8Array {
   const badLengths = [
     [0],

@@ -1,6 +1,6 @@
 // The seed corpus of the RDB fuzzers: valid values in every RDB encoding, both from slotmesh's DUMP and as
-// various Redis versions write them. Also gives access to the blob of a value that is stored as one string,
-// such as a listpack.
+// various Redis versions write them. Some encodings, such as listpacks, store the whole value as one RDB
+// string, called a blob here. This file also has helpers to extract and replace a blob.
 import type { InProcess } from "../inprocess.ts";
 import type { Random } from "../random.ts";
 import {
@@ -15,8 +15,8 @@ import {
 } from "../rdbforms.ts";
 
 /**
- * A pool of values in slotmesh's encodings ("own") and Redis's ("foreign"). It is generated once, because the
- * mutations supply the variety.
+ * A pool of values in slotmesh's encodings ("own") and Redis's ("foreign"). The pool is generated only once,
+ * because the fuzzers' mutations supply enough variety.
  */
 export class Seeds {
   readonly #foreign: Uint8Array[] = [];
