@@ -14,7 +14,7 @@ const GRACE_MS = 15_000;
 
 let node: ChildProcess = start();
 let timer: ReturnType<typeof setTimeout> | undefined;
-/** Serializes restarts: a change during a restart queues another one. */
+/** Serializes restarts: a file change during a restart queues another restart. */
 let restarted: Promise<void> = Promise.resolve();
 
 function start(): ChildProcess {
@@ -24,8 +24,8 @@ function start(): ChildProcess {
 }
 
 /**
- * Stops the node with SIGTERM, then with SIGKILL after `GRACE_MS`, because a node that cannot save its data
- * keeps running.
+ * Stops the node with SIGTERM. Sends SIGKILL after `GRACE_MS`, because a node that cannot save its data keeps
+ * running after SIGTERM.
  */
 async function end(): Promise<void> {
   if (node.exitCode !== null || node.signalCode !== null) return;

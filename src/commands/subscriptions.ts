@@ -3,8 +3,8 @@
 import type { Client } from "./context.ts";
 
 /**
- * `shard` is a shard channel, which belongs to a hash slot and is served only by the nodes of that slot's
- * shard.
+ * The kind of a subscription. `shard` is a shard channel, which belongs to a hash slot and is served only by
+ * the nodes of that slot's shard.
  */
 export type SubscriptionKind = "channel" | "pattern" | "shard";
 

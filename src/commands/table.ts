@@ -1,10 +1,10 @@
-// The command table. It flattens the command families into rows (one per command or subcommand) with
-// consecutive ids, and stores the fields that every request needs in typed arrays. Lookup works directly on
-// the name's bytes in the request buffer, without creating a string.
+// The command table. It flattens the command families (groups of related commands) into rows, one per command
+// or subcommand, with consecutive ids. The fields that every request needs are stored in typed arrays. Lookup
+// works directly on the name's bytes in the request buffer, without creating a string.
 //
 // Commands and subcommands share one open-addressing hash table. A subcommand's hash includes the id of its
-// container (parent) command. The hash ignores case by setting bit 5, which also conflates a few non-letters,
-// so a match is confirmed byte by byte.
+// container (parent) command. The hash ignores case by setting bit 5 of each byte. That also makes a few
+// non-letters equal, so a match is confirmed byte by byte.
 //
 // `rename-command` creates a second table with the same rows under different names. As in Redis, replies and
 // statistics still use the original names.
@@ -143,8 +143,10 @@ export class CommandTable {
   }
 
   /**
-   * Looks up the row for a request: its subcommand if it has one, otherwise its command.
-   * @param argv the argv table, which has an address and a length per argument starting at index `at`
+   * Looks up the row for a request: the subcommand's row if the request has a subcommand, otherwise the
+   * command's row.
+   * @param argv the request's arguments, starting at index `at`: for each argument, its offset in `bytes` and
+   * its length
    * @returns the row id, or UNKNOWN if the command or subcommand is unknown (`refusal.ts` builds the error)
    */
   resolve(bytes: Uint8Array, argv: Uint32Array, at: number, count: number): number {
@@ -219,14 +221,15 @@ function addRow(rows: Row[], command: Command, group: Group, container: Row | un
 
 function hasPlainKeys({ keys = [] }: Command): boolean {
   if (isMovable(keys)) return false;
-  // Several specs are plain if they merge into one contiguous range that covers all of them.
+  // With several specs, the keys count as plain if the specs merge into one contiguous range that covers all
+  // of them.
   const { first, last } = rangeOf(keys);
   return keys.length < 2 || last < 0 || last - first + 1 === keys.length;
 }
 
 /**
- * Hashes the length and four case-folded bytes of a name. That separates command names as well as a full
- * hash, in constant time.
+ * Hashes the length and four case-folded bytes of a name, in constant time. For command names, this
+ * distributes as evenly as hashing every byte.
  */
 function hashOf(bytes: Uint8Array, ptr: number, length: number, container: number): number {
   if (length === 0) return 0;

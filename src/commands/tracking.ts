@@ -20,7 +20,7 @@ export interface TrackingRequest {
 
 /** The state of a connection that has tracking enabled. */
 export interface TrackingState extends TrackingRequest {
-  /** True after CLIENT CACHING. It applies to the next command only. */
+  /** True after CLIENT CACHING, which applies to the next command only. */
   hasCaching: boolean;
   /** True if an invalidation could not be delivered because the redirect client has disconnected. */
   isBroken: boolean;

@@ -16,12 +16,15 @@ export const clock: EmbeddedClock = {
 const started = new Set<WeakRef<Node>>();
 let hasRealClocks = false;
 
-/** Call when a node starts: the clock is not set back while the node runs. */
+/** Registers a node that has started. The clock is not set back to real time while a registered node runs. */
 export function trackNode(node: Node): void {
   started.add(new WeakRef(node));
 }
 
-/** Call first in every start function. If no node is running, the clock returns to real time. */
+/**
+ * Must be called first in `startServer`, `startCluster` and `startSentinels`. If no node is running, sets the
+ * clock back to real time.
+ */
 export function prepareClock(): void {
   if (!hasRealClocks) replaceClocks(createRealClocks());
   hasRealClocks = true;

@@ -1,5 +1,5 @@
-// Creates the public handles of an embedded cluster and its nodes, and validates the arguments of their
-// methods.
+// Creates the handles of an embedded cluster and its nodes, and validates the arguments of their methods. A
+// handle is the public object that the library returns to its caller.
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
 import type { ClusterCondition, ClusterMember, ClusterPredicate, EmbeddedCluster, SlotRange } from "./api.ts";
@@ -20,7 +20,10 @@ import { READY_TIMEOUT_MS } from "./readiness.ts";
 
 const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
 const LAST_SLOT = 16_383;
-/** `fill` returns the key names in an array, and this is the maximum length of an array. */
+/**
+ * The limit for `fill`. That method returns the key names in an array, and this is the maximum length of an
+ * array.
+ */
 const MAX_KEYS = 2 ** 32 - 1;
 
 /** A cluster node and its public handle. */
@@ -54,8 +57,8 @@ export function createMember(node: EmbeddedNode): Member {
 }
 
 /**
- * Returns the member whose handle the caller passed as the argument `name`. Throws an ArgumentError if there
- * is none.
+ * Returns the member whose handle the caller passed. Throws an ArgumentError, which names the argument
+ * `name`, if no member has that handle.
  */
 export function findMember(members: readonly Member[], name: string, handle: unknown): Member {
   const member = members.find((each) => each.handle === handle);

@@ -126,7 +126,7 @@ export class Cluster {
       throw new Error("the cluster was reset while the node was being added");
     }
     const others = this.members.filter(({ node }) => node.isRunning);
-    // Register the node before CLUSTER MEET, so that a reset removes it even if joining fails.
+    // Register the node before CLUSTER MEET, so that a later `reset` removes the node even if joining fails.
     this.members.push(member);
     this.#updateHandles();
     const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
@@ -175,7 +175,7 @@ export class Cluster {
 
   stop(): Promise<void> {
     this.#isStopped = true;
-    this.heal(); // otherwise connections could not close until the faults end
+    this.heal(); // otherwise injected network faults would keep connections from closing
     return this.end();
   }
 
@@ -225,8 +225,9 @@ async function ask({ target }: EmbeddedNode, ...request: readonly Part[]): Promi
 }
 
 /**
- * Returns undefined if the predicate is true, otherwise the reason. An exception counts as false, because a
- * client that the predicate uses may get errors while the topology changes.
+ * Returns undefined if the predicate is true, otherwise a text that describes the unmet condition. An
+ * exception counts as false, because a client that the predicate uses may get errors while the topology
+ * changes.
  */
 async function checkPredicate(
   predicate: ClusterPredicate,

@@ -60,8 +60,8 @@ export class Conditions {
   }
 
   /**
-   * Checks that every node that the promoted replica can reach is in the `ok` state and knows its new role
-   * and slots.
+   * Checks every node that the promoted replica can reach. Each such node must be in the `ok` state and must
+   * know the promoted replica's new role and slots.
    */
   checkPromotionKnown(promoted: EmbeddedNode): UnmetCondition {
     const outdated = this.#running.find((node) => {
@@ -136,8 +136,8 @@ function agree({ cluster }: EmbeddedNode, { cluster: other }: EmbeddedNode): boo
 }
 
 /**
- * Returns true if `promoted` has taken over the slots of `node`, which still claims them because it is
- * stopped or has not learned of the failover.
+ * Returns true if `promoted` has taken over the slots of `node`. `node` still claims these slots, because it
+ * is stopped or has not learned of the failover.
  */
 const hasReplaced = (promoted: ClusterNode, node: ClusterNode): boolean =>
   node.slotCount > 0 && promoted.configEpoch > node.configEpoch && isSubset(node.slots, promoted.slots);

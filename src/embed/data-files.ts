@@ -1,5 +1,5 @@
-// The RDB snapshot and AOF files from which an embedded node loads its keys when it restarts. The methods
-// throw DiskError.
+// Checks for and removes the RDB snapshot and AOF files from which an embedded node loads its keys when it
+// restarts. The methods throw DiskError if a file operation fails.
 import { absolute, exists, listDirectory, remove } from "../io/disk.ts";
 import type { Node } from "../server/node/node.ts";
 
@@ -33,9 +33,9 @@ export class DataFiles {
   }
 
   /**
-   * Removes a snapshot that the node does not update. Without save points, FLUSHALL leaves an old snapshot in
-   * place, and a restart would load it. A snapshot in a directory supplied by the caller is kept, because it
-   * may be a test fixture.
+   * Removes the snapshot of a node that has no save points, and so never updates its snapshot. FLUSHALL
+   * leaves such a snapshot in place, and a restart would load the old keys. A snapshot in a directory
+   * supplied by the caller is kept, because it may be a test fixture.
    */
   removeUnmaintainedSnapshot(): void {
     if (this.#isTemporary && !this.#hasSavePoints) this.removeSnapshot();

@@ -27,8 +27,11 @@ const PATTERN_OPTIONS = ["command", "key", "times"] as const;
 type Address = Pick<BreakableNode, "host" | "port" | "dir">;
 
 /**
- * @param state enumerable properties; getters stay live
- * @param methods not enumerable, so that the handle can be cloned and compared like plain data
+ * Creates a handle from public state and methods.
+ * @param state becomes the enumerable properties. Getters are copied as getters, so they keep returning
+ * current values.
+ * @param methods become non-enumerable properties, so that the handle can be cloned and compared like plain
+ * data
  */
 export function createHandle<State extends object, Methods extends object>(
   state: State,
@@ -47,8 +50,8 @@ export function createHandle<State extends object, Methods extends object>(
 }
 
 /**
- * Creates the handle that a start function returns. Its methods are enumerable, so `{ ...cluster, client }`
- * can still stop the cluster.
+ * Creates the handle that `startServer`, `startCluster` or `startSentinels` returns. Its methods are
+ * enumerable, so a copy such as `{ ...cluster, client }` can still stop the cluster.
  */
 export function createRootHandle<State extends object, Methods extends { stop(): Promise<void> }>(
   state: State,
@@ -63,8 +66,8 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
   return {
     kill: () => node.kill(),
     stop: () => node.stop(),
-    // The default value keeps the function's `length` at 0. Jest and Bun would treat a declared parameter as
-    // a `done` callback.
+    // The default value keeps the function's `length` at 0. In `afterEach(node.restart)`, Jest and Bun would
+    // treat a declared parameter as a `done` callback.
     restart: async (options = {}) =>
       (readKeepData(options) ? node.restartWithData() : node.restart()).catch(rethrowWithPath),
     pause: () => node.pause(),
@@ -82,15 +85,16 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
 }
 
 /**
- * Rethrows a DiskError as a StartError whose message includes the path, and any other error unchanged. For
- * operations that start nodes.
+ * Rethrows a DiskError as a StartError whose message includes the path, and any other error unchanged. Used
+ * by operations that start nodes.
  */
 export function rethrowWithPath(error: unknown): never {
   throw error instanceof DiskError ? new StartError(`cannot use ${pathAndReasonOf(error)}`) : error;
 }
 
 function readKeepData(value: unknown): boolean {
-  // In `afterEach(node.restart)`, Vitest passes a function and node:test an instance of a class.
+  // In `afterEach(node.restart)`, the test runner passes its own argument instead of options. Vitest passes a
+  // function, and node:test passes an instance of a class. Ignore both.
   const isInstance = typeOf(value) === "Object" && ![undefined, "Object"].includes(value!.constructor?.name);
   if (typeof value === "function" || isInstance) return false;
   const { keepData = false } = readOptions("restart", value, ["keepData"]);

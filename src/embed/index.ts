@@ -118,7 +118,8 @@ async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSenti
 }
 
 /**
- * Stops the nodes permanently, in the given order. Rejects if a node could not save its data.
+ * Stops the nodes permanently. The shutdowns start in the given order and run concurrently. Rejects if a node
+ * could not save its data.
  * @param dir a temporary directory to remove afterwards
  */
 async function closeAll(nodes: readonly EmbeddedNode[], dir: string | undefined): Promise<void> {

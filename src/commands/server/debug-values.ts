@@ -37,7 +37,10 @@ function describe(ctx: Context, args: Args, reply: Reply): void {
   );
 }
 
-/** DEBUG SDSLEN. A key and its value share one allocation, so its overhead is attributed to the value. */
+/**
+ * DEBUG SDSLEN. A key and its value share one allocation. The allocation's overhead is reported as part of
+ * the value.
+ */
 export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   const total = ctx.keys.memoryUsage(key, 0);

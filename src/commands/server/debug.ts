@@ -78,8 +78,8 @@ export function debug(ctx: Context, args: Args, reply: Reply): void {
 }
 
 /**
- * Wraps a subcommand that saves or replaces the dataset, so that it is rejected during loading. Keys that are
- * not loaded yet would be lost.
+ * Wraps a subcommand that saves, replaces or fills the dataset, so that the subcommand is rejected during
+ * loading. Otherwise keys that are not loaded yet could be lost.
  */
 function unlessLoading(run: Run): Run {
   return (ctx, args, reply) => {

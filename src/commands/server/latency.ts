@@ -1,5 +1,5 @@
-// Handlers for the LATENCY subcommands. HISTOGRAM reports the per-command latency histograms. The others
-// report latency monitor events, which are delays that reached `latency-monitor-threshold`.
+// Handlers for the LATENCY subcommands. HISTOGRAM reports the per-command latency histograms. The other
+// subcommands report latency monitor events, which are delays that reached `latency-monitor-threshold`.
 import type { Args } from "../../engine/args.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

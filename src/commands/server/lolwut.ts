@@ -7,7 +7,7 @@ const CHARACTER_PAIRS = ["/\\", "+x", "<>", "|-", "o."] as const;
 /**
  * Returns the image as lines of text.
  * @param seed any number, such as the current time
- * @param version selects the pair of characters to draw with, and wraps around
+ * @param version selects the pair of characters to draw with, modulo the number of pairs
  * @param columns the width; both `columns` and `rows` are clamped to between 1 and 1000
  */
 export function drawMesh(seed: number, version: number, columns = 48, rows = 12): string {

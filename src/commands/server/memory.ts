@@ -7,7 +7,10 @@ import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 
-/** The number of blocks that MEMORY PURGE frees per engine call. */
+/**
+ * The number of memory blocks that MEMORY PURGE frees per call into the engine (the WebAssembly module that
+ * stores the keyspace).
+ */
 const PURGE_BLOCKS = 100_000;
 /** Default number of elements that MEMORY USAGE samples in a large value. */
 const DEFAULT_SAMPLES = 5;
@@ -48,7 +51,7 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
   for (const field of last) writeField(reply, field);
 }
 
-/** One field of MEMORY STATS: an integer, or a ratio or percentage if it has a `kind`. */
+/** One field of MEMORY STATS. The value is an integer, unless `kind` marks it as a ratio or percentage. */
 type StatField = readonly [name: string, value: number, kind?: "ratio"];
 
 function writeField(reply: Reply, [name, value, kind]: StatField): void {

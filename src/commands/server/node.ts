@@ -66,8 +66,8 @@ export function shutdown(ctx: Context, args: Args, reply: Reply): void {
 }
 
 /**
- * The number of numeric arguments that each LOLWUT version accepts. The first is the width and the last is
- * the height.
+ * The number of numeric arguments that each LOLWUT version accepts. The first argument is the image's width,
+ * and the last argument is its height.
  */
 const LOLWUT_SIZES = new Map([
   [5, 3],

@@ -1,7 +1,8 @@
 // Computes the element order for SORT, as an array of element indexes. By default, elements (or their BY
 // weights) are compared as numbers, and ties are broken bytewise. With ALPHA they are compared bytewise.
 //
-// With ALPHA but without STORE, the comparison stops at the first NUL byte, like a C string comparison.
+// With ALPHA, the comparison stops at the first NUL byte, like a C string comparison. The exception is a
+// result that must be identical on every node (`isStored`), as with STORE.
 import { Buffer } from "node:buffer";
 import type { Elements } from "../../engine/elements.ts";
 import { SORT_NOT_DOUBLE } from "../../resp/errors.ts";
@@ -29,7 +30,8 @@ export function sortElements(ctx: Context, order: SortOrder, elements: Elements)
 function byNumber(ctx: Context, { by }: SortOrder, elements: Elements): Comparison {
   const weights = new Float64Array(elements.count);
   let isNumber = true;
-  // Look up every weight even after an invalid one, because each lookup counts as an access to its key.
+  // Look up every weight even after an invalid weight, because each lookup counts as an access to the
+  // weight's key.
   for (let i = 0; i < elements.count; i++) {
     const element = elements.at(i);
     const found = by === undefined ? element : lookUp(ctx, by, element);

@@ -88,8 +88,8 @@ export const findSourceAndStoreKeys: KeyFinder = (words, found) => {
 };
 
 /**
- * Adds the key of the last STORE option. The values of LIMIT, GET and BY are skipped, but STORE's value may
- * itself be read as an option.
+ * Adds the key of the last STORE option. The arguments of LIMIT, GET and BY are skipped. The argument of
+ * STORE is not skipped, so a destination key named like an option is also read as that option.
  */
 function addStore(words: Words, found: KeyPositions): void {
   let store = 0;

@@ -13,8 +13,8 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   const request = readSort(args, canStore, ctx.server.requiresSameSlot);
   const key = args.at(1);
   const { type, count } = ctx.keys.collection(key);
-  // A set's iteration order differs between master and replica. Results that are stored or returned to a
-  // script must be deterministic, so they are always sorted.
+  // A set's iteration order differs between master and replica. A result that is stored or returned to a
+  // script must be deterministic. In these cases a set is sorted even if BY asks for no sorting.
   const mustBeDeterministic = request.store !== undefined || ctx.client.isInScript;
   const sortOrder =
     request.isUnsorted && type === TYPE_SET && mustBeDeterministic ? byBytes(request) : request;

@@ -1,5 +1,5 @@
-// Handlers that block a client in XREAD or XREADGROUP. They run only after the engine has validated the
-// request and found no entries to return.
+// Handlers that block a client in XREAD or XREADGROUP. They run only after the engine (the WebAssembly
+// module) has validated the request and found no entries to return.
 import { TYPE_STREAM } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";

@@ -34,8 +34,8 @@ function readOptions(args: Args): LcsOptions {
 }
 
 /**
- * Returns a copy of a key's string, because the next lookup may move the original. A missing key counts as an
- * empty string.
+ * Returns a copy of a key's string, because the next key lookup may move the original in memory. A missing
+ * key counts as an empty string.
  */
 function stringAt(ctx: Context, args: Args, index: number): Uint8Array {
   const value = ctx.keys.string(args.at(index), LOOKUP_NO_TOUCH);

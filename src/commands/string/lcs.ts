@@ -1,6 +1,6 @@
 // Computes the longest common subsequence of two byte strings with the classic dynamic programming table.
-// Only one row of the table is kept. For backtracking, one bit per cell records which neighbour is greater,
-// which needs 1/32 of the memory of the full table.
+// Only one row of the table is kept. For backtracking, one bit per table cell records whether the cell above
+// or the cell to the left is greater. These bits need 1/32 of the memory of the full table.
 
 /** A contiguous range that is common to both strings. Start and end are inclusive. */
 export interface Match {
@@ -20,8 +20,8 @@ export interface Subsequence {
 const CELL_BYTES = 4;
 
 /**
- * Returns the size that the full table would have. It is not allocated, but its size is a measure of the work
- * required.
+ * Returns the size in bytes that the full table would have. The table is never allocated, but its size is a
+ * measure of the work required.
  */
 export function tableBytes(a: Uint8Array, b: Uint8Array): number {
   return (a.length + 1) * (b.length + 1) * CELL_BYTES;

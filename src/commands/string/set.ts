@@ -1,5 +1,5 @@
-// Handlers for SET with options, GETSET and GETDEL. SET without options runs in the engine (see `shortcut` in
-// rows.ts).
+// Handlers for SET with options, GETSET and GETDEL. SET without options runs in the engine (the WebAssembly
+// module); see `shortcut` in rows.ts.
 import { EVENT_DEL, EVENT_EXPIRE, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -75,7 +75,10 @@ export function set(ctx: Context, args: Args, reply: Reply): void {
   else ctx.changed();
 }
 
-/** Propagates the request without its GET option, because a replica's reply is discarded. */
+/**
+ * Propagates the request without its GET option. A replica discards replies, so it does not need to read the
+ * old value.
+ */
 function propagateWithoutGet(ctx: Context, args: Args): void {
   const parts = [args.at(0), args.at(1), args.at(2)];
   for (let i = 3; i < args.count; i++) if (!args.is(i, "GET")) parts.push(args.at(i));
