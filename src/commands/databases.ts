@@ -1,3 +1,5 @@
+// The interface through which command handlers flush and swap whole databases.
+
 /** Operations on whole databases, used by FLUSHDB, FLUSHALL and SWAPDB. */
 export interface Databases {
   /**

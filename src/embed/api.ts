@@ -48,8 +48,8 @@ export interface ServerOptions {
    */
   readonly config?: Directives | undefined;
   /**
-   * Milliseconds to wait for the server to accept a connection. `Infinity` disables the timeout. Default: 30
-   * 000.
+   * Milliseconds to wait for the server to accept a connection. `Infinity` disables the timeout.
+   * Default: 30 000.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -195,8 +195,8 @@ export interface ClusterOptions {
   /** Number of replicas per master, from 0 to 1000. Default: 1. */
   readonly replicas?: number | undefined;
   /**
-   * Client port of the first node. The other nodes use the ports that follow it. Each cluster bus port is 10
-   * 000 above the client port. Default: free ports.
+   * Client port of the first node. The other nodes use the ports that follow it. Each cluster bus port is
+   * 10 000 above the client port. Default: free ports.
    */
   readonly port?: number | undefined;
   /**
@@ -482,8 +482,8 @@ export interface EmbeddedSentinels {
   /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
   /**
-   * The sentinels. Each has `host` and `port`, so the array can be passed to a client library: `new Redis({
-   * sentinels, name: "mymaster" })`.
+   * The sentinels. Each has `host` and `port`, so the array can be passed to a client library:
+   * `new Redis({ sentinels, name: "mymaster" })`.
    */
   readonly sentinels: BreakableNode[];
   /** The monitored masters, with their replicas. */
