@@ -7,7 +7,7 @@ import { dirname, join, normalize } from "node:path";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
 
-/** Import order: a folder may import only the folders listed before it. */
+/** The import order of the folders in src/. A folder may import only from the folders listed before it. */
 const SRC = [
   "resp",
   "engine",
@@ -65,8 +65,8 @@ function importsOf(file: string): Import[] {
 }
 
 /**
- * Returns the file's top-level folder under `src/` or `assembly/`, or undefined if the file is directly in
- * one of those.
+ * Returns the file's top-level folder under `src/` or `assembly/`. Returns undefined if the file is directly
+ * in `src/` or `assembly/`.
  */
 const folderOf = (file: string): string | undefined => file.split("/").slice(1, -1)[0];
 

@@ -1,5 +1,6 @@
-// Tests the load generator's consistency checker: it must detect lost, stale and wrong values, and follow
-// migrating slots. The tests use real redis-servers, so that a slotmesh bug cannot hide a bug in the checker.
+// Tests the load generator of the cluster tests. Its consistency checker must detect lost, stale and wrong
+// values, and its clients must follow migrating slots. These tests use real redis-servers, so that a slotmesh
+// bug cannot hide a bug in the checker.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { ClusterLoad } from "../../support/cluster-load.ts";
@@ -31,7 +32,8 @@ test("the router reuses the node that last served a slot", async () => {
   const ports = servers.map(({ port }) => port);
   const router = new Router({ ports, nodesMayDie: false }, stats);
   scope.defer(() => router.close());
-  // Round-robin would pick the second node next, which is not in cluster mode and would accept the request.
+  // A round-robin router would send the second request to the second server. That server is not in cluster
+  // mode and would accept the request.
   for (let i = 0; i < 2; i++) await router.request(slotOf("key"), ["INCR", "key"], false);
   const outcome = await router.request(slotOf("key"), ["GET", "key"], true);
   expect(outcome.type === "reply" && plain(outcome.reply)).toBe("2");
@@ -152,7 +154,7 @@ test("the load follows slots that redis-cli migrates, and counts the redirection
   await load.start();
   const ends = [first, third].map((server) => nodes.find(({ port }) => port === server!.port)!.id);
   const isAsked = async (): Promise<boolean> => {
-    // Migrate one key at a time, so that the slots stay open for a while.
+    // Migrate one key at a time, so that the slots stay in the migrating state for a while.
     const flags = { from: ends[0]!, to: ends[1]!, slots: moving.length, pipeline: 1 };
     const words = Object.entries(flags).flatMap(([name, value]) => [`--cluster-${name}`, value]);
     await redisCli(["--cluster", "reshard", first!.address, ...words, "--cluster-yes"]);

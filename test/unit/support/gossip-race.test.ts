@@ -1,5 +1,5 @@
-// Tests the detection of the race between `redis-cli --cluster fix` and gossip, in which a redis-server
-// deletes keys before `fix` can move them.
+// Tests the helpers that detect a race between `redis-cli --cluster fix` and cluster gossip. In this race, a
+// redis-server deletes a slot's keys before redis-cli can move them.
 import { describe, expect, test } from "bun:test";
 import {
   ATTEMPTS,
@@ -49,7 +49,8 @@ describe("retryOnGossipRace", () => {
   const tags: Tag[] = Array.from({ length: ATTEMPTS + 1 }, (_, slot) => ({ tag: `t${slot}`, slot }));
 
   /**
-   * Runs a case whose first `raceCount` attempts hit the race. Returns the slots used and the final result.
+   * Simulates a test case whose first `raceCount` attempts hit the race. Returns the slot of each attempt and
+   * the result of the last attempt.
    */
   async function run(raceCount: number): Promise<[number[], readonly { hadGossipRace: boolean }[]]> {
     const slots: number[] = [];

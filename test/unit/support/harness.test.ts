@@ -1,5 +1,5 @@
-// Checks that the conformance harness detects real differences, using two redis-servers that differ in known
-// ways.
+// Checks that the conformance harness, which compares the replies of two servers, detects real differences.
+// The tests use two redis-servers that differ in known ways.
 import { beforeAll, describe, expect, test } from "bun:test";
 import {
   exceptFields,

@@ -1,4 +1,5 @@
-// The parser and the output comparison of the runner for `console` blocks.
+// Tests the helper that runs the `console` code blocks in the documentation: how it parses a block, and how
+// it compares the expected output with the actual output.
 import { expect, test } from "bun:test";
 import { matchesOutput, parseSteps } from "../../support/transcript.ts";
 

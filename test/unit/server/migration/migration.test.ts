@@ -30,8 +30,8 @@ async function createFixture(): Promise<Fixture> {
 }
 
 /**
- * Starts a MIGRATE of `keys` and returns when the target has received their RESTORE commands but has not
- * replied.
+ * Starts a MIGRATE of `keys`. Resolves when the target has received the RESTORE commands for the keys but has
+ * not replied yet.
  */
 async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<Fixture> {
   const fixture = await createFixture();
@@ -159,7 +159,7 @@ test("a BLMOVE that blocked before the MIGRATE is served once neither of its key
   await target.untilReceived(4);
   target.sockets[0]!.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
-  // The source list is in flight, so neither client gets an element.
+  // The list `source` is in flight, so neither client gets an element.
   expect([feeder.takeOutput(), popper.takeOutput()]).toEqual(["", ""]);
   expect(other.ask("LLEN", "source")).toBe(":2\r\n");
   target.write("+OK\r\n-BUSYKEY Target key name already exists.\r\n");
@@ -268,8 +268,8 @@ test("a connection is not reused if the target replies before it has received th
 });
 
 /**
- * Data sets that MIGRATE encodes in several steps: many keys, long values, and a large value after a small
- * one.
+ * Data sets that are too large for MIGRATE to serialize in one step: many keys, long values, and a large
+ * value after a small value.
  */
 const SEVERAL_STEPS: readonly (readonly [
   about: string,
@@ -469,8 +469,8 @@ for (const replace of [[], ["REPLACE"]]) {
 }
 
 /**
- * Key counts and value lengths around the limits for indexing key names, for one encoding step and for
- * encoding a value in one piece.
+ * Key counts and value lengths around MIGRATE's internal limits: the count above which key names are indexed,
+ * the keys and bytes that one step serializes, and the largest value that is serialized in one piece.
  */
 const COUNTS = [1, 2, 62, 63, 64, 65, 255, 256, 257, 511, 513];
 const LENGTHS = [0, 1, 44, 45, 200, 3000, 16_300, 16_384, 16_400, 40_000, 140_000];
@@ -482,7 +482,8 @@ for (const count of COUNTS) {
     const keys = Array.from({ length: count }, (_, i) => `${"k".repeat(random.below(9))}${i}`);
     const sent: string[][] = [["SELECT", "0"]];
     for (const key of keys) {
-      // Mostly short values, so that steps end on the key limit as well as on the byte limit.
+      // Use mostly short values, so that some serialization steps end at the key limit and others at the byte
+      // limit.
       const length = random.below(8) === 0 ? random.pick(LENGTHS) : random.below(60);
       const text = Array.from({ length: Math.ceil(length / 5) }, () => random.below(36 ** 5).toString(36));
       other.ask("SET", key, text.join("").slice(0, length));

@@ -113,7 +113,8 @@ test("with a replica, the keys are deleted in small steps, and replaying the str
   expect(steps).toBeGreaterThan(100);
   expect(logged).toBeLessThan(10_000);
   expect(peer.ask("DBSIZE")).toBe(":2\r\n");
-  // A consumer that ignores control records, such as redis-server, deletes the keys from database 0.
+  // The stream also has slotmesh's control records (ECHO commands) about the staging database. A server that
+  // ignores them, such as redis-server, deletes the keys from database 0.
   const { node: copy, peer: other } = filled();
   other.chunk(Buffer.concat(stream));
   expect(copy.keys.countInSlot(slot, 0)).toBe(0);
@@ -127,14 +128,15 @@ test("while writes are paused, the keys are invisible, but nothing is deleted or
   const { end } = node.backlog;
   node.exportTracker.onSlotsLost([slot]);
   expect(node.frame.run(() => node.slotDeletions.step())).toBe(false);
-  node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // Called on every change of slot ownership.
+  node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // The server calls `finish` on every change of slot ownership.
   expect(node.backlog.end).toBe(end);
   expect(exportedKeyCount(node)).toBe(MANY);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   expect(peer.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
   node.frame.run(() => node.slotDeletions.step());
   expect(exportedKeyCount(node)).toBeLessThan(MANY);
-  // The control record for the lost slot precedes the first DEL in the stream.
+  // The control record "slotmesh:left", which tells replicas about the lost slot, precedes the first DEL in
+  // the stream.
   const propagated = Buffer.concat(node.backlog.peekAll(reader)).toString();
   expect(propagated.indexOf(`slotmesh:left ${slot}`)).toBeGreaterThan(0);
   expect(propagated.indexOf("DEL")).toBeGreaterThan(propagated.indexOf("slotmesh:left"));

@@ -1,5 +1,5 @@
-// Tests atomic slot migration on one node. The other side is a plain client or a fake target that stops
-// reading.
+// Tests atomic slot migration on one node. The other side of the migration is simulated: the source by a
+// plain client, and the target by a fake server that stops reading.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
@@ -87,7 +87,7 @@ test("a target incrementally deletes leftover keys of the slots before it accept
   const leftoverKeyCount = (): number =>
     node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
   node.importStaging.open(streamTo(node)).feed(rdb);
-  node.importStaging.commit([0]); // The node does not own slot 0, so the keys count as exported.
+  node.importStaging.commit([0]); // The node does not own slot 0, so these keys become leftovers that await deletion.
   node.importStaging.open(streamTo(node)).feed(rdb); // A second import that is never committed.
   const from = new Peer(node);
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);

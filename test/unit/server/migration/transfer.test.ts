@@ -9,7 +9,7 @@ import type { RestoreEncoder } from "../../../../src/server/migration/restore-en
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
 import { type Outcome, Transfer, BYTES_PER_ITERATION } from "../../../../src/server/migration/transfer.ts";
 
-/** Maximum size of one write. The last write of an iteration can exceed the limit by this much. */
+/** Maximum size of one write. The last write of an iteration can exceed BYTES_PER_ITERATION by this much. */
 const PIECE_BYTES = 131_072;
 
 /** A fake socket that records all writes. While `takes` is false, written bytes stay queued. */

@@ -1,5 +1,6 @@
-// Tests crash handling outside client commands: wherever the engine traps, the node logs one crash report and
-// stops.
+// Tests crash handling outside client commands: wherever the WebAssembly engine traps, the node logs one
+// crash report and stops. Also tests FaultDomain, which owns a node's timers, sockets and files and closes
+// them on a crash.
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { FAULT_UNREACHABLE } from "../../../../assembly/abi.ts";

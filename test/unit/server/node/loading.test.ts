@@ -45,8 +45,7 @@ interface LoadingNode {
 }
 
 /**
- * Starts a node and suspends loading after the first chunk of `file`. For a small file, that chunk is the
- * whole file.
+ * Starts a node and suspends loading after the first chunk of `file`. A small file fits in that first chunk.
  */
 async function startLoading(
   file: Uint8Array,

@@ -47,7 +47,8 @@ test("INFO replaces line breaks in a value", () => {
   expect(info).toContain("master_host:host  role:master\r\n");
 });
 
-// The codes are those that redis-server 7.0.15 reports, with one character per byte.
+// Each expected error code is the one that redis-server 7.0.15 shows in INFO errorstats. Each character of
+// these strings stands for one byte.
 test.each([
   ["x\r\nrole:slave\r\ny no", "x"],
   ["a#b:c d", "a_b_c"],

@@ -76,7 +76,7 @@ test("SORT_RO does not free or move a sorted set that a snapshot has partly writ
   while (pieces.every(({ length }) => length < 1000)) snapshot.step(() => false);
   expect(snapshot.isDone).toBe(false);
   expect(peer.ask("SORT_RO", "set", "ALPHA", "LIMIT", 0, 0)).toBe("*0\r\n");
-  // This allocation would overwrite the sorted set's memory if it had been freed.
+  // If SORT_RO had freed the sorted set's memory, this allocation would overwrite that memory.
   expect(peer.ask("SETRANGE", "other", 1_000_000, "x")).toBe(":1000001\r\n");
   peer.ask("DEL", "other");
   snapshot.complete();

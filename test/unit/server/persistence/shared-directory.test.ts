@@ -1,4 +1,5 @@
-// Cluster nodes that share a directory, each with its own cluster-config-file, keep their data in separate files.
+// Tests cluster nodes that share a directory, each with its own cluster-config-file. The nodes must keep
+// their data in separate files.
 import { describe, expect, test } from "bun:test";
 import { readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";

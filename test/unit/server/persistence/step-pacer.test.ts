@@ -1,12 +1,12 @@
-// Tests StepPacer, which schedules the steps of a long background task. It pauses between steps while clients
-// are active, limits how often it pauses, and sends pending replies before each step.
+// Tests StepPacer, which schedules the steps of a long background task. The pacer pauses between steps while
+// clients are active, limits how often it pauses, and sends pending replies before each step.
 import { expect, test } from "bun:test";
 import { untilSoon } from "../../../../src/io/clock.ts";
 import { type Outlet, writeBatch } from "../../../../src/io/write-batch.ts";
 import { Stats } from "../../../../src/server/node/stats.ts";
 import { StepPacer } from "../../../../src/server/persistence/step-pacer.ts";
 
-/** Waits for the next step, and returns true if the pacer paused before it. */
+/** Waits for the next step, and returns true if the pacer paused before that step. */
 async function pausesBeforeStep(pacer: StepPacer, meanwhile: () => void = () => {}): Promise<boolean> {
   const next = Promise.withResolvers<void>();
   let hasBegun = false;

@@ -1,5 +1,5 @@
-// Tests a proxy whose event loop stalls: replies that arrived in the meantime are still in its sockets and
-// must not count as timeouts.
+// Tests a proxy whose event loop stalls. Replies that arrive during the stall wait unread in the proxy's
+// sockets, and their requests must not time out.
 import { expect, test } from "bun:test";
 import { blockMs } from "../../../../src/io/clock.ts";
 import { encodeRequest } from "../../../../src/resp/encode.ts";
@@ -42,7 +42,7 @@ test("a shard that replied during a stall of the proxy does not time out and is 
   await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, 5000, "the request is sent");
   server.child.kill("SIGCONT");
   blockMs(TIMEOUT_MS * 2);
-  Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // The server replies to this after the proxy's PING.
+  Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // When this returns, the server has also replied to the proxy's PING.
   expect(await answer).toBe("+PONG\r\n");
   expect(shard!.ejectionCount).toBe(0);
 });

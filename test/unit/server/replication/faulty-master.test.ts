@@ -1,6 +1,6 @@
 // Fuzzes a replica with a seeded fake master that sends invalid data in the handshake, the PSYNC reply, the
-// RDB transfer or the replication stream. The replica must survive, sync from a correct master next, and then
-// contain exactly that master's data.
+// RDB transfer or the replication stream. The replica must survive. On its next connection the master behaves
+// correctly, and the replica must then contain exactly the master's data.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -268,7 +268,7 @@ function sendInChunks(socket: Socket, faultyReply: FaultyReply, random: Random):
   let at = 0;
   const next = (): void => {
     if (socket.destroyed) return;
-    // Small chunks only for the first 500 bytes, and larger ones after that.
+    // Use small chunks only for the first 500 bytes, and at least 5000 bytes per chunk after that.
     const to = at + (at > 500 ? Math.max(size, 5000) : size);
     socket.write(all.subarray(at, to));
     at = to;
@@ -343,7 +343,8 @@ function keysOf(node: Node): string[] {
 test("a replica survives invalid data from its master", async () => {
   await seeded(async (random) => {
     for (let round = 0; round < ROUNDS; round++) {
-      // Each run has its own generator, so that scheduling does not change its data.
+      // Each fake master has its own random generator, so that scheduling does not change the data that it
+      // sends.
       const each = Array.from({ length: 8 }, () => new Random(random.below(2 ** 31)));
       await Promise.all(each.map((own) => runFaultyMaster(own)));
     }

@@ -108,7 +108,7 @@ async function checkFullSync(node: Node): Promise<void> {
   replica.submit("PSYNC", "?", -1);
   let sent = "";
   let mark: string | undefined;
-  // The limit is in event-loop iterations, not in time.
+  // Limit the wait by event-loop iterations, not by time.
   for (let i = 0; i < 5000 && (mark === undefined || !sent.endsWith(mark)); i++) {
     await nextIteration();
     sent += replica.takeOutput();
@@ -159,7 +159,7 @@ test("a master survives invalid requests from replicas", async () => {
       setSystemTime();
       node.config.set([["repl-diskless-sync-delay", "0"]]);
       await checkFullSync(node);
-      // No reader is left, so only repl-backlog-size bytes remain for partial resyncs.
+      // No replica is connected, so the backlog keeps at most repl-backlog-size bytes.
       expect(node.backlog.end - node.backlog.start).toBeLessThanOrEqual(1 << 20);
       expectServes(scope, node);
       node.stop();

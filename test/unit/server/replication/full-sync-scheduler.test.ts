@@ -1,5 +1,6 @@
-// Tests how a master schedules full syncs. Replicas that ask in time share one snapshot, whose bytes are
-// buffered once until all have read them. The work per event-loop iteration is bounded, even if many replicas
+// Tests how a master schedules full syncs. Replicas that ask early enough share one snapshot. The master
+// buffers the snapshot's bytes once for all of them, and pauses the snapshot when the buffer window
+// (FULL_SYNC_WINDOW_BYTES) is full. The work per event-loop iteration is bounded, even if many replicas
 // connect or some stop reading.
 import { afterEach, expect, setSystemTime, test } from "bun:test";
 import { rmSync } from "node:fs";
@@ -124,7 +125,7 @@ test("twenty replicas that do not read cost one buffer window, and output per it
   expect(maxBytes).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (2 << 20));
   for (const { queuedBytes } of peers) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
-  // The master has serialised one window, once: about a quarter of the values.
+  // The master has serialised only enough to fill one buffer window, which is about a quarter of the values.
   expect(serializedValueCount(node)).toBeLessThan(300);
   // A replica that makes no progress for a minute is disconnected.
   advanceClock(node, 1);
@@ -179,7 +180,7 @@ test("a replica that is too late to join a full sync gets the next one, which in
   await runUntilIdle(node, [first, late]);
   expect(read(node, first.takeOutput()).keys).toBe(240);
   expect(read(node, late.takeOutput()).keys).toBe(241);
-  expect(serializedValueCount(node)).toBe(480); // The small value is not counted.
+  expect(serializedValueCount(node)).toBe(480); // Two snapshots of 240 large values each. The small value is not counted.
 }, 60_000);
 
 test("a waiting replica gets a parallel full sync, so that a slow but steady replica stays within its buffer limit", async () => {
@@ -341,5 +342,5 @@ test("a full sync stops when all its replicas disconnect, and a waiting replica 
   expect(read(node, late.takeOutput()).keys).toBe(240);
   late.close();
   expect(node.replication.master.fullSyncBytes).toBe(0);
-  expect(node.gates.closed & 256).toBe(0); // The snapshot gate no longer applies to writes.
+  expect(node.gates.closed & 256).toBe(0); // Writes no longer have to check for a running snapshot.
 }, 60_000);

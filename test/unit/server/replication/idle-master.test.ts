@@ -1,5 +1,5 @@
-// Tests that an idle master, which runs its cron less often, still pings its replicas. Otherwise they would
-// time out the link.
+// Tests that an idle master, which runs its cron less often, still pings its replicas. Otherwise the replicas
+// would time out and close the link.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";

@@ -1,6 +1,6 @@
-// Seeded test that replaying a node's replication stream produces the same data on another node. The workload
-// includes fragmented and inline requests, CLIENT PAUSE, WAIT, clients that are killed, disconnect or stop
-// reading, and expiring keys.
+// Tests that replaying a node's replication stream produces the same data on another node. The random
+// workload includes fragmented and inline requests, CLIENT PAUSE, WAIT and expiring keys. Some clients are
+// killed, disconnect or stop reading.
 import { expect, test } from "bun:test";
 import { STATE_KEEP_EXPIRED } from "../../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH } from "../../../../src/engine/keys.ts";
@@ -74,7 +74,10 @@ function contents(node: Node): string[] {
   return found;
 }
 
-/** Creates a simulated replica of `node`. `update` applies the pending replication stream to it. */
+/**
+ * Creates `copy`, a simulated replica of `node`. `update` applies the pending replication stream to the
+ * replica.
+ */
 function mirror(node: Node): { copy: Node; update: () => void } {
   const copy = bareNode(scope);
   const stream = new Peer(copy);

@@ -1,4 +1,5 @@
-// Tests a replica whose master misbehaves: the replica's data, its election offset and its files.
+// Tests what happens to a replica's data, files and election offset when its master misbehaves. The election
+// offset is the replication offset that the replica reports in a failover election.
 import { readFileSync } from "node:fs";
 import { expect, test } from "bun:test";
 import { STATE_MEMORY_LIMIT } from "../../../../assembly/abi.ts";

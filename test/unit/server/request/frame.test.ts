@@ -1,5 +1,6 @@
-// Tests execution frames, which group the changes of one unit of work. Clients and replicas are notified when
-// the outermost frame ends, so they never see partial work.
+// Tests execution frames. A frame groups the changes of one unit of work, such as a request or a step of a
+// background task. Clients and replicas are notified when the outermost frame ends, so they never see partial
+// work.
 import { expect, spyOn, test } from "bun:test";
 import { ReplyError } from "../../../../src/resp/errors.ts";
 import type { Node } from "../../../../src/server/node/node.ts";

@@ -25,11 +25,11 @@ test("queued commands use about their wire size in memory, which is freed by EXE
   expect(client?.queuedBytes).toBeWithin(batch.length * 100, batch.length * 100 * 1.05);
   expect(node.memory.usedBytes - before).toBeLessThan(batch.length * 100 * 1.1);
   expect(peer.ask("EXEC")).toStartWith("*100000\r\n:1\r\n:2\r\n");
-  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The reply arena keeps its capacity.
+  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The engine's reply buffer keeps its capacity.
   peer.ask("MULTI");
   peer.chunk(batch);
   peer.close();
-  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The reply arena keeps its capacity.
+  expect(node.memory.usedBytes - before).toBeLessThan(600_000); // The engine's reply buffer keeps its capacity.
 });
 
 test("queued commands count towards client-query-buffer-limit", () => {

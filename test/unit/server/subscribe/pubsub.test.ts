@@ -24,7 +24,7 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
   expect(publisher.chunk(Buffer.concat(batch))).toBe(":10000\r\n".repeat(20));
   const text = Array.from({ length: 20 }, (_, n) => message("news", `message ${n}`)).join("");
   for (const [i, peer] of subscribers.entries()) {
-    expect(peer.sendCount).toBe(i % 2 === 1 ? 3 : 2); // HELLO (RESP3 only), the subscribe confirmation, and one write for all messages.
+    expect(peer.sendCount).toBe(i % 2 === 1 ? 3 : 2); // One write each for the HELLO reply (RESP3 only), the subscribe confirmation, and the whole batch of messages.
     expect(peer.takeOutput()).toBe(i % 2 === 1 ? text.replaceAll("*3", ">3") : text);
   }
 });

@@ -212,7 +212,7 @@ test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requi
   expect(bench.peer.ask("OBJECT", "FREQ", "none")).toBe("$-1\r\n");
   for (let i = 0; i < 300; i++) bench.peer.ask("GET", "k");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":255\r\n");
-  // The counter decays by one per lfu-decay-time minutes.
+  // The counter decreases by one every lfu-decay-time minutes.
   bench.node.memory.nowMs += 180_000;
   bench.node.eviction.tick();
   const frequency = (): number => bench.node.keys.frequency(bytesOf("k"))!;

@@ -1,5 +1,5 @@
-// Tests statistics and notifications of RESTORE. The engine executes some RESTORE commands directly and
-// leaves the others to the TypeScript handler.
+// Tests statistics and notifications of RESTORE. RESTORE has two paths: the WebAssembly engine executes
+// ordinary requests directly, and the TypeScript handler executes all other requests.
 import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { fileScope } from "../../../support/cleanup.ts";

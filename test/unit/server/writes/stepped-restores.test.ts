@@ -1,5 +1,5 @@
-// Tests RESTORE of large values, which is parsed incrementally: what other clients see in the meantime, and
-// which conditions are checked again at the end.
+// Tests RESTORE of a large value, whose payload is parsed in steps over several event-loop iterations. Covers
+// what other clients see in the meantime, and which conditions are checked again at the end.
 import { describe, expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -9,7 +9,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 
-/** Waits one event-loop iteration, in which one step runs. */
+/** Waits one event-loop iteration, in which one parsing step runs. */
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const OK = "+OK\r\n";
@@ -48,8 +48,8 @@ function send(peer: Peer, bytes: Uint8Array): string {
 }
 
 /**
- * Runs the event loop until the sender has a reply, checking in each iteration that the other client is
- * served. Returns the replies and the number of iterations.
+ * Runs the event loop until the sender has a reply, and checks in each iteration that the other client is
+ * served. Returns the sender's replies and the number of iterations.
  */
 async function waitForReply({ sender, other }: Bench, replies: string): Promise<[string, number]> {
   let answers = replies;

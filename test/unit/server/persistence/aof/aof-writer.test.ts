@@ -1,6 +1,6 @@
-// Tests AofWriter with a fake disk and a virtual clock: when it writes and fsyncs under each appendfsync
-// policy, when replies are sent, and how it handles disk errors. A title prefix such as "always:" names the
-// policy.
+// Tests AofWriter with a fake disk and a virtual clock: when the writer writes and fsyncs under each
+// appendfsync policy, when replies are sent, and how disk errors are handled. A title prefix such as
+// "always:" names the policy.
 import { expect, test } from "bun:test";
 import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
@@ -31,7 +31,9 @@ class TestFile extends AppendFile {
   syncsNow = 0;
   /** Number of blocking fsyncs with a time limit (`syncWithin` calls). */
   syncsWithin = 0;
-  /** If true, an fsync with a time limit exceeds it and completes only when the test calls `synced`. */
+  /**
+   * If true, `syncWithin` exceeds its time limit, and the fsync completes only when the test calls `synced`.
+   */
   isStalling = false;
   /** Called during a blocking fsync. */
   duringBlockingSync = (): void => {};
@@ -164,7 +166,7 @@ test("always: the writes of one event-loop iteration share a write and an fsync,
   host.answer(a, "a2");
   await nextIteration();
   expect([host.file.appends, host.file.syncs.length]).toEqual([1, 1]);
-  host.ms += 5; // Slow enough that the next fsync also runs in the background.
+  host.ms += 5; // This fsync took 5 ms, which is slow enough that the next fsync also runs in the background.
   host.file.synced();
   expect([a.seen, b.seen]).toEqual(["a1", "b1"]);
   host.ms += 5;
@@ -206,7 +208,7 @@ test("always: the next fsync waits for the clients of the previous batch, for at
   host.ms += 8;
   await eventually(() => host.file.syncs.length === 1, 5000, "the writer stops waiting for client b");
   sync();
-  ask(a); // Client b is no longer expected.
+  ask(a); // The writer no longer waits for client b.
   await nextIteration();
   expect(host.file.syncs.length).toBe(1);
 });

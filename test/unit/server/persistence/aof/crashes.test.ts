@@ -1,5 +1,5 @@
 // Simulates a crash at every moment while the AOF is enabled, rewritten, disabled and enabled again. The next
-// start must load every write that was durable, and must never load a write without the writes before it.
+// start must load every write that was durable, and must never load a write without all earlier writes.
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,8 +14,8 @@ const scope = fileScope();
 const ON = { appendonly: "yes", appendfsync: "always", save: "" };
 
 /**
- * Runs a sequence of steps on a node, and captures the state that a crash would leave after each change to
- * its directory.
+ * Runs a sequence of operations (`steps`) on a node. After each change to the node's directory, captures the
+ * files that a crash would leave.
  */
 class Scenario {
   readonly node: Node;
