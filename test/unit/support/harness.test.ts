@@ -61,7 +61,7 @@ describe("comparisons", () => {
   });
 });
 
-describe("request streams", () => {
+describe("sequences of requests", () => {
   const scope = fileScope();
   let pair: Pair;
   beforeAll(async () => {
@@ -84,7 +84,7 @@ describe("request streams", () => {
     expect(report(differences)).toContain('"APPEND" "odd" "3": the bytes differ');
   });
 
-  test("a probe that differs is reported", async () => {
+  test("a probe (a custom check that runs against each server) whose results differ is reported", async () => {
     const probe = {
       name: "config",
       find: async (client: Pair["ours"]) => String(await client.ask("CONFIG", "GET", "proto-max-bulk-len")),

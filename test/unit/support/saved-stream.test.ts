@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { shrink } from "../../conformance/harness/saved-stream.ts";
 import { seeded } from "../../support/random.ts";
 
-test("a failing stream is shrunk to the steps that the failure needs, in order", () =>
+test("a failing sequence of test steps is shrunk to the steps that the failure needs, in order", () =>
   seeded(async (random) => {
     const count = random.between(1, 3000);
     const needed = new Set(Array.from({ length: random.between(1, 6) }, () => random.below(count)));
@@ -16,7 +16,7 @@ test("a failing stream is shrunk to the steps that the failure needs, in order",
     expect(tries).toBeLessThan(400);
   }));
 
-test("a stream is left unchanged when there is no time to shrink it", async () => {
+test("a sequence of test steps is left unchanged when there is no time to shrink it", async () => {
   expect(
     await shrink(
       3,

@@ -268,7 +268,7 @@ describe("the check that lets only flat arrays reach msgpackr rejects", () => {
   });
 });
 
-test("a brief heartbeat with arbitrary content is either decoded or reported as malformed", () => {
+test("a brief heartbeat (the short form without a MessagePack array) with arbitrary content is either decoded or reported as malformed", () => {
   let taken = 0;
   const node = fc.tuple(fc.constant(0), fc.nat(12), fc.nat(70), fc.uint8Array({ maxLength: 2 }));
   const bytes = fc

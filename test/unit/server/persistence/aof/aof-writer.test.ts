@@ -152,7 +152,7 @@ class FakeHost implements AofWriterHost {
   }
 }
 
-test("always: the writes of one event-loop iteration share a write and an fsync, and all replies wait for it, even to reads", async () => {
+test("always: the writes of one event-loop iteration share a write and an fsync, and all replies wait for the fsync, even replies to reads", async () => {
   const host = new FakeHost("always");
   const [a, b] = [new Client(), new Client()];
   host.set("1");
