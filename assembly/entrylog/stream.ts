@@ -1,13 +1,13 @@
 // Memory layouts of a stream, its consumer groups and their consumers. The stream header is stored as the
-// value of the key's entry. "ID tree" refers to idtree.ts, "names" to names.ts, and PEL is a pending entries
-// list.
+// key's value. An "ID tree" is a B+tree keyed by stream ID (idtree.ts), whose elements are called cells.
+// "names" is an array sorted by name (names.ts). A PEL is a pending entries list.
 //
 //   stream (88 bytes):
 //     | index: ID tree, 12 bytes | groups: names, 8 bytes | unordered u32 | length u64 |
 //     | last ID, 16 bytes | first ID, 16 bytes | greatest ID deleted by XDEL, 16 bytes | entries added u64 |
 //
 //     index:      maps the first ID of each listpack to its address and its number of live entries
-//     unordered:  an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
+//     unordered:  1 if an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
 //
 //   group (64 bytes plus the name):
 //     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |

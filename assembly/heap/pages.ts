@@ -1,20 +1,20 @@
 // Page allocator: manages WebAssembly linear memory as 64 KiB pages and runs of consecutive pages. This is
 // the only caller of memory.grow.
 //
-// Page metadata is stored in a separate page map, so a shift of a block's address finds its page record:
+// Page metadata is stored in a separate page map, which is an array of page records indexed by page number:
 //
 //   page record (32 bytes)
 //   | kind u8 | class u8 | used u16 | free u32 | bump u32 | prev u32 | next u32 | touched u8 | unused 11 |
 //
-//   slab          see heap.ts
+//   slab          a page divided into small blocks; heap.ts describes its fields
 //   large block   `free` = length in pages, stored in the first page's record
 //   free run      `free` = length in pages, stored in the first and last page's records;
 //                 `prev` and `next` link runs of similar length
 //   inside a run  only `touched` is valid
 //
-// `touched` is set when a page is allocated, because the OS then backs it with physical memory. A free page
-// that is touched is called idle. `takeIdle` finds idle pages so that the host can return them to the OS.
-// Untouched pages use no physical memory.
+// `touched` is set when a page is allocated, because the OS then backs the page with physical memory. A free
+// page that is touched is called idle. `takeIdle` finds idle pages so that the TypeScript host can return
+// them to the OS. Untouched pages use no physical memory.
 import { STATE_MEMORY_LIMIT, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { grown } from "../env";
 import { reclaim } from "./reclaim";

@@ -5,12 +5,12 @@
 //             intset.ts     a small set of integers
 //   external  hashtable.ts  a large hash or set
 //             zset.ts       a large sorted set
-//             quicklist.ts  a list with several nodes
+//             quicklist.ts  a list that is too large to be inline
 //             stream.ts     a stream of any size (stream entries have their own iterator)
 //
-// An inline value, like a string, is stored entirely in its key's entry. For an external value, the entry
-// contains only a header, called its record. Except for streams, the record has the element count at the
-// offset defined in table/record.ts.
+// A key's "entry" is the heap block that contains the key. An inline value, like a string, is stored entirely
+// in the entry. For an external value, the entry contains only a header, called the value's "record". Except
+// for streams, the record has the element count at the offset defined in table/record.ts.
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";

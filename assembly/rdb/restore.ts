@@ -35,8 +35,9 @@ const PAYLOAD: u32 = 3;
 const OPTIONS: u32 = 4;
 
 /**
- * Maximum payload size for the fast path, in bytes. Consecutive calls of an engine command are timed
- * together, so a potentially slow call must run in the handler, where it is timed on its own.
+ * Maximum payload size for the fast path, in bytes. The server times consecutive fast-path calls of a command
+ * as one batch. A call that may be slow must therefore run in the TypeScript handler, where it is timed on
+ * its own.
  */
 const MAX_PAYLOAD_BYTES: u32 = 65536;
 /**
