@@ -1,5 +1,6 @@
 // Writes the structure of an RDB file: the header, the database selectors, and the trailer with the checksum.
-// The key-value entries are serialized by the engine, because only the engine knows how values are encoded.
+// The engine (the WebAssembly module that stores the keyspace) serializes the key-value entries, because only
+// the engine knows how values are encoded.
 import {
   RDB_AUX,
   RDB_ENCODED,
@@ -18,19 +19,21 @@ import { REDIS_VERSION } from "../resp/compatibility.ts";
 import { stagingName } from "./staging-databases.ts";
 
 /**
- * AUX field after SELECTDB 0: the following entries belong to the named staging database (see
+ * Name of an AUX field that follows SELECTDB 0. The field means that the next entries belong to the staging
+ * database that it names. A staging database is an internal database for slot migration (see
  * staging-databases.ts).
  */
 export const STAGING_FIELD = "slotmesh-database";
 /**
- * AUX field after `repl-stream-db` 0: the replication stream continues in the named staging database until
- * its next SELECT.
+ * Name of an AUX field that follows `repl-stream-db` 0. The field names the staging database that the
+ * replication stream has selected. The selection lasts until the stream's next SELECT.
  */
 export const STAGING_STREAM_FIELD = "slotmesh-stream-database";
 
 /**
- * AUX field with a control record that is still in effect, for a replica that joins the stream at this
- * snapshot. It describes slots that are being exported (migration/control-records.ts) or the in-sync replicas
+ * Name of an AUX field that contains a control record: slotmesh metadata that is normally sent in the
+ * replication stream. A replica that starts from this snapshot needs the records that are still in effect. A
+ * record describes slots that are being exported (migration/control-records.ts) or the in-sync replicas
  * (replication/in-sync-replicas.ts).
  */
 export const CONTROL_RECORD_FIELD = "slotmesh-remark";

@@ -1,7 +1,7 @@
 // The replication backlog: the byte stream that is sent to replicas, addressed by replication offset. On a
-// master it receives every record of the mutation log, plus commands that exist only in the replication
-// stream (PING, REPLCONF GETACK). On a replica it is a byte-for-byte copy of the master's stream, so offsets
-// match on both nodes.
+// master, the backlog receives every propagated write command (a "record"), plus commands that exist only in
+// the replication stream (PING, REPLCONF GETACK). On a replica, the backlog is a byte-for-byte copy of the
+// master's stream, so offsets match on both nodes.
 import { RecordStream } from "../log/record-stream.ts";
 
 export class Backlog extends RecordStream {

@@ -5,8 +5,8 @@
 export const NO_ID = "0".repeat(40);
 
 /**
- * Largest offset accepted from a peer or a file. It can still double before a JavaScript number loses
- * precision.
+ * Largest offset accepted from a peer or a file. This is half of 2^53, so an accepted offset can keep growing
+ * without losing precision as a JavaScript number.
  */
 const LARGEST_OFFSET = 2 ** 52;
 

@@ -1,21 +1,21 @@
-// Tracks the in-sync replicas for `cluster-write-acks`. They determine when a write may be acknowledged to
-// the client, and which replica may be promoted without losing such a write. A write is *committed* once
-// `requiredAcks` in-sync replicas have it.
+// Tracks the in-sync replicas for `cluster-write-acks`: the replicas whose acknowledgements the master
+// counts. This set determines when a write may be acknowledged to the client, and which replica may be
+// promoted without losing such a write. A write is *committed* once `requiredAcks` in-sync replicas have it.
 //
-// 1. Among R in-sync replicas, any R - requiredAcks + 1 include at least one that has a given committed
-//    write. A candidate whose offset is the highest in a group of that size (itself included) therefore has
-//    every committed write.
-// 2. This requires all nodes to agree on the set. The master announces it in the replication stream, as a
-//    control record that has no effect on redis-server:
+// 1. With R in-sync replicas, at most R - requiredAcks lack a given committed write. So in any group of
+//    R - requiredAcks + 1 in-sync replicas, the replica with the highest offset has every committed write
+//    and may be promoted.
+// 2. Rule 1 requires all nodes to agree on the set. The master announces the set in the replication stream
+//    with a *control record*, a command that has no effect on redis-server:
 //
 //      ECHO slotmesh:holders requiredAcks epoch id/session id/session …
 //
 //    A replica that has not received the record still uses the previous set. Later writes are therefore
 //    committed only after `requiredAcks` members of the previous set have the record too. From then on, a
-//    replica without the record cannot have the highest offset among R - requiredAcks + 1 of those members.
+//    replica without the record cannot have the highest offset in a group that satisfies rule 1.
 // 3. A restarted process has lost its in-memory data, so each process picks a random session ID at startup.
-//    A replica is in sync once the stream lists its current session: by then it has everything that the
-//    master had when the replica connected.
+//    A replica is in sync once it has received a record that lists its current session. By then, the
+//    replica has all the data that the master had when the replica connected.
 // 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
 //    full sync therefore stays in the set, even if its master fails in the meantime.
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
@@ -120,7 +120,8 @@ export class CommitTracker {
   /**
    * @param ownId returns this node's ID; a promoted replica is itself a member of the set that its old master
    * announced
-   * @param canBePromoted returns true if a node can still replace this master or the previous one
+   * @param canBePromoted returns true if the given node can still be promoted to replace this master or the
+   * previous master
    */
   constructor(
     private readonly ownId: () => string | undefined,
@@ -135,8 +136,8 @@ export class CommitTracker {
   onPromoted(inSyncReplicas: InSyncReplicas | undefined, offset: number): void {
     this.#inSyncReplicas = inSyncReplicas ?? EMPTY_SET;
     this.#previousSets = [];
-    // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
-    // is 1.
+    // The old master and this node both have all writes up to `offset`. If `requiredAcks` is 1, those two
+    // copies make the writes committed.
     this.committedOffset = this.#inSyncReplicas.requiredAcks > 1 ? 0 : offset;
   }
 
@@ -181,8 +182,8 @@ export class CommitTracker {
   }
 
   /**
-   * Marks an offset range as containing no writes (PING, for example), so it counts as committed without
-   * acknowledgements.
+   * Marks an offset range as containing no writes (only a PING, for example). The range needs no
+   * acknowledgements: it is committed as soon as everything before it is committed.
    */
   skipNonWrites(from: number, to: number): void {
     if (from >= this.#idle.from && from <= this.#idle.to) this.#idle.to = Math.max(this.#idle.to, to);
@@ -226,8 +227,9 @@ export class CommitTracker {
   }
 
   /**
-   * Returns true if a previous set is obsolete: a replica that lacks the record that replaced it can no
-   * longer win an election.
+   * Returns true if a previous set no longer delays commits. That is the case once enough of its members have
+   * received the control record that replaced the set, so that a replica without the record cannot win an
+   * election.
    */
   #isObsolete({ inSyncReplicas, until }: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
     const own = this.ownId();

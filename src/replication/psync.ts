@@ -18,7 +18,8 @@ export type PsyncAnswer =
 
 /**
  * Decides how to answer a PSYNC. A partial resync requires both:
- * 1. The ID is the current one, or it is the previous one and the offset does not exceed `secondOffset`.
+ * 1. The requested ID is the current replication ID, or it is the previous ID and the requested offset does
+ *    not exceed `history.secondOffset`, where that ID ended.
  * 2. The backlog still contains every byte from the requested offset on.
  * @param kept first and last backlog offset at which a replica can start; undefined if there is no backlog
  */

@@ -2,7 +2,7 @@
 // state that it reads.
 import type { Part } from "../resp/encode.ts";
 
-/** Server state that the state machine reads. Values are read again at each step. */
+/** Server state that the state machine reads. The values are read again for each event. */
 export interface ReplicaContext {
   /** Replication ID of the current data; undefined if there is none, which forces a full sync. */
   readonly replId: string | undefined;
@@ -16,20 +16,23 @@ export interface ReplicaContext {
   readonly user: Part | undefined;
   readonly password: Part | undefined;
   /**
-   * This replica's `id/session` (see in-sync-replicas.ts), which the master needs to count its
-   * acknowledgements. Undefined outside cluster mode.
+   * This replica's node ID and per-process session ID, as `id/session` (see in-sync-replicas.ts). The master
+   * needs them to count this replica's acknowledgements. Undefined outside cluster mode.
    */
   readonly member: string | undefined;
   /**
-   * Node ID of the expected master. It prevents a sync from another node that has taken over the master's
+   * Node ID of the expected master. The ID prevents a sync from another node that has taken over the master's
    * address. Undefined outside cluster mode.
    */
   readonly masterId: string | undefined;
-  /** True while this replica sends no acknowledgements, because a sibling replica is about to be promoted. */
+  /**
+   * True while this replica must send no acknowledgements, because another replica of the same master is
+   * about to be promoted.
+   */
   readonly isFenced: boolean;
   /**
-   * True during a FAILOVER: the new master is still this server's replica, and `PSYNC … FAILOVER` promotes
-   * it.
+   * True during a FAILOVER command. The target is still this server's replica, and this server promotes the
+   * target by sending `PSYNC … FAILOVER`.
    */
   readonly isFailingOver: boolean;
   /**
@@ -43,8 +46,9 @@ export interface ReplicaContext {
 
 export type ReplicaEvent =
   /**
-   * Starts replicating from an address. `sharesHistory` is true if that is the same master at a new address,
-   * or the replica promoted in its place. In that case an RDB that was received completely is loaded first.
+   * Starts replicating from an address. `sharesHistory` is true if the address belongs to the same master,
+   * which has moved, or to the replica that was promoted in its place. In that case, an RDB that is already
+   * being loaded finishes loading before the replica connects.
    */
   | {
       readonly type: "replicate";
@@ -79,8 +83,8 @@ export type ReplicaEffect =
   /** The master accepted a partial resync. `replId` is its current ID, if it sent one. */
   | { readonly type: "partialResync"; readonly replId: string | undefined }
   /**
-   * Result of `PSYNC … FAILOVER`. `refusal` is the target's reply if it refused, or undefined if it is now
-   * the master.
+   * Result of `PSYNC … FAILOVER`. `refusal` is the target's reply if the target refused, or undefined if the
+   * target is now the master.
    */
   | { readonly type: "failoverResult"; readonly refusal: string | undefined }
   /** Commands to apply. The server advances the replication offset. */

@@ -49,7 +49,10 @@ export class ReplicaMachine {
   #line: Uint8Array = new Uint8Array(0);
   #buffered: Uint8Array[] = [];
   #bufferedBytes = 0;
-  /** Why the link was lost or must be closed. Handled after the RDB has been loaded. */
+  /**
+   * The reason why the link was lost, or must be closed, while the RDB was loading. The reconnect is deferred
+   * until the load has finished.
+   */
   #linkLostReason: string | undefined;
   #retryMs = RETRY_FIRST_MS;
   #receivedAtMs = 0;
@@ -139,7 +142,8 @@ export class ReplicaMachine {
         this.#onLoaded();
         break;
       case "loadFailed":
-        // A load that was aborted because the link had already closed also sends this event. Ignore it then.
+        // Closing the link aborts a load, which also produces this event. In that case the state is no longer
+        // "sync", and the event is ignored.
         if (this.state === "sync")
           this.#fail(`Failed trying to load the MASTER synchronization DB: ${event.reason}`, "warning");
         break;

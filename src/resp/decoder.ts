@@ -54,8 +54,8 @@ const APOSTROPHE = 39;
 const BACKSLASH = 92;
 
 /**
- * An incomplete line up to this length is rescanned from its start. This keeps `#lineSeen` at 0 for any line
- * that the fast paths can parse, as they do not reset it.
+ * An incomplete line up to this length is rescanned from its start. The fast paths do not reset `#lineSeen`,
+ * so that field must stay 0 for every line that is short enough for them.
  */
 const SHORT_LINE = 32;
 export class Decoder {
@@ -80,8 +80,8 @@ export class Decoder {
   #bulkLength = -1;
   /**
    * Arguments of an incomplete request that were found in earlier chunks, as pairs of offset (from the
-   * request's start) and length. They are saved here because other connections use the argv table in the
-   * meantime. They are merged back into the table when the request is complete.
+   * request's start) and length. All connections share one argv table, so the arguments are saved here until
+   * the request is complete, and then merged back into the table.
    */
   #saved: Uint32Array | undefined;
   /** The number of arguments in `#saved`, which may have spare capacity. */
@@ -98,8 +98,8 @@ export class Decoder {
   }
 
   /**
-   * Address of the first byte that the caller must keep: the start of the incomplete request, or else of the
-   * next request.
+   * Address of the first byte that the caller must keep: the start of the incomplete request, or the start of
+   * the next request if no request is in progress.
    */
   get keepFrom(): number {
     return this.#remaining > 0 ? this.start : this.at;
@@ -110,7 +110,7 @@ export class Decoder {
     return this.at - this.keepFrom;
   }
 
-  /** Total size of the complete arguments of a suspended request. */
+  /** Total size in bytes of the arguments that `suspend` has saved. */
   get argumentBytes(): number {
     let total = 0;
     for (let i = 0; i < this.#savedCount; i++) total += this.#saved![i * 2 + 1]!;
@@ -327,7 +327,8 @@ export class Decoder {
     for (;;) {
       while (at < eol && isSpace(bytes[at]!)) at++;
       if (at === eol) break;
-      // Addresses are never negative, so -1 can signal unbalanced quotes.
+      // `#word` returns -1 for unbalanced quotes, and also if the argv table cannot grow. Both cases produce
+      // the same error.
       const after = this.#word(memory, at, eol);
       if (after < 0) return this.#malformed("unbalanced quotes in request");
       at = after;
@@ -337,8 +338,9 @@ export class Decoder {
   }
 
   /**
-   * Unescapes the word at `at` in place and adds it to the argv table. Returns the address after the word, or
-   * -1 for unbalanced quotes.
+   * Unescapes the word at `at` in place and adds it to the argv table. Returns the address after the word.
+   * Returns -1 if a quote is not closed, if a closing quote is followed by a non-space, or if the argv table
+   * cannot grow.
    */
   #word(memory: RequestMemory, at: number, eol: number): number {
     if (!memory.reserveArgv(this.argc + 1)) return -1;

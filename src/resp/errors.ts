@@ -392,8 +392,8 @@ export const aofMisconf = (reason: string): ReplyError =>
 export const NOT_IN_STREAM = fixed("ERR Only write commands are accepted in a replication stream");
 export const LOADING = fixed("LOADING Redis is loading the dataset in memory");
 /**
- * Aborts a running snapshot when the dataset is flushed or replaced, and the snapshot cannot save the
- * remaining keys first without stalling the server.
+ * The error that aborts a running snapshot. It is used when the dataset is flushed or replaced, and saving
+ * the snapshot's remaining keys first would stall the server.
  */
 export const SNAPSHOT_ABORTED = fixed("ERR the dataset was flushed before the snapshot was complete");
 

@@ -30,7 +30,7 @@ export const renderFields = (fields: readonly Field[]): string =>
 export const renderSections = (sections: readonly Section[]): string =>
   sections.map(([name, fields]) => `# ${name}\r\n${renderFields(fields)}`).join("\r\n");
 
-/** Parses another server's reply. Lines that are not `field:value` are skipped. */
+/** Parses another server's INFO or CLUSTER INFO reply. Lines that are not `field:value` are skipped. */
 export function infoFields(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const line of text.split("\r\n")) {

@@ -5,8 +5,9 @@
 const UNPRINTABLE = /[\p{Cc}\u2028\u2029\p{Bidi_Control}]/gu;
 
 /**
- * Escapes one character. This is safe on JSON.stringify output: that has no characters below U+0020 in its
- * strings, and the `\u007f` form used for the others is valid JSON.
+ * Escapes one character: as `\xHH` below U+0020, otherwise as `\uHHHH`. Escaping the output of JSON.stringify
+ * keeps it valid JSON, because its strings contain no characters below U+0020, and JSON allows the `\uHHHH`
+ * form.
  */
 function escape(char: string): string {
   const code = char.charCodeAt(0);

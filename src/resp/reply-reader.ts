@@ -1,6 +1,7 @@
-// Parses RESP2 replies, for code in which slotmesh acts as a client. It is designed for a few short replies,
-// not for speed: an incomplete reply is parsed again from its start when more bytes arrive, though not until
-// a pending bulk string is complete. Replies longer than REPLY_LIMIT are rejected.
+// Parses RESP2 replies, for code in which slotmesh acts as a client. The reader is designed for a few short
+// replies, not for speed: an incomplete reply is parsed again from its start when more bytes arrive. If the
+// input ended inside a bulk string, the next attempt waits until that whole string has arrived. Replies
+// longer than REPLY_LIMIT are rejected.
 import { ReplyError } from "./errors.ts";
 
 /**

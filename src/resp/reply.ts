@@ -31,8 +31,8 @@ const FEW_BYTES = 64;
 const encoder = new TextEncoder();
 
 /**
- * Returns the line of an error reply, one byte per character. A character above U+00FF is encoded as UTF-8: its low byte
- * alone could be CR or LF.
+ * Returns the RESP line of an error reply as a latin1 string (one byte per character). A character above
+ * U+00FF is encoded as UTF-8, because truncating it to its low byte could produce CR or LF.
  */
 export const errorLine = (text: string): string =>
   `-${text.replace(/[\r\n]/g, " ").replace(/[\u0100-\uffff]+/g, fromUnicode)}\r\n`;
@@ -94,7 +94,7 @@ export class Reply {
     this.#crlf();
   }
 
-  /** Writes bytes[from, from + length) as a bulk string. `bytes` is not the arena's memory. */
+  /** Writes bytes[from, from + length) as a bulk string. `bytes` must not be the arena's memory. */
   bulkFrom(bytes: Uint8Array, from: number, length: number): void {
     if (length > FEW_BYTES) return this.bulk(bytes.subarray(from, from + length));
     this.#number(36, length);

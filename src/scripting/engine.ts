@@ -12,7 +12,10 @@ import { ScriptRuntime, type RuntimeParts } from "./runtime.ts";
 export class ScriptEngine {
   readonly scripts = new Scripts();
   #runtime: ScriptRuntime | undefined;
-  /** Counts interpreters. Scripts store this number: a reference would keep a discarded interpreter's memory alive. */
+  /**
+   * Sequence number of the current interpreter. Each script stores the number of the interpreter that
+   * compiled it, because a direct reference would keep a discarded interpreter's memory alive.
+   */
   #generation = 0;
   /** Index of the first key argument of the current request, and the number of keys. */
   #keyAt = 0;

@@ -1,6 +1,6 @@
-// Loads and runs Lua function libraries for FUNCTION and FCALL. Libraries use their own interpreter, separate
-// from EVAL's. While a library is loading, its only global is a reduced `redis` table. When its functions
-// run, they see the same libraries as an EVAL script.
+// Loads and runs Lua function libraries for FUNCTION and FCALL. Function libraries share one interpreter,
+// separate from EVAL's. While a library is loading, its only global is a reduced `redis` table. When its
+// functions run, they can use the same built-in Lua modules (string, cjson and so on) as an EVAL script.
 //
 // If the interpreter fails, it is replaced, and each library is reloaded on the next call of one of its
 // functions.
@@ -61,8 +61,8 @@ export class FunctionEngine {
   #registeredBytes = 0;
   readonly #libraryOf = new WeakMap<LibraryFunction, Library>();
   /**
-   * True while a function is suspended. No other code can run in the interpreter until that function
-   * finishes.
+   * True while a long-running function is suspended so that the server can handle other events. No other code
+   * can run in the interpreter until that function finishes.
    */
   #isSuspended = false;
   /** Index of the first key argument of the current request, and the number of keys. */
@@ -247,8 +247,8 @@ export class FunctionEngine {
   /** Runs a library's code and returns the functions that it registered. Throws a ReplyError. */
   #execute(code: Uint8Array, hasTimedOut: Deadline): ReadonlyMap<string, Registration> {
     const { length } = parseLibraryHeader(code);
-    // Clients get -BUSY before they reach this point. A full sync from the master can reach it, and is then
-    // retried.
+    // Client commands are rejected with -BUSY before they reach this point. A full sync from the master can
+    // get here while it loads libraries. The sync then fails and is retried.
     if (this.#isSuspended) throw new ReplyError("BUSY a function is running");
     const { runtime, globals } = (this.#current ??= this.#createRuntime());
     const { sandbox } = runtime;

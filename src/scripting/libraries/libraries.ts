@@ -1,5 +1,6 @@
 // Installs the extra Lua libraries that Redis provides to scripts: cjson, struct, cmsgpack and bit. Their
-// observable behaviour matches Redis byte for byte, including the iteration order of their functions.
+// observable behaviour matches Redis byte for byte, including the order in which `pairs` lists each library's
+// functions.
 import { LUA_GLOBALSINDEX, type Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import { bitFunctions } from "./bit.ts";

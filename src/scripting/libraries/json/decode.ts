@@ -1,6 +1,7 @@
-// Decodes JSON into Lua values, with the same results, limits and error messages as cjson. The decoder is
-// iterative: open tables stay on the Lua stack and their state is stored here, so deep nesting cannot
-// overflow the JavaScript stack.
+// Decodes JSON into Lua values, with the same results, limits and error messages as Redis's cjson
+// (lua_cjson.c). The decoder is iterative, so deep nesting cannot overflow the JavaScript stack. Each array
+// or object that is still being parsed is an "open table": the table stays on the Lua stack, and its state is
+// in `#indexes`.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";

@@ -1,5 +1,6 @@
-// Encodes Lua values as JSON, byte for byte like cjson. The encoder tracks nested tables on an explicit
-// stack, so the maximum depth that a script configures is not limited by the JavaScript stack.
+// Encodes Lua values as JSON, byte for byte like Redis's cjson (lua_cjson.c). The encoder keeps the open
+// (partly written) tables on an explicit stack, so the maximum depth that a script configures is not limited
+// by the JavaScript stack.
 import {
   LUA_TBOOLEAN,
   LUA_TLIGHTUSERDATA,
@@ -131,7 +132,8 @@ export class JsonEncoder {
 
   /**
    * Returns the array length (the largest key) if all keys are positive integers and the table is not too
-   * sparse. Otherwise returns 0 or less, and the table is encoded as an object.
+   * sparse. A result of 0 or less means that the table is encoded as an object. Raises a Lua error for a
+   * table that is too sparse, unless the `sparseConvert` option is on.
    */
   #arrayLength(table: Pointer): number {
     const { values } = this;

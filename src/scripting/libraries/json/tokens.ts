@@ -1,4 +1,5 @@
-// A JSON tokenizer that matches cjson's. The input is NUL-terminated, and an embedded NUL byte also ends it.
+// A JSON tokenizer that matches the one in Redis's cjson (lua_cjson.c). The input is NUL-terminated, and an
+// embedded NUL byte also ends the input.
 import type { Lua } from "../../lua/lua.ts";
 import { NumberReader } from "../number-reader.ts";
 import type { Output } from "../output.ts";
