@@ -32,7 +32,7 @@ export class BufferedReplies implements OutputBuffer {
   readonly #sealed: SealedBatch[] = [];
   readonly #spare: GatheredOutput[] = [];
 
-  /** @param woken told when something waits */
+  /** @param onBuffered told when something waits */
   constructor(private readonly onBuffered: () => void) {}
 
   get isEmpty(): boolean {

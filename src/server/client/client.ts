@@ -334,7 +334,7 @@ export class ClientConnection implements Client, ConnectionHandler {
    * Where a log ended before the request at hand, as far as this client's requests went: what others have written
    * since its last one is none of its business.
    * @param end where the log ends now
-   * @param noted where it ended when that was noted last
+   * @param recordedOffset where it ended when that was noted last
    */
   offsetBeforeRequest(end: number, recordedOffset = this.backlogOffset): number {
     const ranNothingSince = this.isExecuting || this.decoder.start === this.batchStart;

@@ -175,7 +175,7 @@ export class Gates {
     return undefined;
   }
 
-  /** The request at hand is about to run. @param shut gates it needs that are closed, some of PRE_RUN_GATES among them */
+  /** The request at hand is about to run. @param closedGates gates it needs that are closed, some of PRE_RUN_GATES among them */
   beforeRun(closedGates: number, id: number, client: ClientConnection): void {
     // Any other client has waited for it.
     if ((closedGates & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
@@ -184,7 +184,7 @@ export class Gates {
     if ((closedGates & NEEDS_ACKS & client.closedGates) !== 0) this.context.requireAcks(client);
   }
 
-  /** Makes room in memory, and checks what comes after routing. @param shut gates the request needs that are closed */
+  /** Makes room in memory, and checks what comes after routing. @param closedGates gates the request needs that are closed */
   checkAfterRouting(
     closedGates: number,
     id: number,
@@ -240,7 +240,7 @@ export class Gates {
     return (closedGates & NEEDS_ACKS) !== 0 && context.areKeysUnavailable ? NO_REPLICAS : undefined;
   }
 
-  /** Whether a request would see what is old, and must not. @param shut gates it needs that are closed */
+  /** Whether a request would see what is old, and must not. @param closedGates gates it needs that are closed */
   wouldReadStale(closedGates: number): boolean {
     return (closedGates & NEEDS_FRESH) !== 0 && this.context.isStale;
   }

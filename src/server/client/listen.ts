@@ -37,7 +37,7 @@ export async function listenOnAll(
 /**
  * Opens a unix socket. What a process that was killed left there is replaced, and one that lives keeps its own. Rejects with a
  * StartError.
- * @param shown the path as clients are told of it
+ * @param displayPath the path as clients are told of it
  * @param mode permissions of its file; 0 = those the system gives it
  */
 export async function listenOnPath(

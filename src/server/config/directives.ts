@@ -85,7 +85,7 @@ const hostname = string((word) => {
 /**
  * An address told to others, or a name that stands for one. It becomes a word of nodes.conf, of CLUSTER NODES or INFO,
  * where a comma, a space or a quote would be read as something else.
- * @param longest what the message that tells it has room for
+ * @param maxLength what the message that tells it has room for
  */
 const announcedAddress = (maxLength: number) =>
   string((word) => {

@@ -49,7 +49,7 @@ const MAX_INCLUDE_DEPTH = 16;
 
 /**
  * Gives every line to `config`, included files' lines where they are included.
- * @param within the files that include these lines, from the first on
+ * @param includeStack the files that include these lines, from the first on
  */
 export function applyLines(
   config: Config,

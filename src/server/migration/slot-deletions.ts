@@ -31,7 +31,7 @@ export class SlotDeletions {
 
   /**
    * @param database where the keys are
-   * @param tell tells those who follow us of slots whose keys are to be deleted, before any is
+   * @param propagate tells those who follow us of slots whose keys are to be deleted, before any is
    */
   constructor(
     private readonly parts: SlotDeletionsParts,
@@ -72,7 +72,7 @@ export class SlotDeletions {
    * Deletes at once what is left of some slots: they are about to be served here again, the keyspace is about to be saved for
    * the last time, or a request needs it empty. This takes a second per million keys, and is due only within moments of a
    * slot's loss.
-   * @param concerned all slots unless told
+   * @param slotFilter all slots unless told
    * @param endUs it may take until then
    * @returns whether nothing is left of them
    */

@@ -81,7 +81,7 @@ export class SlotSource {
   #isFeeding = false;
 
   /**
-   * @param changed told whenever the phase may be another
+   * @param onPhaseChanged told whenever the phase may be another
    * @param phase "unconfirmed" where the target may have the slots already
    */
   constructor(

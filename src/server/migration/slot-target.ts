@@ -44,7 +44,7 @@ export class SlotTarget {
 
   /**
    * @param connection the source's, which expects to hear whether we take part
-   * @param changed told whenever the phase may be another
+   * @param onPhaseChanged told whenever the phase may be another
    */
   constructor(
     private readonly parts: SlotTargetParts,

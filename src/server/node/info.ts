@@ -189,7 +189,7 @@ export const readSections = (facts: InfoFacts, isWanted: (name: string) => boole
     .map(([name, fields]) => [name, fields(facts)]);
 
 /**
- * @param asked section names in lower case; none = the default ones
+ * @param requested section names in lower case; none = the default ones
  * @returns text that stands for bytes
  */
 export function renderInfo(facts: InfoFacts, requested: ReadonlySet<string>): string {

@@ -309,7 +309,7 @@ export class Node implements ClientHost, Server {
   /**
    * Opens the ports and loads the data; while that takes long, whoever asks is told so. Rejects with a StartError when a
    * port cannot be had or the data cannot be loaded.
-   * @param serving called when clients are answered; a small data set is in memory by then
+   * @param onServing called when clients are answered; a small data set is in memory by then
    */
   async start(onServing: () => void = () => {}): Promise<void> {
     this.#isStarting = true;

@@ -43,7 +43,7 @@ export class Shutdown {
 
   /**
    * Ends the node once replicas have what was written, or `shutdown-timeout` is over.
-   * @param answer called once, before this returns if there is nothing to wait for; whoever asks while the end is
+   * @param callback called once, before this returns if there is nothing to wait for; whoever asks while the end is
    * under way is answered with the others
    */
   request(request: ShutdownRequest, callback: ShutdownCallback): void {

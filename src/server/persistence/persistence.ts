@@ -264,7 +264,7 @@ export class NodePersistence implements Persistence {
    * Begins to load the append-only file where it is on, or the dump, if there is one: `continueLoading` does it. A dump that was
    * saved after the append-only file was turned off goes before it. Throws StartError when it cannot be read.
    * @param isMaster keys that have expired are left out, where nobody else decides when they do
-   * @param begun told of the history the data is part of, before the first key
+   * @param onHistory told of the history the data is part of, before the first key
    */
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config } = this.host;

@@ -10,7 +10,7 @@ export class Proxy {
   pools: readonly Pool[] = [];
   readonly #changes = new Sequence();
 
-  /** @param others what other processes know of the pool of this name */
+  /** @param workerCounters what other processes know of the pool of this name */
   constructor(
     private readonly log: Log,
     private readonly workerCounters: (pool: string) => Promise<readonly StatsTree[]> = () =>

@@ -188,7 +188,7 @@ export class PubSubHub {
   }
 }
 
-/** Tells all who wait for its confirmation. @param problem why there is none */
+/** Tells all who wait for its confirmation. @param error why there is none */
 function resolveWaiting(topic: Topic, error: ReplyError | undefined): void {
   topic.redirections = 0;
   for (const done of topic.waiting.splice(0)) done(error);

@@ -27,7 +27,7 @@ const PING = encodeRequest(["PING"]);
 export class StatsServer {
   #listeners: readonly Listener[] = [];
 
-  /** @param others what other processes know of the same pool */
+  /** @param workerCounters what other processes know of the same pool */
   constructor(
     private readonly pool: Pool,
     private readonly workerCounters: () => Promise<readonly StatsTree[]>,

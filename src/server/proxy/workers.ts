@@ -12,7 +12,7 @@ const REPLY_TIMEOUT_MS = 500;
 /** What a worker knows, by pool. */
 type CountersByPool = Readonly<Record<string, StatsTree | undefined>>;
 
-/** In a worker. @param numbers what it knows by now */
+/** In a worker. @param counters what it knows by now */
 export function serveCounters(counters: () => CountersByPool): void {
   onParentMessage(() => sendToParent(counters()));
 }

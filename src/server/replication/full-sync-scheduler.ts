@@ -52,7 +52,7 @@ export class FullSyncScheduler {
     return total;
   }
 
-  /** Gives a replica its share of a copy, at once if one can be had. @param begun told when it has it */
+  /** Gives a replica its share of a copy, at once if one can be had. @param onStarted told when it has it */
   request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), onStarted });

@@ -104,7 +104,7 @@ export class ReplicaLink implements ConnectedReplica {
   /**
    * Sends what there is for it, its copy and then the log, as far as the socket takes it: only what it left of one
    * piece waits here, all else where it is kept for all replicas.
-   * @param allowance about how many bytes
+   * @param budgetBytes about how many bytes
    * @returns how many were sent
    */
   pump(backlog: Backlog, budgetBytes: number): number {

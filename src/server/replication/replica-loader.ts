@@ -24,7 +24,7 @@ export interface LoadListener {
   replacing(): void;
   /**
    * @param database the one the stream goes on in
-   * @param holders as the stream had named them last
+   * @param inSyncReplicas as the stream had named them last
    */
   loaded(database: number, inSyncReplicas: InSyncReplicas | undefined): void;
   /** @param hadReplaced what was loaded so far is to be deleted */

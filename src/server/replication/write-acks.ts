@@ -226,7 +226,7 @@ export class WriteAcks implements OutputBuffer {
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }
 
-  /** This node is a master from here on. @param holders as its own master named them last */
+  /** This node is a master from here on. @param inSyncReplicas as its own master named them last */
   onPromoted(inSyncReplicas?: InSyncReplicas): void {
     const { backlog, changes } = this.host;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };

@@ -9,7 +9,7 @@ import type { ClientConnection } from "../client/client.ts";
 export interface KeyChangeSink {
   /** Whether there is any key it waits for. */
   readonly hasWatchedKeys: boolean;
-  /** @param key one character per byte @param by id of the client that changed it; 0 = none, it expired */
+  /** @param key one character per byte @param changedBy id of the client that changed it; 0 = none, it expired */
   changed(database: number, key: string, changedBy: number): void;
 }
 

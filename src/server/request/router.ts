@@ -111,7 +111,7 @@ export class Router {
     for (let n = 0; n < positions.count; n++) transaction.addSlot(this.#slotAt(positions.position(n)));
   }
 
-  /** As `place` for all requests of a transaction. */
+  /** As `route` for all requests of a transaction. */
   routeTransaction(
     transaction: Transaction,
     id: number,

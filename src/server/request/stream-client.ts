@@ -28,7 +28,7 @@ const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
 export interface StreamListener {
   /** A request ended in an error. */
   failed(text: string): void;
-  /** Nothing more runs. @param what the requests hold that cannot be run here */
+  /** Nothing more runs. @param cause the requests hold that cannot be run here */
   stopped(cause: string): void;
 }
 

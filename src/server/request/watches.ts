@@ -26,7 +26,7 @@ export class Watches implements KeyListener {
   /** By client id. */
   readonly #byClient = new Map<number, Watch[]>();
 
-  /** @param switched called when the first key is watched, and when none is any more */
+  /** @param onActiveChanged called when the first key is watched, and when none is any more */
   constructor(
     private readonly memory: Memory,
     private readonly keys: Keys,
@@ -118,7 +118,7 @@ export class Watches implements KeyListener {
     return this.keys.hasIn(database, key, LOOKUP_PEEK);
   }
 
-  /** @param differs whether what happened made a difference to a key that was not there */
+  /** @param hasChanged whether what happened made a difference to a key that was not there */
   #markDirtyIf(watches: readonly Watch[], hasChanged: (watch: Watch) => boolean): void {
     for (const watch of Array.from(watches)) {
       if (!watch.existed && !hasChanged(watch)) continue;

@@ -35,7 +35,7 @@ export class Broadcasts {
     return false;
   }
 
-  /** @param by id of the client that changed the key; 0 = none */
+  /** @param changedBy id of the client that changed the key; 0 = none */
   changed(key: string, changedBy: number): void {
     for (const [prefix, entry] of this.#prefixes) {
       if (!key.startsWith(prefix)) continue;

@@ -143,7 +143,7 @@ export class NodePubSub implements PubSub {
       for (const name of connection.subscriptions?.[kind] ?? []) this.#remove(connection, kind, name);
   }
 
-  /** @param place where the message stands for the client whose request runs, should it be subscribed itself */
+  /** @param position where the message stands for the client whose request runs, should it be subscribed itself */
   publish(
     kind: "channel" | "shard",
     channel: Uint8Array,

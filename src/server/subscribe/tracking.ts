@@ -200,7 +200,7 @@ export class KeyTracking implements Tracking, KeyListener {
       this.#table.remember(args.latin1(this.#keyPositions.position(n)), client);
   }
 
-  /** @param others where the client is told what it is to hear on behalf of others, `callerPosition` where its own */
+  /** @param redirectPosition where the client is told what it is to hear on behalf of others, `callerPosition` where its own */
   #invalidateForCaller(
     client: ClientConnection,
     redirectPosition: PushPosition,

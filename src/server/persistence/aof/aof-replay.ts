@@ -33,7 +33,7 @@ export interface AofReplayOptions {
   readonly verifiesRdb: boolean;
   /**
    * The file ends within a request, or within a transaction.
-   * @param completeOffset where it would end without that
+   * @param validBytes where it would end without that
    */
   onTruncated(validBytes: number): void;
 }

@@ -281,7 +281,7 @@ export class AofWriter {
     });
   }
 
-  /** @param holds everybody waits for it, if it does not take long */
+  /** @param blocks everybody waits for it, if it does not take long */
   #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, blocks = false): void {
     this.host.onSyncStart();
     const ended = (problem: DiskError | undefined): void => {

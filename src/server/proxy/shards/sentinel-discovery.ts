@@ -101,7 +101,7 @@ class SentinelClient {
 
   /**
    * @param login the request that a connection begins with
-   * @param complain told what is wrong with this sentinel, each time that is something else
+   * @param reportError told what is wrong with this sentinel, each time that is something else
    */
   constructor(
     private readonly sentinel: Address,

@@ -37,7 +37,7 @@ export class Shard implements Destination {
   readonly #sharedLinks = new Map<string, readonly Link[]>();
   readonly #dedicatedLinks = new Set<Link>();
 
-  /** @param failed told when it has failed as often as the pool bears */
+  /** @param onFailureLimit told when it has failed as often as the pool bears */
   constructor(
     settings: ShardSettings,
     readonly pool: PoolSettings,

@@ -36,8 +36,8 @@ export class SubscriberLink {
   #retry: Timer | undefined;
 
   /**
-   * @param heard told of each message and confirmation, whole
-   * @param missed told why when the shard cannot be reached; it is tried again
+   * @param onMessage told of each message and confirmation, whole
+   * @param onFailure told why when the shard cannot be reached; it is tried again
    */
   constructor(
     private readonly shard: Shard,
