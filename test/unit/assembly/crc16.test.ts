@@ -1,3 +1,4 @@
+// Tests the engine's CRC16 and the mapping from keys to hash slots, including hash tags.
 import { expect, test } from "bun:test";
 import { Memory } from "../../../src/engine/memory.ts";
 import { bytesOf } from "../../support/keyspace.ts";

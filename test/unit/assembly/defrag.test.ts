@@ -1,3 +1,5 @@
+// Tests active defragmentation in the WebAssembly engine. A pass quarantines sparsely used memory pages, so
+// that they get no new allocations, and moves their contents elsewhere.
 import { expect, test } from "bun:test";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";

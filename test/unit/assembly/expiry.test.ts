@@ -1,3 +1,5 @@
+// Tests key expiry in the WebAssembly engine: expiry on access, active expiry, and how a replica treats
+// expired keys.
 import { expect, test } from "bun:test";
 import {
   EXPIRED_ALIVE,

@@ -1,3 +1,4 @@
+// Tests the engine's hash commands against a Map model, in the listpack and hashtable encodings.
 import { expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { MEMORY_CEILING } from "../../../src/engine/memory.ts";

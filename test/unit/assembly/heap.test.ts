@@ -1,3 +1,5 @@
+// Tests the memory allocator of the WebAssembly engine. Small blocks are rounded up to a size class and come
+// from slabs (pages divided into blocks of one size). A large block is a run of whole pages.
 import { expect, test } from "bun:test";
 import { Memory } from "../../../src/engine/memory.ts";
 import { Random, seeded } from "../../support/random.ts";

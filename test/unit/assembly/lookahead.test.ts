@@ -1,3 +1,5 @@
+// Tests the engine's look-ahead, which scans the next requests of a pipeline and prefetches their keys into
+// the CPU cache. These tests check where the scan stops.
 import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 

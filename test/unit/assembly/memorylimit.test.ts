@@ -1,3 +1,5 @@
+// Tests the WebAssembly engine at its memory limit: a command that does not fit must fail without changing
+// anything.
 import { expect, test } from "bun:test";
 import { REFUSED_OUT_OF_MEMORY } from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";

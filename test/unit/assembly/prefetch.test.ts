@@ -1,3 +1,5 @@
+// Tests the engine's look-ahead, which scans the next requests of a pipeline and prefetches their keys and
+// collection members into the CPU cache. Prefetching must not change any data or read out of bounds.
 import { expect, test } from "bun:test";
 import { STATE_STREAM_MAX_ENTRIES } from "../../../assembly/abi.ts";
 import { Keyspace } from "../../support/keyspace.ts";

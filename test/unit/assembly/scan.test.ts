@@ -1,3 +1,4 @@
+// Tests the guarantees of SCAN over the engine's keyspace, also while its hash tables grow and shrink.
 import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded } from "../../support/random.ts";

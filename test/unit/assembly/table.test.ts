@@ -1,3 +1,4 @@
+// Tests the hash tables that store the keyspace against a Map model. Each hash slot has its own table.
 import { expect, test } from "bun:test";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";

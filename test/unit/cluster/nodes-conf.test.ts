@@ -1,3 +1,4 @@
+// Tests the parsing and formatting of nodes.conf, the file in which a node saves its cluster state.
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createMachine } from "../../../src/cluster/machine.ts";

@@ -1,3 +1,5 @@
+// Tests request routing in cluster mode: whether a node serves a request itself ("here") or replies with
+// MOVED, ASK or another cluster error.
 import { describe, expect, test } from "bun:test";
 import { refusalText, route, type RouteRequest, servesAsking } from "../../../src/cluster/route.ts";
 import type { ClusterOptions } from "../../../src/cluster/options.ts";

@@ -1,3 +1,5 @@
+// Tests the parser for the syntax strings of the command table. A syntax string describes a command's
+// arguments, and is parsed into the argument tree that COMMAND DOCS returns.
 import { expect, test } from "bun:test";
 import { type Argument, parseSyntax } from "../../../src/commands/syntax.ts";
 

@@ -1,3 +1,5 @@
+// Tests CommandTable on a small made-up set of commands: lookup by name, arity, key extraction and renaming.
+// A row is one command's entry in the table.
 import { expect, test } from "bun:test";
 import { family, keyAt, keysAfter, keysCounted, keysFrom } from "../../../src/commands/family.ts";
 import { flagBit } from "../../../src/commands/flags.ts";

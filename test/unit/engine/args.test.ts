@@ -1,3 +1,4 @@
+// Tests the accessors with which command handlers read a request's arguments from the engine's memory.
 import { expect, test } from "bun:test";
 import { Keyspace } from "../../support/keyspace.ts";
 

@@ -1,3 +1,5 @@
+// Tests how the engine loads lists, sets, hashes and sorted sets from RESTORE payloads and RDB data,
+// including corrupt input.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH, Keys } from "../../../src/engine/keys.ts";

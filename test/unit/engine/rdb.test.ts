@@ -1,3 +1,5 @@
+// Tests the engine's CRC-64, and its DUMP and RESTORE of string values, including LZF compression and corrupt
+// payloads.
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { LARGEST_STRING } from "../../../assembly/abi.ts";

@@ -1,3 +1,5 @@
+// Tests the incremental DUMP, which serializes a large value in several steps while other commands run
+// between the steps.
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH } from "../../../src/engine/keys.ts";

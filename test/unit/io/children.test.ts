@@ -1,3 +1,4 @@
+// Tests `startScript`, which runs an external script as a child process and reports how the script exited.
 import { expect, test } from "bun:test";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,3 +1,6 @@
+// Tests Journal, a side file that stores the latest content of a small, frequently changed main file. The
+// journal has a single record, which each write replaces. A fault domain owns the timers, sockets and files
+// of one node, and closes them when the node crashes.
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import {
   existsSync,

@@ -1,3 +1,5 @@
+// Tests NewFile, which writes a file under a temporary name and then renames it over the target. A fault
+// domain owns the timers, sockets and files of one node, and closes them when the node crashes.
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import type * as live from "node:fs";
 import {

@@ -1,3 +1,5 @@
+// Tests Spool, a temporary file that buffers data on disk. A fault domain owns the timers, sockets and files
+// of one node, and closes them when the node crashes.
 import { expect, test } from "bun:test";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

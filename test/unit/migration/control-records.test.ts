@@ -1,3 +1,5 @@
+// Tests the formatting and parsing of control records. A control record is a message in the replication
+// stream that informs replicas about the progress of an atomic slot migration.
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import { encodeSelect } from "../../../src/log/record-stream.ts";

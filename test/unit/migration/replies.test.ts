@@ -1,3 +1,4 @@
+// Tests RestoreReplies, which parses the target's replies to the commands that MIGRATE sends.
 import { expect, test } from "bun:test";
 import { RestoreReplies } from "../../../src/migration/replies.ts";
 

@@ -1,3 +1,5 @@
+// Tests how the proxy merges the replies of several shards into one reply, and how it finds the end of each
+// reply in a shard's output.
 import { expect, test } from "bun:test";
 import { type Merge, Merger } from "../../../src/proxy/merge.ts";
 import type { Parts } from "../../../src/proxy/split.ts";

@@ -1,3 +1,4 @@
+// Tests the reader and the writer of the RDB file format.
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Memory } from "../../../src/engine/memory.ts";

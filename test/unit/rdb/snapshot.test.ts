@@ -1,3 +1,5 @@
+// Tests Snapshot, which writes an RDB file in steps, without forking. If a write is about to change a key
+// that the snapshot has not reached, the snapshot saves the key's old value early.
 import { describe, expect, test } from "bun:test";
 import { Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";

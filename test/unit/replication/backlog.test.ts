@@ -1,3 +1,5 @@
+// Tests Backlog, the buffer of the replication stream. The backlog keeps the data that its readers (the
+// replicas) still need, and the last `window` bytes for partial resyncs. A record is one propagated command.
 import { describe, expect, test } from "bun:test";
 import { Backlog } from "../../../src/replication/backlog.ts";
 import { BLOCK_SIZE, type LogReader } from "../../../src/log/shared-bytes.ts";

@@ -1,3 +1,6 @@
+// Tests the tracking of in-sync replicas for `cluster-write-acks`. A write is committed once `requiredAcks`
+// in-sync replicas have it. The master announces each change to the set of in-sync replicas in the
+// replication stream.
 import { describe, expect, test } from "bun:test";
 import {
   type ConnectedReplica,

@@ -1,3 +1,4 @@
+// Tests PayloadReader, with which a replica reads the RDB transfer of a full sync.
 import { describe, expect, test } from "bun:test";
 import { PayloadReader } from "../../../src/replication/payload.ts";
 

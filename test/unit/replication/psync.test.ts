@@ -1,3 +1,4 @@
+// Tests how a master chooses between a partial resync and a full sync when it receives PSYNC.
 import { describe, expect, test } from "bun:test";
 import { History, NO_ID } from "../../../src/replication/history.ts";
 import { answerPsync } from "../../../src/replication/psync.ts";

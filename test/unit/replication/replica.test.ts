@@ -1,3 +1,5 @@
+// Tests the state machine of a replica's link to its master: handshake, full sync, partial resync, timeouts
+// and reconnection.
 import { describe, expect, test } from "bun:test";
 import { ReplicaMachine } from "../../../src/replication/replica.ts";
 import type { ReplicaEffect } from "../../../src/replication/replica-events.ts";

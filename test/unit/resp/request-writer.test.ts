@@ -1,3 +1,4 @@
+// Tests RequestWriter, which encodes outgoing RESP requests into buffers.
 import { Buffer } from "node:buffer";
 import { expect, test } from "bun:test";
 import { encodeAround, encodeRequest, type Part } from "../../../src/resp/encode.ts";

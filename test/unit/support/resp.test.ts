@@ -1,3 +1,4 @@
+// Tests the RESP reader and encoder that the test clients use.
 import { describe, expect, test } from "bun:test";
 import { encodeRequest, NotResp, plain, printable, ReplyReader } from "../../support/resp.ts";
 

@@ -1,3 +1,5 @@
+// Tests `shrink`, which reduces a failing sequence of conformance test steps to the steps that cause the
+// failure.
 import { expect, test } from "bun:test";
 import { shrink } from "../../conformance/harness/saved-stream.ts";
 import { seeded } from "../../support/random.ts";

@@ -1,3 +1,5 @@
+// Tests the helpers in test/support: seeded random numbers, waiting, port allocation, child processes,
+// servers and the test client.
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { Scope } from "../../support/cleanup.ts";

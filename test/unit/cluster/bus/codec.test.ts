@@ -1,3 +1,5 @@
+// Tests the encoding and decoding of cluster bus messages in Redis's binary format. A frame is one encoded
+// message.
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { decodeFrame, encodeMessage } from "../../../../src/cluster/bus/codec.ts";

@@ -1,3 +1,4 @@
+// Tests PendingBytes, which buffers received cluster bus data until a message is complete.
 import { Buffer } from "node:buffer";
 import { expect, test } from "bun:test";
 import { PendingBytes } from "../../../../src/cluster/bus/pending-bytes.ts";

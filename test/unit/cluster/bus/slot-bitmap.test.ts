@@ -1,3 +1,4 @@
+// Tests the operations on slot bitmaps (one bit per hash slot) against JavaScript Sets.
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import {

@@ -1,3 +1,5 @@
+// Tests a client's input buffering together with the shared argv table, which has the address and length of
+// each argument of the current request.
 import { expect, test } from "bun:test";
 import { Memory } from "../../../../src/engine/memory.ts";
 import { RequestArena } from "../../../../src/engine/request-memory.ts";

@@ -1,3 +1,5 @@
+// Tests NodesFile, which saves nodes.conf. `replace` rewrites the file atomically. `writeJournal` is faster:
+// it writes the new text as a single record to a journal file next to nodes.conf.
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import {
   existsSync,

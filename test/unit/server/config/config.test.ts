@@ -1,3 +1,5 @@
+// Tests the parsing of configuration files and command-line directives at startup, and the error messages for
+// invalid input.
 import { describe, expect, test } from "bun:test";
 import { Config } from "../../../../src/server/config/config.ts";
 import { DIRECTIVES } from "../../../../src/server/config/directives.ts";

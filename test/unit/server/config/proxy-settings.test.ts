@@ -1,3 +1,4 @@
+// Tests the parsing of the proxy's YAML configuration file, whose format extends Twemproxy's.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// Tests a node's statistics: latency histograms, command and error counters, and the slow log.
 import { describe, expect, test } from "bun:test";
 import { Histogram } from "../../../../src/server/node/histogram.ts";
 import { humanBytes } from "../../../../src/server/node/info.ts";

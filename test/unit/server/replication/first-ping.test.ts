@@ -1,3 +1,4 @@
+// Tests when a master writes a PING to its replication stream as soon as a replica connects.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

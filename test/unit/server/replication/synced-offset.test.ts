@@ -1,3 +1,5 @@
+// Tests SyncedOffset, the replication offset up to which a replica's AOF has been synced to disk. The replica
+// reports this offset to its master for WAITAOF.
 import { expect, test } from "bun:test";
 import { SyncedOffset } from "../../../../src/server/replication/synced-offset.ts";
 

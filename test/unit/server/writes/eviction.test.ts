@@ -1,3 +1,4 @@
+// Tests key eviction under each maxmemory-policy, and the LFU counter.
 import { describe, expect, test } from "bun:test";
 import { EVENT_EVICTED } from "../../../../assembly/abi.ts";
 import { evictionTimeLimitUs } from "../../../../src/server/writes/eviction.ts";
