@@ -1,5 +1,5 @@
-// The `Formation` (see formation.ts) for cluster mode: masters that divide the slots among themselves, and
-// their replicas.
+// Defines how `slotmesh cluster` starts and checks its nodes in cluster mode, where masters divide the slots
+// among themselves and may have replicas. Implements the `Formation` interface (see formation.ts).
 import { BUS_OFFSET } from "../cluster/options.ts";
 import { rangeText } from "../cluster/bus/slot-bitmap.ts";
 import { nowMs } from "../io/clock.ts";
@@ -57,7 +57,7 @@ export class ClusterFormation implements Formation {
   }
 
   async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
-    await untilHealthy(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // the FAIL flag of a master that was not replaced lasts this long
+    await untilHealthy(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // a failed master that was not replaced keeps its FAIL flag for two node timeouts
   }
 
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {

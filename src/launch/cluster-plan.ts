@@ -21,8 +21,8 @@ const SENTINEL_OFFSET = 20_000;
 
 export interface ClusterPlan {
   /**
-   * Empty in cluster mode. Otherwise the ports of the sentinels, and the nodes run with cluster mode
-   * disabled.
+   * Ports of the sentinels; empty in cluster mode. If there are sentinels, the masters and replicas run with
+   * cluster mode disabled.
    */
   readonly sentinelPorts: readonly number[];
   readonly masters: number;
@@ -63,10 +63,10 @@ const PER_NODE_DIRECTIVES = [
 
 /**
  * Directives that detach a node or make it report to a service manager. They are rejected, because the
- * supervisor manages the nodes.
+ * `slotmesh cluster` process manages the nodes itself.
  */
 const DETACHING_DIRECTIVES = ["daemonize", "supervised"] as const;
-/** Commands that the supervisor and the nodes send. `rename-command` must not rename them. */
+/** Commands that `slotmesh cluster` and the nodes send. `rename-command` must not rename them. */
 const REQUIRED_COMMANDS = ["auth", "cluster", "info", "ping", "psync", "replconf"] as const;
 /** Additional commands that sentinels send. */
 const SENTINEL_COMMANDS = ["client", "config", "exec", "multi", "publish", "slaveof", "subscribe"] as const;
@@ -95,8 +95,8 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   const { config, directives, engine } = readDirectives(rest, firstPort, isCluster);
   const password = config.text("requirepass");
   directives.push(`--cluster-enabled ${isCluster ? "yes" : "no"}`);
-  // Clients may connect before the cluster is formed. A node in solo mode would accept keys of slots that
-  // other nodes will own.
+  // With `cluster-solo yes`, a node serves every slot until it joins a cluster. Disable that: clients may
+  // connect before the cluster is formed, and the node would accept keys of slots that other nodes will own.
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
   // A temporary directory is removed on exit, so snapshots would be useless.
   if (own.get("dir") === undefined && config.isDefault("save")) directives.push('--save ""');

@@ -86,7 +86,7 @@ export class CommandLink {
   #received(chunk: Uint8Array): void {
     const parseError = this.#reader.read(chunk, (value) => {
       const waiting = this.#waiting.shift();
-      // The message is printed to a terminal, so it must not contain line breaks or control characters.
+      // Error messages are printed to a terminal, so they must not contain line breaks or control characters.
       if (value instanceof ReplyError) waiting?.reject(new ReplyError(printableLine(value.message)));
       else waiting?.resolve(value);
     });

@@ -1,6 +1,6 @@
-// Implements `daemonize yes`. The original process spawns a background process that runs the node, and exits
-// when that process is serving or has reported an error. Only the background process loads the server's
-// modules.
+// Implements `daemonize yes`. The original process spawns a background process that runs the node. The
+// original process exits when the background process is serving clients or has reported an error. Only the
+// background process loads the server's modules.
 import { canStartDaemons, startDaemon } from "../io/children.ts";
 import { absolute } from "../io/disk.ts";
 import { ownCommand } from "../io/process.ts";

@@ -24,8 +24,8 @@ export function lacksPackages(): boolean {
 }
 
 /**
- * Installs the packages, then runs this command line in a new process: Deno resolves all imports at startup and does not
- * retry those that failed.
+ * Installs the packages, then runs this command line in a new process. A new process is needed because Deno
+ * resolves all imports at startup and does not retry an import that failed.
  * @returns the exit code
  */
 export async function setUpAndRerun(args: readonly string[]): Promise<number> {

@@ -1,6 +1,7 @@
-// The interface between the supervisor of `slotmesh cluster` and the topology that it runs, called a
-// formation: either a cluster, or masters and replicas with sentinels. The supervisor manages the processes.
-// The formation decides their arguments, when they are ready, and when a stopped one may restart.
+// The interface between the supervisor (the `slotmesh cluster` process) and the topology that it runs, called
+// a formation. A formation is either a cluster, or masters and replicas with sentinels. The supervisor
+// manages the node processes, which are called members. The formation decides each member's arguments, when
+// the members are ready, and when a stopped member may restart.
 import type { CommandLink, LinkTarget } from "./command-link.ts";
 
 export interface Member {
@@ -47,13 +48,13 @@ export interface Formation {
    */
   untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready>;
   /**
-   * Waits until the nodes are healthy again after injected faults. Takes the same arguments and rejects like
-   * `untilReady`.
+   * Waits until the nodes are healthy again after injected faults. The arguments and the rejection on timeout
+   * are the same as for `untilReady`.
    */
   untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void>;
   /**
    * Waits until a member that has exited can safely be restarted.
-   * @returns undefined, or the reason why it must not be restarted
+   * @returns undefined if the member may be restarted, or otherwise the reason why it must not be
    */
   untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined>;
 }

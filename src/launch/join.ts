@@ -1,14 +1,15 @@
 // Forms a cluster from running nodes by sending them commands, like `redis-cli --cluster create`. Used by
-// `slotmesh cluster` and by embedded clusters.
+// `slotmesh cluster` and by embedded clusters. In this file, a link is a client connection to a node, and a
+// view is a node's parsed CLUSTER NODES reply.
 //
 // The steps are ordered so that the nodes converge quickly:
 // 1. Give each node a distinct configEpoch, which avoids epoch collisions.
 // 2. Assign the slots.
-// 3. Have one node MEET all others; gossip then introduces them to each other.
+// 3. Have one node MEET all other nodes; gossip then introduces them to each other.
 // 4. Attach the replicas to their masters.
 //
-// Each step checks the current state first, so an existing cluster is left unchanged and a partly formed one
-// is completed.
+// Each step checks the current state first, so an existing cluster is left unchanged and a partly formed
+// cluster is completed.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { ReplyError } from "../resp/errors.ts";
@@ -37,8 +38,8 @@ export interface JoinedCluster {
   /** The topology that all nodes agree on. */
   readonly view: NodeView;
   /**
-   * Nodes in the view that the caller has no link to, because they were added to the cluster later. They may
-   * be unreachable.
+   * Nodes in the view to which the caller has no link, because they were added to the cluster later and are
+   * managed externally. These nodes may be unreachable.
    */
   readonly externalNodes: readonly NodeLine[];
   /** False if the nodes already formed a cluster. */
@@ -49,8 +50,8 @@ export interface JoinedCluster {
 const POLL_MS = 5;
 const MAX_POLL_MS = 50;
 /**
- * How long to wait for externally managed nodes once all other nodes are ready. They may not be started until
- * later.
+ * How long to wait for externally managed nodes once all other nodes are ready. The wait is short, because
+ * their operator may start them only later.
  */
 const EXTERNAL_NODE_WAIT_MS = 2000;
 
@@ -89,8 +90,9 @@ const idsOf = (views: readonly NodeView[]): ReadonlySet<string> =>
   new Set(views.map(({ myself }) => myself.id));
 
 /**
- * Returns true if the node is a member of the cluster. A drained node still lists the other nodes, but they
- * have forgotten it. Only a node that was drained earlier may still list it.
+ * Returns true if the node is a member of the cluster. A node that `slotmesh drain` has removed still lists
+ * the other nodes, but the remaining members have forgotten it. It is not enough that some node lists this
+ * node, because that node may itself have been removed earlier.
  */
 function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): boolean {
   if (views.length === 1) return true;
@@ -103,8 +105,8 @@ function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): bool
 }
 
 /**
- * Returns true if the nodes already form a cluster: they know each other and, together with nodes added
- * later, cover all slots.
+ * Returns true if the nodes already form a cluster: they know each other, every master among them owns slots,
+ * and all slots have an owner. Nodes that were added later count as owners too.
  */
 function isFormed(views: readonly NodeView[]): boolean {
   const ids = idsOf(views);
@@ -113,8 +115,8 @@ function isFormed(views: readonly NodeView[]): boolean {
   const own = views.map(({ myself }) => myself);
   const slots = [...own, ...externalNodes].reduce((sum, node) => sum + countSlots(node.slots), 0);
   const isIdle = own.some((node) => node.masterId === undefined && node.slots.length === 0);
-  // After a failover, two restarted nodes may both claim the same slots, hence `>=`. The nodes resolve that
-  // themselves.
+  // The slot count can exceed SLOT_COUNT: after a failover, two restarted nodes may both claim the same
+  // slots. The nodes resolve that conflict themselves.
   return known && slots >= SLOT_COUNT && !isIdle;
 }
 
@@ -235,8 +237,8 @@ async function untilAgreed(
 }
 
 /**
- * Checks the nodes in batches of one, two, four and so on, and stops at the first node that is not ready.
- * Fewer requests leave the nodes more time to converge.
+ * Checks whether all nodes are ready and agree. Queries the nodes in batches of one, two, four and so on, and
+ * stops at the first node that is not ready. Fewer requests leave the nodes more CPU time to converge.
  * @returns the agreed topology, or a description of the unmet condition
  */
 async function checkAgreement(

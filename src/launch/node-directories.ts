@@ -21,8 +21,9 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
 }
 
 /**
- * Creates or updates the redis.conf in a node's directory, and returns its path. The file includes the shared
- * configuration file and preserves what CONFIG REWRITE has added. Throws a DiskError.
+ * Creates or updates the redis.conf in a node's directory, and returns its path. The file starts with an
+ * `include` of the shared configuration file, and keeps any lines that CONFIG REWRITE has added. Throws a
+ * DiskError.
  * @param shared absolute path of the configuration file that all nodes share
  */
 export function makeNodeConfiguration(dir: string, shared: string | undefined): string {

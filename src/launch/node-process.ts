@@ -37,12 +37,12 @@ import type { NetworkFaultMessage } from "./chaos/node-network.ts";
 const SIMULATED_EXIT_CODE = 99;
 
 /**
- * Delay before the startup banner is logged. A process's first output takes 10 ms, so clients that are
- * already waiting are served first.
+ * Delay before the startup banner is logged. A process's first output takes 10 ms. The delay lets the node
+ * first serve clients that are already waiting.
  */
 const BANNER_DELAY_MS = 5;
 
-/** The PID file of a daemon, in `dir`, if `pidfile` is not set. */
+/** Default name of a daemon's PID file, in the `dir` directory. Used if `pidfile` is not set. */
 const DAEMON_PID_FILE = "slotmesh.pid";
 
 /**
@@ -111,8 +111,8 @@ function exitCodeAfter(cause: unknown): number {
 }
 
 /**
- * Installs the signal handlers and the handlers for the `slotmesh cluster` supervisor. They also work while
- * the node loads its data.
+ * Installs the signal handlers. Also installs the handlers for a parent `slotmesh cluster` process that
+ * relays a signal or exits. All these handlers also work while the node loads its data.
  */
 function installSignalHandlers(node: Node, removePidFile: () => void): void {
   let signalledAtMs = 0;
@@ -128,8 +128,9 @@ function installSignalHandlers(node: Node, removePidFile: () => void): void {
     node.log.write("warning", `Received ${signal} scheduling shutdown...`);
     node.shutdown.request(signalRequest(node, signal), () => {});
   };
-  // Run in the node's fault domain, like a client's SHUTDOWN, so that the temporary file of an aborted save
-  // is removed with the domain.
+  // Handle the signal in the node's fault domain (the scope that owns the node's open files, see
+  // io/fault-domain.ts), as for a client's SHUTDOWN. If the save is then aborted, the domain removes its
+  // temporary file.
   for (const signal of ["SIGTERM", "SIGINT"] as const)
     onSignal(signal, () => node.domain.run(onShutdownSignal, signal, undefined));
   onRelayedSignal((signal) => {

@@ -94,13 +94,17 @@ const UNHEALTHY_FLAGS = ["fail", "fail?", "handshake", "noaddr"];
 const unhealthyFlagOf = (node: NodeLine): string | undefined =>
   UNHEALTHY_FLAGS.find((name) => node.flags.has(name));
 
-/** Returns true if the reporting node has no link to this node, or flags it as not healthy. */
+/**
+ * Returns true if the node that produced the view has no cluster bus link to `node`, or flags `node` as not
+ * healthy.
+ */
 export const isUnreachable = (node: NodeLine): boolean =>
   !node.connected || unhealthyFlagOf(node) !== undefined;
 
 /**
- * Returns the reason why a view does not show a healthy cluster, or undefined if it does.
- * @param ids the nodes that must be present and healthy; the view may contain others that were added later
+ * Returns the reason why a view does not show a healthy cluster, or undefined if the cluster is healthy.
+ * @param ids the nodes that must be present and healthy; the view may also contain nodes that were added
+ * later
  */
 export function checkView({ myself, nodes }: NodeView, ids: ReadonlySet<string>): string | undefined {
   const address = `${myself.ip}:${myself.port}`;

@@ -1,4 +1,4 @@
-// The supervisor's record of one node process of `slotmesh cluster`.
+// The state that the `slotmesh cluster` process keeps for each node process that it starts.
 import type { Child } from "../io/children.ts";
 import type { RestartLimiter } from "./restarts.ts";
 

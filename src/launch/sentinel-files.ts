@@ -14,7 +14,7 @@ export interface MonitoredMaster {
 /** Returns the conventional name `mymaster` for the first master, then `mymaster2`, `mymaster3` and so on. */
 export const masterName = (index: number): string => (index === 0 ? "mymaster" : `mymaster${index + 1}`);
 
-/** A short timeout is enough, because all nodes run on one machine. */
+/** The sentinels' `failover-timeout`. A short timeout is enough, because all nodes run on one machine. */
 const FAILOVER_TIMEOUT_MS = 10_000;
 
 /**
@@ -38,8 +38,8 @@ export function sentinelFile(
 export const majorityOf = (sentinels: number): number => Math.floor(sentinels / 2) + 1;
 
 /**
- * Returns each master's port by name, taken from the sentinel configuration with the highest config-epoch for
- * that master.
+ * Returns each master's port by master name. If the files disagree about a master, uses the file with the
+ * highest config-epoch for that master.
  * @param files the contents of the sentinels' configuration files
  */
 export function savedMasters(files: readonly string[]): ReadonlyMap<string, number> {

@@ -1,5 +1,5 @@
-// The `Formation` (see formation.ts) for `slotmesh cluster --sentinels`: masters and replicas with cluster
-// mode disabled, and sentinels that monitor all of them.
+// Defines how `slotmesh cluster --sentinels` starts and checks its nodes: masters and replicas with cluster
+// mode disabled, and sentinels that monitor them. Implements the `Formation` interface (see formation.ts).
 import { exists, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
@@ -33,8 +33,8 @@ export class SentinelFormation implements Formation {
   }
 
   /**
-   * Creates the files of all servers and sentinels. The sentinels' files record earlier failovers, so each
-   * server's `replicaof` is derived from them.
+   * Creates the files of all servers and sentinels. The sentinels' files record failovers from earlier runs,
+   * so each server's `replicaof` is derived from those files.
    */
   prepare(dir: string): readonly Member[] {
     const { ports, directives, file, host, masters, password } = this.plan;
@@ -108,8 +108,10 @@ export class SentinelFormation implements Formation {
   }
 
   /**
-   * Waits until another server is master, then configures the stopped server as its replica. A master that
-   * restarted as master would load old or no data from disk, and its replicas would resync from that.
+   * Waits until another server is master, then configures the stopped server as a replica of the new master.
+   * If the stopped server restarted as master, it would load old or no data from disk, and its replicas would
+   * resync from it and lose their newer data. Returns undefined if the server may restart, or otherwise the
+   * reason why it must not.
    */
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
     const configuration = this.#configurations.get(port);

@@ -2,8 +2,9 @@
 // monitors the processes.
 //
 // A node that exits or is killed is reported but not restarted, so that the user can watch the cluster handle
-// the failure. Only a node that crashes because of an internal error is restarted, a limited number of times.
-// `slotmesh chaos` injects faults through the control socket.
+// the failure. Only a node that crashes because of an internal error is restarted automatically, a limited
+// number of times. The supervisor also listens on a control socket, through which `slotmesh chaos` injects
+// faults.
 import { startChild, type ExitStatus } from "../io/children.ts";
 import { after, nowMs, pause } from "../io/clock.ts";
 import {
@@ -43,16 +44,19 @@ import type { RunningNode } from "./running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../server/config/start-error.ts";
 
-/** Base timeout for the nodes to respond, and again for them to agree about the topology. */
+/**
+ * Base timeout for the nodes to respond. The same timeout then applies again for the nodes to agree about the
+ * topology.
+ */
 const READY_TIMEOUT_MS = 30_000;
 /**
- * The slowest expected loading speed on a busy machine, in bytes per millisecond. Extends the timeout for
- * large snapshots.
+ * The slowest expected loading speed on a busy machine, in bytes per millisecond. Used to extend
+ * READY_TIMEOUT_MS for large snapshots.
  */
 const LOAD_BYTES_PER_MS = 5000;
 /**
- * Time allowed for a node to exit. After that the node is killed or, if its files are kept, a warning is
- * printed.
+ * Time allowed for a node to exit. After this time, a node in a temporary directory is killed. A node whose
+ * files are kept (`--dir`) may still be saving, so only a warning is printed.
  */
 const STOP_TIMEOUT_MS = 15_000;
 const POLL_MS = 10;
@@ -238,8 +242,8 @@ class Supervisor implements Supervised {
   }
 
   /**
-   * Waits until a replica, if there is one, has replaced a node that has exited. Returns a reason if the node
-   * must not be restarted.
+   * Waits until a node that has exited is replaced by one of its replicas, if it has any. Returns undefined
+   * if the node may be restarted, or otherwise the reason why it must not be.
    */
   untilReplaced(port: number): Promise<string | undefined> {
     const { host } = this.plan;
@@ -253,8 +257,8 @@ class Supervisor implements Supervised {
   }
 
   /**
-   * Restarts a node that has exited, and prints a message once it responds. Resolves then, or when the node
-   * exits again.
+   * Restarts a node that has exited, and prints a message once the node responds. Resolves when the node
+   * responds or exits again.
    */
   async start(node: RunningNode): Promise<void> {
     if (this.#isStopping) return;

@@ -1,6 +1,6 @@
-// Delays the restart of a crashed cluster master until its replica has been promoted. The master would
-// restart with old or no data from disk. If it were still master, its replica would resync from it and lose
-// the newer data.
+// Delays the restart of a crashed cluster master until its replica has been promoted. The crashed node
+// restarts with old or no data from disk. If the node were still master at that point, its replica would
+// resync from it and lose the newer data.
 import { nowMs, pause } from "../io/clock.ts";
 import { CommandLink, type LinkTarget } from "./command-link.ts";
 import { type NodeView, parseView } from "./node-view.ts";
@@ -12,9 +12,9 @@ const REPLY_TIMEOUT_MS = 2000;
 const TAKEOVER_TIMEOUT_MS = 10_000;
 
 /**
- * Waits until no failover is pending for the node on `port`. If none happens in time, for example because too
- * few masters are alive to vote, sends CLUSTER FAILOVER TAKEOVER to the replica with the highest replication
- * offset.
+ * Waits until no failover is pending for the node on `port`. The automatic failover may not happen in time,
+ * for example because too few masters are alive to vote. In that case, sends CLUSTER FAILOVER TAKEOVER to the
+ * replica with the highest replication offset.
  * @param others returns the running nodes to query; an empty list ends the wait
  * @param untilMs deadline for the automatic failover, as Unix time in milliseconds
  * @returns false if a replica has the node's data but was not promoted; the node must not restart then

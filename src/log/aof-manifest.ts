@@ -37,7 +37,10 @@ export class ManifestError extends Error {
   override readonly name = "ManifestError";
 }
 
-/** Content of a manifest that lists no files. Both slotmesh and redis-server reject an empty manifest. */
+/**
+ * Content of a manifest that lists no files. It contains a comment, because both slotmesh and redis-server
+ * reject a manifest of zero bytes.
+ */
 const EMPTY_MANIFEST_TEXT = "# no files yet\n";
 
 /** Maximum line length in bytes, including the newline. Same as in redis-server. */
@@ -124,9 +127,10 @@ export function withIncrement(manifest: AofManifest, increment: AofPart): AofMan
 }
 
 /**
- * Returns the manifest after a rewrite: the new base replaces the old base and incremental files, which
- * become history.
- * @param following the incremental file that was opened when the rewrite started, if any
+ * Returns the manifest after a rewrite. The new base file replaces the old base file and the old incremental
+ * files, and the replaced files become history files.
+ * @param following the incremental file that was opened when the rewrite started, if any; this file stays in
+ * use
  */
 export function withBase(manifest: AofManifest, base: AofPart, following: AofPart | undefined): AofManifest {
   const past = manifest.increments.filter(({ seq }) => seq !== following?.seq);

@@ -1,5 +1,6 @@
-// Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. Runs in the
-// supervisor process and executes one request at a time.
+// Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. This code runs in
+// the supervisor (the `slotmesh cluster` process, which starts one child process per node) and executes one
+// request at a time.
 import { nowMs, pause, Sequence } from "../../io/clock.ts";
 import { remove } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -26,8 +27,8 @@ export interface Supervised {
   /** Starts a node that has exited. Resolves when the node responds or exits again. */
   start(node: RunningNode): Promise<void>;
   /**
-   * Waits until no failover is pending for a node that has exited. Returns a reason if the node must not be
-   * restarted.
+   * Waits until no failover is pending for a node that has exited. Returns undefined if the node may be
+   * restarted, or otherwise the reason why it must not be.
    */
   untilReplaced(port: number): Promise<string | undefined>;
   /**
@@ -36,7 +37,7 @@ export interface Supervised {
   untilHealthy(): Promise<void>;
 }
 
-/** Timeout for a manual failover. The nodes themselves abort one after five seconds. */
+/** Timeout for a manual failover. The nodes themselves abort a manual failover after five seconds. */
 const FAILOVER_TIMEOUT_MS = 6000;
 const POLL_INTERVAL_MS = 10;
 /** Maximum time to wait for a node's process to exit. */
@@ -100,7 +101,8 @@ export class Faults {
 
   /**
    * Applies `work` to every node that `args` names, and joins the results.
-   * @param wanted the allowed states; if any node is in another state, no node is touched
+   * @param wanted the allowed states; if any named node is in another state, the call rejects before any work
+   * starts
    */
   async #each(
     args: readonly string[],
@@ -162,14 +164,18 @@ export class Faults {
     return `${running}, without its keys: persistence is off. Its replicas lose theirs too if it stays master. Use --keep-data to keep them`;
   }
 
-  /** Saves a snapshot, even without persistence. The node keeps running if that fails. */
+  /**
+   * Restarts a node after saving a snapshot, even if persistence is off. If the save fails, the node keeps
+   * running.
+   */
   async #restartWithData(node: RunningNode): Promise<string> {
     if (node.state === "paused") this.#resume(node);
     const before = await this.#describeData(node);
     if (before.role === "sentinel") return await this.#restart(node);
     await this.#saveAndStop(node);
     const { unmaintainedSnapshot } = await this.#start(node);
-    // Without persistence, nothing updates the snapshot, so a later restart would load stale keys from it.
+    // If persistence is off, delete the snapshot that was created for this restart. Nothing would update the
+    // file, so a later restart would load stale keys from it.
     if (unmaintainedSnapshot !== undefined && before.unmaintainedSnapshot?.exists === false)
       remove(unmaintainedSnapshot.path);
     return `was restarted as process ${node.child.pid}, with its keys`;
@@ -216,7 +222,10 @@ export class Faults {
     return "was promoted to master";
   }
 
-  /** Rejects if the node cannot start a manual failover. The error suggests the command to run instead. */
+  /**
+   * Rejects if the node cannot start a manual failover. Where possible, the error suggests a command to run
+   * instead.
+   */
   async #requireReplica({ port }: RunningNode, link: CommandLink): Promise<void> {
     if (!/^cluster_enabled:1/m.test(await link.text("INFO", "cluster")))
       throw new Error(

@@ -1,5 +1,6 @@
-// The supervisor's side of network fault injection for `slotmesh chaos`. Validates each fault and broadcasts
-// it to all node processes. Each node applies the fault to the connections that it opens (node-network.ts).
+// The supervisor's side of network fault injection for `slotmesh chaos`. The supervisor is the `slotmesh
+// cluster` process. It validates each fault and broadcasts the fault to all node processes. Each node applies
+// the fault to the connections that it opens (node-network.ts).
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import type { NetworkFault, NetworkFaultMessage } from "./node-network.ts";
 
@@ -10,8 +11,8 @@ export class NetworkFaults {
   constructor(private readonly nodes: readonly RunningNode[]) {}
 
   /**
-   * Partitions the network. Like `delay` and `drop`, takes the fault's command-line arguments, returns a
-   * one-line result, and throws an Error for invalid arguments.
+   * Partitions the network. This method, `delay` and `drop` each take the fault's command-line arguments and
+   * return a one-line result. They throw an Error for invalid arguments.
    */
   partition(args: readonly string[]): string {
     const groups = args.map((ports) => this.#portsNamed(ports));

@@ -1,5 +1,6 @@
 // The node's side of network fault injection for `slotmesh chaos`. Applies the faults that the supervisor
-// broadcasts (network-faults.ts). This module is loaded only when the first fault arrives.
+// (the parent `slotmesh cluster` process) broadcasts: see network-faults.ts. This module is loaded only when
+// the first fault arrives.
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { Network, type NetworkNode } from "../../io/network.ts";
 import type { Node } from "../../server/node/node.ts";

@@ -1,5 +1,5 @@
-// Queries a node's role and persistence settings for `slotmesh chaos restart`. The nodes of a temporary
-// cluster have no persistence, so a restart can lose their keys.
+// Queries a node's role and persistence settings for `slotmesh chaos restart`. By default, the nodes of a
+// cluster in a temporary directory have no persistence, so a restart can lose their keys.
 import { absolute, exists } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { infoFields } from "../../resp/info-fields.ts";
@@ -10,8 +10,8 @@ export interface NodeData {
   /** Number of keys that the node loaded from a snapshot at startup. */
   readonly loadedKeys: number;
   /**
-   * The snapshot file of a node that has neither save points nor an AOF. Undefined if the node has either, or
-   * rejects CONFIG.
+   * The snapshot file of a node that has neither save points nor an AOF. Undefined if the node has save
+   * points or an AOF, or if the node rejects CONFIG GET.
    */
   readonly unmaintainedSnapshot: { readonly path: string; readonly exists: boolean } | undefined;
 }

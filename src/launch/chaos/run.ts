@@ -1,5 +1,5 @@
-// Implements `slotmesh chaos`: asks the supervisor of a running `slotmesh cluster` to inject one fault, or
-// random faults for a given time.
+// Implements `slotmesh chaos`. Asks the supervisor (a running `slotmesh cluster` process) either to inject
+// one fault, or to inject random faults for a given time.
 import { nowMs, pause } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
 import { exit, onSignal, print, printError } from "../../io/process.ts";
@@ -10,8 +10,8 @@ import { askSupervisor, runningClusterPorts } from "./control-socket.ts";
 import { RESTART_WITH_DATA, type ClusterShape } from "./faults.ts";
 
 /**
- * Maximum duration of a random fault, in multiples of `cluster-node-timeout`. Some faults then last long
- * enough to cause a failover, and others do not.
+ * Maximum duration of a random fault, in multiples of `cluster-node-timeout`. With this limit, some faults
+ * last long enough to cause a failover and some do not.
  */
 const MAX_FAULT_NODE_TIMEOUTS = 2;
 const MAX_DELAY_MS = 500;
@@ -64,8 +64,8 @@ async function selectCluster(wanted: number | undefined): Promise<number> {
 type Ask = (...request: readonly string[]) => Promise<string>;
 
 /**
- * Injects random faults. Each is healed before the next, so that a shard never loses its master and its
- * replica at the same time.
+ * Injects random faults. Each fault is undone before the next starts, so that a shard never loses its master
+ * and its replica at the same time.
  */
 async function injectRandomFaults(ask: Ask, lengthMs: number, seed: number): Promise<void> {
   const random = seededFractions(seed);

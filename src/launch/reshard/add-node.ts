@@ -58,8 +58,8 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
 }
 
 /**
- * Rejects with an OperatorError unless the node is empty and in no cluster. Its keys, slots or peers would
- * conflict with the cluster's.
+ * Rejects with an OperatorError unless the node is empty and in no cluster. Any keys, slots or peers of the
+ * node would conflict with the cluster that it joins.
  */
 async function requireEmpty(node: LiveNode): Promise<void> {
   const { myself, nodes } = node.initialView;
@@ -75,7 +75,10 @@ async function requireEmpty(node: LiveNode): Promise<void> {
     );
 }
 
-/** Returns the survey as it will be once the new node has joined. */
+/**
+ * Returns the survey (the cluster's nodes and slot statistics, see survey.ts) as it will be once the new node
+ * has joined.
+ */
 async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
   const { host } = node.target;
   const line: NodeLine = { ...node.initialView.myself, ip: (await resolveHost(host)) ?? host };

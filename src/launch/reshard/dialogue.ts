@@ -34,9 +34,9 @@ export class Dialogue {
   }
 
   /**
-   * Prints the plan and asks for confirmation. Rejects with an OperatorError if none is given, so that a script does not
-   * continue as if the plan had been carried out.
-   * @returns false for a dry run
+   * Prints the plan and asks for confirmation. Rejects with an OperatorError if the user does not confirm, so
+   * that a script does not continue as if the plan had been carried out.
+   * @returns true to carry out the plan; false for a dry run
    */
   async confirm(plan: string, question: string): Promise<boolean> {
     this.printLine(plan);
@@ -57,8 +57,8 @@ export class Dialogue {
   }
 
   /**
-   * Shows a progress line. On a terminal it overwrites the previous one; otherwise a line is printed at most
-   * every `PROGRESS_INTERVAL_MS`.
+   * Shows a progress line. On a terminal, the line overwrites the previous progress line. Otherwise a line is
+   * printed at most every `PROGRESS_INTERVAL_MS`.
    */
   showBar(text: string): void {
     const width = terminalWidth();

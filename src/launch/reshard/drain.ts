@@ -1,6 +1,6 @@
 // Implements `slotmesh drain`: moves a node's slots and replicas to other masters, then removes the node with
-// CLUSTER FORGET, so that it can be stopped. The drained node keeps its own view of the cluster, so it still
-// redirects clients with outdated slot maps while it runs.
+// CLUSTER FORGET, so that the node can be stopped. The drained node keeps its own view of the cluster. As
+// long as it runs, it can therefore still redirect clients that have outdated slot maps.
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Dialogue } from "./dialogue.ts";
@@ -45,7 +45,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   dialogue.cleanUp = restore;
   try {
     await moves.run();
-    dialogue.interruptMessage = undefined; // after a partial FORGET, gossip would soon add the node back
+    dialogue.interruptMessage = undefined; // ignore Ctrl-C: if only some nodes ran FORGET, gossip would soon add the node back
     await removeNode(cluster, line.id, others, newMasters);
   } finally {
     await restore();
@@ -54,8 +54,9 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
 }
 
 /**
- * Temporarily disables `cluster-allow-replica-migration` on the nodes. Otherwise a master that loses its last
- * slot, and its replicas, would become replicas of the new owner and start needless full syncs.
+ * Temporarily disables `cluster-allow-replica-migration` on the nodes. Otherwise, when a master loses its
+ * last slot, the master and its replicas would all become replicas of the slot's new owner and start needless
+ * full syncs.
  * @returns a function that restores the setting
  */
 async function disableReplicaMigration(nodes: readonly LiveNode[]): Promise<() => Promise<void>> {
@@ -75,7 +76,9 @@ async function disableReplicaMigration(nodes: readonly LiveNode[]): Promise<() =
   return async () => void (await Promise.all(changed.map(set("yes"))));
 }
 
-/** Assigns the node's replicas to other masters, and makes all other nodes forget it. */
+/**
+ * Assigns the drained node's replicas to other masters, and makes all other nodes forget the drained node.
+ */
 async function removeNode(
   cluster: LiveCluster,
   id: string,
@@ -89,7 +92,8 @@ async function removeNode(
     others.filter(isAlive).map(async (other) => {
       const node = cluster.node(other.id);
       const master = newMasters.get(other.id);
-      // Pipeline both commands: a replica that is loading its new master's data would reject FORGET.
+      // Pipeline both commands, so that FORGET runs before the full sync starts. A replica that is loading
+      // its new master's data would reject FORGET.
       await Promise.all([master && node.ask("CLUSTER", "REPLICATE", master), forget(node, id)]);
     }),
   );

@@ -1,5 +1,6 @@
 // A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
-// per node, waits for the nodes to agree about the topology, and resolves the node names that users type.
+// per node, waits for the nodes to agree about the topology, and resolves the node names that users type. A
+// view is one node's parsed CLUSTER NODES reply.
 import { resolveHost } from "../../io/dns.ts";
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -157,8 +158,8 @@ export class LiveCluster {
   }
 
   /**
-   * Returns the connection to a node. `untilAgreed` opens one to every live node. Throws an OperatorError if
-   * there is none.
+   * Returns the existing connection to a node, or throws an OperatorError if there is no connection.
+   * `untilAgreed` connects to every live node.
    */
   node(id: string): LiveNode {
     const node = this.#nodes.get(id);
@@ -186,7 +187,7 @@ export class LiveCluster {
     }
   }
 
-  /** Polls every node once. Returns the common view, or the reason why there is none. */
+  /** Polls every node once. Returns the common view, or the reason why the nodes have no common view. */
   async #checkAgreement({
     isSatisfied = () => true,
     without,
@@ -217,8 +218,8 @@ export class LiveCluster {
   }
 
   /**
-   * Returns a connection to a node, opening one if necessary. Tries the node's IP address, then its announced
-   * hostname, and checks the node ID, because a different node may be listening at either address.
+   * Returns a connection to a node, connecting first if necessary. Tries the node's IP address, then its
+   * announced hostname. Checks the node ID, because a different node may be listening at either address.
    */
   async connectTo(line: NodeLine): Promise<LiveNode> {
     const known = this.#nodes.get(line.id);
@@ -246,7 +247,7 @@ export class LiveCluster {
 const liveSignatureOf = ({ myself, nodes }: NodeView): string =>
   signatureOf({ myself, nodes: nodes.filter(isAlive) });
 
-/** Returns true unless the node is flagged as failed, without an address, or in handshake. */
+/** Returns true unless the node has the `fail`, `noaddr` or `handshake` flag. */
 export function isAlive({ flags }: NodeLine): boolean {
   return !["fail", "noaddr", "handshake"].some((flag) => flags.has(flag));
 }

@@ -16,9 +16,12 @@ export interface Options {
   /** The node to add or drain, as the user typed it. Empty for `rebalance`. */
   readonly node: string;
   readonly by: Measure;
-  /** Weights by node name, as the user typed it. Other nodes have weight 1. */
+  /** The `--weight` values, by the node name that the user typed. Nodes that are not listed have weight 1. */
   readonly weights: ReadonlyMap<string, number>;
-  /** The master that the new node replicates, or `fewest`. Undefined adds a master. */
+  /**
+   * The master that the new node will replicate, or `fewest` for the master with the fewest replicas.
+   * Undefined if the new node is added as a master.
+   */
   readonly replicaOf: string | undefined;
   /** True with `--yes`: do not ask for confirmation. */
   readonly skipsConfirmation: boolean;

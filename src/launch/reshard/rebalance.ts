@@ -1,4 +1,5 @@
 // Implements `slotmesh rebalance`: migrates slots until each master's load is proportional to its weight.
+// Depending on `--by`, load is measured in slots, keys or memory.
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Dialogue } from "./dialogue.ts";
 import { findNode, type LiveCluster } from "./live-cluster.ts";

@@ -1,11 +1,11 @@
-// Chooses a master for a replica: the master with the fewest replicas. On a tie, a master on a different host
-// is preferred.
+// Chooses a master for a replica: the master with the fewest replicas. On a tie, prefers a master that is not
+// on the replica's host.
 import type { NodeLine } from "../node-view.ts";
 import { isAlive } from "./live-cluster.ts";
 
 /**
- * Assigns the replicas one by one. Each assignment counts towards the following ones.
- * @param nodes the cluster's nodes; the current masters of `replicas` are ignored
+ * Assigns the replicas one by one. The replica counts are updated after each assignment.
+ * @param nodes the cluster's nodes; the current assignments of `replicas` are not counted
  * @returns the master ID by replica ID; empty if no master owns slots
  */
 export function placeReplicas(

@@ -1,7 +1,7 @@
 // Executes a resharding plan with atomic slot migration (CLUSTER MIGRATESLOTS), one batch of slots at a time.
-// The masters transfer the data; this code only starts each batch and polls its status. It can therefore be
-// interrupted at any time: the current batch finishes by itself, and the next run plans from the resulting
-// state.
+// The masters transfer the data; this code only starts each batch and polls its status. The command can
+// therefore be interrupted at any time: the current batch finishes by itself, and the next run plans from the
+// resulting state.
 import { rangesOf, rangeWords } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
@@ -32,7 +32,7 @@ export class SlotMoves {
   /** The batch that is being migrated. */
   #batch: SlotMove | undefined;
 
-  /** @param tolerance see `planMoves` */
+  /** @param tolerance no slots move if every master is within this fraction of its target load */
   constructor(
     private readonly cluster: LiveCluster,
     private readonly survey: Survey,
@@ -59,8 +59,8 @@ export class SlotMoves {
 
   /**
    * Rejects with an OperatorError if a master in the plan does not support atomic slot migration, for example
-   * a redis-server. The error lists equivalent `redis-cli --cluster` commands.
-   * @param wrapCommands adds the redis-cli commands that are needed before or after the ones that move slots
+   * because it is a redis-server. The error lists equivalent `redis-cli --cluster` commands.
+   * @param wrapCommands adds the redis-cli commands that must run before or after the `reshard` commands
    */
   async check(wrapCommands: CommandWrapper = (commands) => commands): Promise<void> {
     const ids = new Set(this.#moves.flatMap(({ source, target }) => [source, target]));
@@ -103,8 +103,9 @@ export class SlotMoves {
   }
 
   /**
-   * Copies the cluster's functions to masters that receive their first slots. Such a master may have joined
-   * by CLUSTER MEET, and needs the functions before clients reach it.
+   * Copies the function libraries (FUNCTION LOAD) to each master that is about to receive its first slots.
+   * Such a master may have joined by a plain CLUSTER MEET, which copies no functions. It needs the functions
+   * before clients reach it.
    */
   async #provideFunctions(): Promise<void> {
     const { cluster, dialogue, survey } = this;
@@ -119,7 +120,8 @@ export class SlotMoves {
           "keep",
         );
       } catch (error) {
-        // FUNCTION may be renamed or forbidden. Slots can move without it.
+        // The FUNCTION command may be renamed or forbidden. The slots can still be moved, so only print a
+        // message.
         if (!(error instanceof NodeReplyError)) throw error;
         dialogue.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
       }

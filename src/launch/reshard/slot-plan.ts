@@ -1,10 +1,10 @@
 // Plans which slots to migrate between masters, so that each master ends up with its share of the total load
-// and little data moves. A slot's load is the quantity being balanced: 1, its key count, or its size in
-// bytes.
+// and little data moves. A slot's load is the quantity being balanced: 1 (to balance slot counts), the slot's
+// key count, or its size in bytes.
 //
-// Masters above their share give slots and masters below it take slots. No master does both, so no slot moves
-// twice. Slots move in contiguous ranges, preferably to the owner of an adjacent range, which keeps the
-// clients' slot maps small.
+// Masters above their share (givers) give slots, and masters below their share (takers) take slots. No master
+// does both, so no slot moves twice. Slots move in contiguous ranges, preferably to the owner of an adjacent
+// range, which keeps the clients' slot maps small.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangesOf, type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { countSlots } from "../node-view.ts";
@@ -74,9 +74,9 @@ function withoutOversizedSlots(masters: readonly Master[], loads: Float64Array):
 }
 
 /**
- * Returns the masters that take part in the plan, with their excess load. First, masters that may only give
- * but are not above their share are excluded, and the shares are recomputed. Then the same applies to masters
- * that may only take but are above their share.
+ * Returns the masters that take part in the plan, with their excess load. A master with the role "give" is
+ * excluded if it is not above its share. After that, a master with the role "take" is excluded if it is above
+ * its share. The shares are recomputed after each round of exclusions.
  */
 function participantsOf(masters: readonly Master[], loads: Float64Array): Participant[] {
   const shares = sharesOf(masters, loads);
@@ -160,8 +160,9 @@ class Planner {
   }
 
   /**
-   * Moves slots away from a giver as long as neither the giver nor the taker crosses its share. Takes the
-   * shortest ranges first, each from its end.
+   * Moves slots away from a giver, as long as the giver does not drop below its share and the taker does not
+   * exceed its share. Starts with the giver's shortest ranges, and goes through each range from its highest
+   * slot down.
    */
   #giveRanges(giver: Participant): void {
     const runs = giver.master.slots.toSorted((a, b) => a.end - a.start - (b.end - b.start));
@@ -177,8 +178,8 @@ class Planner {
   }
 
   /**
-   * Returns the takers for a range in order of preference: the owners of the adjacent slots, then those
-   * furthest below their share.
+   * Returns the takers for a range in order of preference: first the owners of the adjacent slots, then the
+   * takers that are furthest below their share.
    */
   #takersFor(start: number, end: number): readonly Participant[] {
     const neighbours = [this.#owners[start - 1], this.#owners[end + 1]].map(
@@ -192,7 +193,8 @@ class Planner {
   }
 
   /**
-   * Reduces the remaining imbalance by moving single slots, as long as a move makes two masters more even.
+   * Reduces the remaining imbalance by moving single slots, as long as a move narrows the difference between
+   * a giver and a taker.
    */
   #level(): void {
     const givers = new Set(this.#givers);
@@ -202,8 +204,8 @@ class Planner {
       if (giver === undefined || giver.excess <= 0 || taker.excess >= 0) return;
       const gap = giver.excess - taker.excess;
       if (gap <= this.#average) return;
-      // Pick the slot that best halves the gap. On a tie, take the last one, which may be adjacent to slots
-      // that have already moved.
+      // Pick the slot whose load is closest to half of `gap`, because that move evens out the two masters
+      // best. On a tie, pick the last slot, which may be adjacent to slots that have already moved.
       const slot = maxBy(
         this.#slotsOf(giver)
           .filter((each) => this.loads[each]! < gap)

@@ -1,5 +1,5 @@
 // Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and load
-// of each slot.
+// of each slot. Load is the quantity to balance (slots, keys or memory).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../io/clock.ts";
@@ -52,8 +52,9 @@ export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue:
 }
 
 /**
- * Completes the entry of a cluster's only node. That node does not know its own address yet, and if it has
- * never been in a cluster, it serves every slot without owning any.
+ * Returns the CLUSTER NODES entry of a single-node cluster, with the missing parts filled in. The node does
+ * not know its own address yet. If the node has never been in a cluster, it serves every slot without listing
+ * any slot as its own.
  */
 function onlyNode({ entry, isAlone }: LiveCluster, { myself }: NodeView): NodeLine {
   return { ...myself, ip: entry.target.host, slots: isAlone ? [ALL_SLOTS] : myself.slots };
@@ -94,7 +95,10 @@ async function untilNoMigrations(cluster: LiveCluster, dialogue: Dialogue): Prom
   }
 }
 
-/** Returns the node's export jobs, or undefined if the node does not support atomic slot migration. */
+/**
+ * Returns the node's export jobs (the atomic slot migrations in which it is the source), or undefined if the
+ * node does not support atomic slot migration.
+ */
 export async function exportsOf(node: LiveNode): Promise<Job[] | undefined> {
   try {
     return exportsIn(await node.ask("CLUSTER", "GETSLOTMIGRATIONS"));
@@ -118,8 +122,8 @@ async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Floa
 }
 
 /**
- * Computes the load of each of the node's slots. Every slot counts one extra key, because an empty slot will
- * receive keys eventually.
+ * Computes the load of each of the node's slots. One extra key is added to every slot, because even an empty
+ * slot will receive keys eventually.
  */
 async function computeLoads(
   node: LiveNode,
@@ -137,8 +141,8 @@ async function computeLoads(
 }
 
 /**
- * Returns the bytes used by each slot, from CLUSTER SLOT-STATS. Redis 8.4 reports them if configured to.
- * Empty if this node does not.
+ * Returns the bytes used by each slot, from CLUSTER SLOT-STATS. Redis 8.4 reports this figure if it is
+ * configured to. The map is empty if the node does not report it.
  */
 async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
   const found = new Map<number, number>();

@@ -8,7 +8,7 @@ import type { LiveCluster, LiveNode } from "../reshard/live-cluster.ts";
 
 const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
-/** Statistics that a node reports about itself. The property names appear in the `--json` output. */
+/** Statistics that a node reports about itself. */
 export interface NodeStats {
   readonly keys: number;
   readonly memoryBytes: number;
@@ -41,8 +41,8 @@ export class StatusCollector {
     const source = await this.#refreshView();
     const state = await source?.text("CLUSTER", "INFO").catch(reasonOf);
     const isOk = /^cluster_state:ok\r?$/m.test(state ?? "");
-    // A node that has never met another does not know its own address, and serves every slot without owning
-    // any.
+    // A node that has never met another node does not know its own address. Such a node serves every slot,
+    // although CLUSTER NODES lists no slots for it.
     const isAlone = isOk && this.#view.nodes.length === 1 && this.#view.myself.slots.length === 0;
     const nodes = this.#view.nodes.map((line) => ({
       ...line,
@@ -57,8 +57,8 @@ export class StatusCollector {
   }
 
   /**
-   * Refreshes the topology and returns the node that supplied it: the same node as last time or, if that
-   * fails, the first one that responds.
+   * Refreshes the topology and returns the node that supplied it. Asks the same node as last time, and then
+   * the other nodes in turn if that request fails. Returns undefined if no node responds.
    */
   async #refreshView(): Promise<LiveNode | undefined> {
     const { myself, nodes } = this.#view;
@@ -68,7 +68,7 @@ export class StatusCollector {
         this.#view = await node.fetchView();
         return node;
       } catch {
-        // Try the next node. This one will be shown as not responding.
+        // Try the next node. The node that failed will be shown as not responding.
       }
     }
     return undefined;
