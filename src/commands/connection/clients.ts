@@ -1,5 +1,6 @@
 // Handlers for the CLIENT subcommands that inspect and manage connections. Client tracking is in tracking.ts.
 import type { Args } from "../../engine/args.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import {
   BAD_CLIENT_NAME,
   INVALID_PAUSE_MODE,
@@ -23,7 +24,7 @@ const isValidListValue = (text: Uint8Array): boolean => text.every((byte) => byt
 /** Validates and sets a client's name. An empty name clears it. */
 export function setClientName(client: { name: string }, name: Uint8Array): void {
   if (!isValidListValue(name)) throw BAD_CLIENT_NAME;
-  client.name = String.fromCharCode(...name);
+  client.name = byteText(name);
 }
 
 /** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */
@@ -40,7 +41,7 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
   if (!isValidListValue(value)) {
     throw new ReplyError(`ERR ${args.latin1(2)} cannot contain spaces, newlines or special characters.`);
   }
-  client[field] = String.fromCharCode(...value);
+  client[field] = byteText(value);
 }
 
 /**
