@@ -1,5 +1,5 @@
-// Tests the output buffer fields of CLIENT LIST. test/conformance/connection.test.ts compares the other
-// fields with redis-server's.
+// Tests the output buffer fields of CLIENT LIST. test/conformance/transactions.test.ts also compares most
+// of these fields with redis-server's.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
