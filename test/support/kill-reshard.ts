@@ -31,7 +31,7 @@ import { type Flags, type startSlotmesh, startRedis } from "./servers.ts";
 export type Victim = "source" | "target";
 
 export interface Killed {
-  /** Number of `fix` runs before `check` passed. */
+  /** Number of runs of `redis-cli --cluster fix` before `redis-cli --cluster check` passed. */
   readonly fixes: number;
   /** Number of migrated keys on the target when the node was killed. */
   readonly arrived: number;
@@ -43,14 +43,15 @@ export interface Killed {
 /** Keys per MIGRATE. A small batch makes the reshard slow enough to be interrupted at any point. */
 const PIPELINE = 3;
 /**
- * If the nodes disagree about open slots for this long, run `fix` anyway. A redis-server that imports a slot
- * keeps the dead node as its owner.
+ * Time after which `fix` runs although the nodes still disagree, provided that a slot is open (migrating or
+ * importing). The nodes may never agree otherwise: a redis-server that imports a slot keeps treating the dead
+ * node as the slot's owner.
  */
 const OPEN_SLOT_GRACE_MS = 10_000;
 const FIXES_LIMIT = 12;
 /**
- * Node timeouts. The short one applies after the kill. The long one applies otherwise, to prevent unwanted
- * failovers on a busy machine.
+ * Values of `cluster-node-timeout`. The short timeout applies after the kill. The long timeout applies during
+ * the reshard, to prevent unwanted failovers on a busy machine.
  */
 const [SHORT_NODE_TIMEOUT_MS, LONG_NODE_TIMEOUT_MS] = [1500, 15_000];
 const FLAGS: Flags = {
@@ -83,7 +84,7 @@ export class Reshards {
     }
   }
 
-  /** Stops the workload. Throws if it saw an error or an inconsistency. */
+  /** Stops the workload. Throws if the workload saw an error or an inconsistency. */
   end(): Promise<void> {
     return this.cluster.end();
   }
@@ -94,7 +95,7 @@ export class Reshards {
     const nodes = await cluster.spreadReplicas();
     await this.#checkAgreed(nodes.find(isMaster)!.port); // redis-cli refuses to reshard while the nodes disagree
     const masters = nodes.filter(isMaster);
-    const { source, target } = pickSourceAndTarget(nodes, this.random); // redis-cli first moves the lowest slots, which hold most keys
+    const { source, target } = pickSourceAndTarget(nodes, this.random); // redis-cli first moves the lowest slots, which hold half of the keys
     const dying = victim === "source" ? source : target;
     const candidate = nodes.find((node) => node.master === dying.id)!;
 
@@ -155,7 +156,8 @@ export class Reshards {
   }
 
   /**
-   * Waits until a random number of the `moving` keys has reached the target. Returns the number that arrived.
+   * Picks a random number below `moving`, the number of keys to migrate. Waits until that many keys have
+   * reached the target on `port`, and returns the number that arrived.
    */
   async #untilRandomProgress(port: number, moving: number, reshard: Child): Promise<number> {
     const client = await Client.open(port);
@@ -183,16 +185,16 @@ export class Reshards {
       const flags = ["--cluster-fix-with-unreachable-masters", ...replace];
       const { output } = await run([...command, ...flags], {}, LIMIT_MS);
       this.cluster.notes.push(output);
-      // A key exists on both nodes and was written after it was copied. Retry with --cluster-replace, so that
-      // the owner's value wins.
+      // redis-cli suggests --cluster-replace when a key has different values on two nodes, because a client
+      // wrote the key after it was copied. Retry with that option, so that the owner's value wins.
       if (output.includes("--cluster-replace")) replace = ["--cluster-replace"];
     }
     throw new Error(`the cluster is still broken after ${FIXES_LIMIT} runs of fix`);
   }
 
   /**
-   * Repeats `check` until the nodes agree, and returns its result. Changes from the last `fix` need some
-   * heartbeats to propagate.
+   * Repeats `redis-cli --cluster check` until the nodes agree, and returns the result. Changes from the last
+   * `fix` need some heartbeats to propagate. Stops waiting after `OPEN_SLOT_GRACE_MS` if a slot is open.
    */
   async #checkAgreed(port: number): Promise<{ code: number | null; output: string }> {
     const sinceMs = performance.now();

@@ -12,7 +12,7 @@ import { type Server, startSlotmesh } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
 export interface KillOptions {
-  /** `appendfsync` values. Each restart uses the next one. */
+  /** The `appendfsync` policies. Each restart uses the next policy in the list. */
   readonly policies: readonly ("always" | "everysec" | "no")[];
   readonly rounds: number;
   readonly random: Random;
@@ -22,15 +22,19 @@ export interface KillOptions {
 
 const WRITERS = 8;
 /**
- * Window of writes that a kill may lose with `everysec`. AOF writes are postponed for up to two seconds while
- * the disk is busy, and the disk may then block the server.
+ * With `appendfsync everysec`, a kill may lose the writes from this many milliseconds before the kill. The
+ * server postpones AOF writes for up to two seconds while the disk is busy, and the write may then block.
  */
 const EVERYSEC_LOSS_MS = 4000;
-/** Duration of a long round. It exceeds the loss window, so that the test checks the window's size. */
+/**
+ * Duration of a long round. It exceeds `EVERYSEC_LOSS_MS`, so some writes of the round are old enough that
+ * they must survive.
+ */
 const LONG_MS = 6000;
 
 /**
- * One client's counters: the last value sent, and the last value that was acknowledged or read by any client.
+ * A client that keeps incrementing its own counter keys. `sent` is the last value that it sent.
+ * `acknowledged` is the last value that the server acknowledged or that any client read.
  */
 class Writer {
   sent = 0;
@@ -40,7 +44,7 @@ class Writer {
 
   constructor(private readonly id: number) {}
 
-  /** Increments three keys, two of them in one transaction. Some calls pipeline 20 increments. */
+  /** Increments three keys, two of them in one transaction. One call in four pipelines 20 such increments. */
   async write(client: Client, random: Random): Promise<void> {
     const requests = Array.from({ length: random.pick([1, 1, 1, 20]) }, () => [
       ["MULTI"],

@@ -1,6 +1,6 @@
 // A cluster of real processes under a self-checking workload (`ClusterLoad`): three masters and their
-// replicas. Tests inject faults into it during migrations and failovers, and then check the data on each
-// node.
+// replicas. Tests inject faults into the cluster during migrations and failovers, and then check the data on
+// each node.
 import { expect } from "bun:test";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
@@ -101,7 +101,7 @@ export class LoadedCluster {
     }
   }
 
-  /** Stops the workload. Throws if it saw an error or an inconsistency. */
+  /** Stops the workload. Throws if the workload saw an error or an inconsistency. */
   async end(): Promise<void> {
     await this.load.stop();
     this.expectClean();
@@ -136,9 +136,10 @@ export class LoadedCluster {
   }
 
   /**
-   * Gives each master without a replica a spare replica of another master, as an operator would. The
-   * imbalance arises when a killed migration source restarts: it replicates the last node that it sees
-   * claiming its slots, which can be its own promoted replica or the migration target.
+   * Gives each master without a replica a spare replica of another master, as an operator would. A master can
+   * lack a replica after a killed migration source restarts. The restarted node replicates the last node that
+   * it sees claiming its former slots. That node can be the migration target instead of the source's promoted
+   * replica.
    */
   async spreadReplicas(): Promise<readonly NodeLine[]> {
     const nodes = await this.untilHealthy();
@@ -217,8 +218,8 @@ export class LoadedCluster {
   }
 
   /**
-   * Throws if a replica's DEBUG DIGEST differs from its master's, which includes a replica that is still
-   * catching up.
+   * Throws if a replica's DEBUG DIGEST differs from its master's. A replica that is still catching up also
+   * fails this check.
    */
   async expectReplicasInSync(): Promise<void> {
     const digests = new Map<string, unknown>();

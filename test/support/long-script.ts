@@ -3,7 +3,7 @@ import type { Client } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import type { Server } from "./servers.ts";
 
-/** Lua that loops for as long as the client named `gate` is connected. */
+/** Lua code that loops for as long as a client named `gate` is connected. */
 export const GATE = "while redis.call('client', 'list'):find('name=gate') do for i = 1, 100000 do end end";
 
 /** Returns Lua code that loops for at least `ms`, long enough for the node's background tasks to run. */
@@ -23,7 +23,7 @@ export interface LongScript {
 
 interface Options {
   readonly keys?: readonly string[];
-  /** Requests in the same pipeline before the script. */
+  /** Requests to send before the script, in the same pipeline. */
   readonly before?: readonly (readonly (string | number)[])[];
 }
 
@@ -31,7 +31,10 @@ export async function isBusy(client: Client): Promise<boolean> {
   return String(await client.ask("PING")).startsWith("-BUSY");
 }
 
-/** Starts a script that contains `GATE`, and resolves once the node has suspended it. */
+/**
+ * Starts a script that contains `GATE`. Resolves once the node has suspended the script and replies BUSY to
+ * other clients.
+ */
 export async function startLongScript(
   server: Server,
   script: string,

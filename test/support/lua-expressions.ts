@@ -348,7 +348,8 @@ export class LuaExpressions {
   private setting(): string {
     const { random } = this;
     const flag = (): string => random.pick(["true", "false", '"on"', '"off"', '"null"', "nil", "1", "{}"]);
-    // Never use 0: with a sparse ratio of 0, redis-server would encode two billion nulls for {[2^31-1]=1}.
+    // Never use a count of 0. With a sparse ratio of 0, redis-server's cjson would encode two billion nulls
+    // for {[2^31-1]=1}.
     const count = (): string =>
       random.pick(["-1", "1", "2", "3", "14", "15", "20", "1000", "3000", "nil", "2^32+5", "'x'"]);
     return random.weighted([
@@ -379,9 +380,9 @@ export class LuaExpressions {
 }
 
 /**
- * Returns a script that runs each call under pcall and returns one line per call, with its results or its
- * error. Table fields are sorted. Their iteration order is still tested through the output of cjson and
- * cmsgpack.
+ * Returns a script that runs each call under pcall and returns one line per call, with the call's results or
+ * error. The script sorts table fields before printing them. The iteration order of fields is still tested,
+ * through the output of cjson and cmsgpack.
  */
 export function scriptOf(calls: readonly string[]): string {
   return `

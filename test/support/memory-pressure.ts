@@ -1,5 +1,6 @@
-// Puts the engine's allocator under memory pressure. It fills all free memory with blocks of every size and
-// then frees a few at random. Any allocation in a command can then fail, not only one that needs a new page.
+// Puts the allocator of the WebAssembly engine under memory pressure. This helper fills all free memory with
+// blocks of every size and then frees a few blocks at random. Any allocation in a command can then fail,
+// including a small allocation that needs no new page.
 import type { Memory } from "../../src/engine/memory.ts";
 import type { Random } from "./random.ts";
 

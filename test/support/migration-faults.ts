@@ -3,7 +3,7 @@
 // are back, the test checks that:
 //
 // 1. The migration has succeeded or failed without intervention, and no slot is left importing or migrating.
-// 2. `redis-cli --cluster check` passes without a `fix`.
+// 2. `redis-cli --cluster check` passes without a run of `redis-cli --cluster fix`.
 // 3. Every key has its last acknowledged version or, after a failover, the newest version on a surviving
 //    node.
 // 4. Every key is only on the owner of its slot, and replicas match their masters.
@@ -58,7 +58,8 @@ export interface FaultResult {
 const PHASES = ["connecting", "snapshotting", "replicating", "failover-paused", "success"];
 const ENDS_WITHIN_MS = 10_000;
 /**
- * Node timeouts. The long one prevents a failover during a fault, and the short one causes a quick failover.
+ * Values of `cluster-node-timeout`. The long timeout prevents a failover during a fault, and the short
+ * timeout causes a quick failover.
  */
 const LONG_NODE_TIMEOUT_MS = 15_000;
 const SHORT_NODE_TIMEOUT_MS = 1500;
@@ -102,8 +103,8 @@ export class MigrationFaults {
   }
 
   /**
-   * Checks that no node still has staged keys from an aborted import. DBSIZE does not count staged keys, but
-   * a redis-server that loads the node's RDB file does.
+   * Checks that no node still has keys from an aborted import in its staging database, which clients cannot
+   * see. DBSIZE does not count such keys, but a redis-server that loads the node's RDB file does count them.
    */
   async expectNoStagedKeys(): Promise<void> {
     const { cluster } = this;
@@ -186,8 +187,8 @@ export class MigrationFaults {
   }
 
   /**
-   * Starts a migration of the source's hot slots, and waits until it reaches `PHASES[wanted]` or a later
-   * state. Returns that state.
+   * Starts a migration of the source's hot slots, which hold half of the workload's keys. Waits until the
+   * migration reaches `PHASES[wanted]` or a later state, and returns that state.
    */
   async #migrateUntilPhase(
     scope: Scope,

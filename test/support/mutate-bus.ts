@@ -82,7 +82,7 @@ const VALUES = [
   "x".repeat(300),
 ];
 
-/** Returns one to four frames in slotmesh's compact bus format. One of them is usually mutated. */
+/** Returns one to four messages in slotmesh's compact bus format. Usually one of the messages is mutated. */
 export function mutateCompact(random: Random, packets: readonly Buffer[]): Buffer {
   const writer = new CompactWriter(new Profiles());
   const frames: Buffer[] = Array.from({ length: random.between(1, 4) }, () => {
@@ -147,7 +147,8 @@ function withCorrectLength(packet: Buffer): Buffer {
 
 function flipBits(random: Random, packet: Buffer): Buffer {
   for (let n = random.between(1, 12); n > 0; n--) {
-    // Most of a packet is the slot bitmap, so pick the header fields around it more often.
+    // Most of a packet is the slot bitmap. To hit other fields more often, aim half of the flips at the
+    // header fields before and after the bitmap.
     const at =
       random.chance(0.5) || packet.length < DATA_AT
         ? random.below(packet.length)

@@ -42,7 +42,8 @@ export function loadDump(node: Node): void {
 }
 
 /**
- * A fake client connection to a bare node. The node uses it as a socket, and the test uses it as the client.
+ * A fake client connection to a node from `bareNode`. The node uses this object as a socket, and the test
+ * uses it as the client.
  */
 export class Peer {
   readonly remoteAddress = "127.0.0.1";

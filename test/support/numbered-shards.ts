@@ -1,5 +1,5 @@
-// Fake shards that reply to every request with their own number. They reveal which shard a proxy routes each
-// key to.
+// Fake shard servers for proxy tests. Each shard replies to every request with its own number, which reveals
+// the shard that the proxy chose for a key.
 import { createServer, type Socket } from "node:net";
 import { encodeRequest } from "../../src/resp/encode.ts";
 import { ReplyReader } from "../../src/resp/reply-reader.ts";
@@ -8,8 +8,8 @@ import type { Scope } from "./cleanup.ts";
 const BATCH = 100;
 
 /**
- * Starts a shard on a loopback port or a Unix socket path. Returns a function that stops it and closes its
- * connections.
+ * Starts a shard on a loopback port or a Unix socket path. Returns a function that stops the shard and closes
+ * its connections.
  */
 export async function startShard(
   scope: Scope,
@@ -43,8 +43,8 @@ export async function startShard(
 }
 
 /**
- * Sends GET for each key through a proxy. Returns the number of the shard that replied to each, or NaN for an
- * error.
+ * Sends GET for each key through a proxy. Returns, for each key, the number of the shard that replied, or NaN
+ * for an error.
  */
 export async function shardsOf(port: number, keys: readonly Uint8Array[]): Promise<number[]> {
   const shards: number[] = [];

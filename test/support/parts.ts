@@ -1,5 +1,5 @@
-// Compiles selected files of assembly/ into a separate WebAssembly module, so that tests can call functions
-// that the engine does not export.
+// Compiles selected AssemblyScript files of assembly/ into a separate WebAssembly module, so that tests can
+// call functions that the full engine module does not export.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
@@ -20,7 +20,7 @@ export interface Parts {
 
 /**
  * Compiles and instantiates `assembly/<name>.ts` for all names as one module. As in the engine, the first
- * 4096 bytes of memory are reserved for the state block.
+ * 4096 bytes of memory are reserved for the fixed-address state that TypeScript and WebAssembly share.
  */
 export function compileParts(...names: readonly string[]): Parts {
   const memory = new WebAssembly.Memory({ initial: 32, maximum: 65_536 });

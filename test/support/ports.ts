@@ -9,7 +9,10 @@ import { BUS_OFFSET } from "../../src/cluster/options.ts";
 import { eventually } from "./eventually.ts";
 
 const LOWEST = 10_240;
-/** Number of usable ports. With at most this many, no client port is another node's bus port. */
+/**
+ * Number of usable ports. The range is no wider than the bus port offset, so no client port is another node's
+ * bus port.
+ */
 const COUNT = BUS_OFFSET;
 const RANGES = 4;
 const RANGE_COUNT = COUNT / RANGES;
@@ -28,7 +31,7 @@ export function rangeOf(worker: string | undefined): readonly [first: number, la
 
 const given = new Set<number>();
 
-/** Returns a port that is free, as is its bus port. This process never returns the same port twice. */
+/** Returns a free port whose bus port is also free. This process never returns the same port twice. */
 export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < 1000; attempt++) {
     const port = randomInt(FIRST, LAST + 1);
@@ -50,7 +53,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Finds `count` consecutive free ports whose bus ports are also free. Returns the first. */
+/** Finds `count` consecutive free ports whose bus ports are also free. Returns the first port. */
 export async function freePortRun(count: number): Promise<number> {
   for (let attempt = 0; attempt < 1000; attempt++) {
     const first = randomInt(FIRST, LAST - count);

@@ -12,7 +12,7 @@ const MEGABYTES = 96;
 
 export class PowerLossDisk {
   #image: string;
-  /** The image that stays mounted between `losePower` and `restart`. */
+  /** The old image, which stays mounted between `losePower` and `restart`. */
   #mountedImage: string | undefined;
   #copies = 0;
 

@@ -1,5 +1,5 @@
-// Developer tool that prints redis-server's commands as rows for slotmesh's command table. The summary and
-// the handler are left blank.
+// Developer tool that prints redis-server's commands as TypeScript entries (rows) for slotmesh's command
+// table. The summary and the handler of each row are left blank.
 //
 //   bun test/support/print-rows.ts connection    all commands of a group
 //   bun test/support/print-rows.ts get config    commands by name

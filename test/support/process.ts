@@ -19,8 +19,9 @@ export interface SpawnOptions {
 }
 
 /**
- * Command prefix that makes the kernel kill the child when its parent dies, if `setpriv` is available. `bun
- * test` can exit without running exit handlers, and a failed test may not have closed its scope.
+ * Command prefix that makes the kernel kill the child when its parent dies. Empty if `setpriv` is not
+ * installed. Normal cleanup is not enough: `bun test` can exit without running exit handlers, and a failed
+ * test may not have stopped its processes.
  */
 const KILL_WITH_PARENT = Bun.which("setpriv") === null ? [] : ["setpriv", "--pdeathsig", "KILL", "--"];
 
@@ -148,7 +149,7 @@ function signalNumber(signal: string | number | null): number {
   return signal === null ? 0 : (SIGNALS[signal] ?? 127);
 }
 
-/** Starts a process that is stopped when the scope closes. */
+/** Starts a process that is stopped when the cleanup scope (see cleanup.ts) closes. */
 export function spawn(scope: Scope, command: readonly string[], options: SpawnOptions = {}): Child {
   const child = new Child(command, options);
   scope.defer(async () => {

@@ -1,10 +1,13 @@
-// Sample user projects. Each installs the packed package and starts a cluster from its own test runner or
-// bundler.
+// Sample user projects for the installation tests. Each project installs slotmesh from its npm tarball and
+// uses it with a particular test runner, bundler or TypeScript configuration.
 import { readFileSync } from "node:fs";
 import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "./recipes.ts";
 import { ROOT } from "./servers.ts";
 
-/** Pinned versions of the packages that the projects install. The lock file does not apply to them. */
+/**
+ * Pinned versions of the packages that the projects install. slotmesh's own lock file does not apply to the
+ * projects.
+ */
 const VERSIONS = {
   bullmq: "6.7.12",
   esbuild: "0.28.2",
@@ -40,8 +43,8 @@ const [QUEUE_TEST] = recipesOf("docs/clients.md", "vitest");
 if (QUEUE_TEST === undefined) throw new Error("docs/clients.md has no Vitest example");
 
 /**
- * Returns the files of the "One cluster for all files" example in docs/testing.md, keyed by the name in their
- * first line. `ts` selects Vitest's files and `js` selects Jest's.
+ * Returns the files of the "One cluster for all files" example in docs/testing.md. Each file is keyed by the
+ * file name in the comment on its first line. `ts` selects Vitest's files and `js` selects Jest's.
  */
 const documentedFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
   Object.fromEntries(
@@ -53,8 +56,8 @@ const documentedFiles = (language: "js" | "ts"): Readonly<Record<string, string>
   );
 
 /**
- * Tests for any runner with a `test(name, run)` function. A leaked socket or timer makes the runner fail or
- * hang.
+ * Source code of tests that work with any runner that has a `test(name, run)` function. A leaked socket or
+ * timer makes the runner fail or hang.
  */
 const CLUSTER_TESTS = `
 test("a cluster stores keys on all masters", async () => {
@@ -88,8 +91,8 @@ test("all files have a cluster", async () => {
 `;
 
 /**
- * Exercises the parts of the library that load built-in modules or pass bytes between JavaScript realms.
- * Depends only on slotmesh.
+ * Source code that exercises the parts of slotmesh that load built-in modules or pass bytes between
+ * JavaScript realms. It needs no package other than slotmesh.
  */
 const EXERCISE = `
 async function exercise() {
@@ -132,7 +135,10 @@ test("a cluster runs beside a DOM", async () => {
 });
 `;
 
-/** Bundles app.mjs with the tool that its argument names, and runs the result where slotmesh cannot be resolved. */
+/**
+ * Source code of a script that bundles app.mjs with the bundler named in its first argument. The script then
+ * runs the bundle in a directory from which slotmesh cannot be imported.
+ */
 const BUNDLE_AND_RUN = `
 import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
@@ -167,8 +173,8 @@ const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project =>
 });
 
 /**
- * Runs one passing and one failing test file in Jest's main process, which exits only if both clean up.
- * Expects one pass and one failure.
+ * Source code of a script that runs one passing and one failing test file in Jest's main process, and expects
+ * one pass and one failure. That process exits only if both files clean up.
  */
 const PASS_AND_FAIL = `
 import { deepStrictEqual, match } from "node:assert/strict";
@@ -209,7 +215,7 @@ const typed = (name: string, flags: string): Project => ({
   command: ["npx", "tsc", "--noEmit", "--strict", ...flags.split(" "), "check.ts", "check.cts"],
 });
 
-/** The installation that the Jest and ts-jest projects share. */
+/** The packages and files that the Jest and ts-jest projects share. */
 const JEST: Pick<Project, "packages" | "files"> = {
   packages: ["ioredis", "jest", "jest-environment-jsdom", "ts-jest", "typescript", "@types/node"],
   files: {

@@ -37,7 +37,8 @@ export async function startProxy(
 }
 
 /**
- * Returns the pool's `servers` entries. Each has a name, so that key placement does not depend on the port.
+ * Returns the pool's `servers` entries. Each entry has a name, so that key placement does not depend on the
+ * server's port.
  */
 export const serverLines = (servers: readonly Server[]): readonly string[] =>
   servers.map(({ port }, i) => `127.0.0.1:${port}:1 shard-${i}`);

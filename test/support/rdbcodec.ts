@@ -1,5 +1,5 @@
-// Simple reference implementations of CRC-64 and LZF decompression, for checking the optimized ones in the
-// engine and the RDB reader.
+// Simple reference implementations of CRC-64 and LZF decompression. Tests use them to check the optimized
+// implementations in the engine and the RDB reader.
 import type { RdbCodec } from "../../src/rdb/reader.ts";
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n;

@@ -161,8 +161,8 @@ const rawId = (ms: number, seq: number): number[] => {
 };
 
 /**
- * Encodes one stream node: the first entry's ID and a listpack. An entry with the same fields as the first
- * stores only its values.
+ * Encodes one stream node: the first entry's ID and a listpack. An entry with the same field names as the
+ * first entry stores only its values.
  */
 function entryPack(entries: readonly StreamEntry[]): number[] {
   const [[firstMs, firstSeq, ...first]] = entries as [StreamEntry];
@@ -182,7 +182,10 @@ function entryPack(entries: readonly StreamEntry[]): number[] {
   return [...string(rawId(firstMs, firstSeq)), ...string(listpack(elements))];
 }
 
-/** A consumer group: its name, and the indexes of each consumer's pending entries. */
+/**
+ * A consumer group: its name, and a map from each consumer to its pending entries, given as indexes into the
+ * stream's entries.
+ */
 export type StreamGroup = readonly [name: string, pending: ReadonlyMap<string, readonly number[]>];
 
 const time = (ms: number): number[] => {

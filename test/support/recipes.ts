@@ -20,8 +20,8 @@ export function recipeFor(runner: string): string {
 export const INJECTED_FAILURE = "an injected failure";
 
 /**
- * Returns the recipe with a failure injected before its first assertion or wait, while its cluster and
- * clients are open.
+ * Returns the recipe with a failure injected before its first assertion or `cluster.until` call. At that
+ * point the recipe's cluster and clients are open.
  */
 export function withFailure(recipe: string): string {
   const firstCheck = /^ {2}(?=(await )?(expect\(|assert\.|cluster\.until\())/m;

@@ -1,6 +1,6 @@
-// Converts redis-server's COMMAND and COMMAND DOCS replies to rows of slotmesh's command table, with argument
-// trees in the notation of syntax.ts. Tests use this to show that rows can express all of Redis's command
-// metadata. print-rows.ts prints the rows.
+// Converts redis-server's COMMAND and COMMAND DOCS replies to entries (rows) of slotmesh's command table. A
+// row describes its arguments in the compact text notation that syntax.ts parses. Tests use the conversion to
+// show that rows can express all of Redis's command metadata. print-rows.ts prints the rows.
 import { type Flag, printedFlags } from "../../src/commands/flags.ts";
 import { type Family, family } from "../../src/commands/family.ts";
 import {
@@ -16,7 +16,10 @@ import { typeOfName } from "../../src/commands/syntax.ts";
 import type { Client } from "./client.ts";
 import { plain, type Value } from "./resp.ts";
 
-/** Returns redis-server's commands as one family of rows per command group. The rows have no handlers. */
+/**
+ * Returns redis-server's commands as rows, with one `Family` (a list of rows) per command group. The rows
+ * have no handlers.
+ */
 export async function redisFamilies(client: Client): Promise<readonly Family[]> {
   const { value: infos } = await client.reply("COMMAND");
   const { value: docs } = await client.reply("COMMAND", "DOCS");
@@ -69,8 +72,8 @@ function rowOf(info: Value, docs: ReadonlyMap<string, Value>): Command {
 }
 
 /**
- * Returns the ACL categories that a row must add or remove explicitly, relative to those that its group and
- * flags imply.
+ * Returns the ACL categories that a row must add or remove explicitly, compared with the categories that its
+ * group and flags imply.
  */
 function ownCategories(
   command: Command,

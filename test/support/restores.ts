@@ -11,7 +11,10 @@ export function readAll(restore: SteppedRestore, budgetBytes = 2 ** 31): Incomin
   return restore.take();
 }
 
-/** Cycles through step budgets of very different sizes. */
+/**
+ * Cycles through very different values for `budgetBytes`, the number of bytes that one decoding step may
+ * process.
+ */
 export class Budgets {
   #index = 0;
 

@@ -12,8 +12,8 @@ export type Runtime = (typeof RUNTIMES)[number];
 export const TESTED_RUNTIME = runtimeOf(process.env["SLOTMESH_TEST_RUNTIME"] ?? "bun");
 
 /**
- * Runtimes for tests of backpressure and large values. Bun has its own socket API, while Node and Deno both
- * use node:net.
+ * Runtimes for tests of backpressure and large values. Deno is not added, because it uses node:net as Node
+ * does, while Bun has its own socket API.
  */
 export const SOCKET_RUNTIMES: Runtime[] = [...new Set([TESTED_RUNTIME, "node" as const])];
 
@@ -55,7 +55,8 @@ export function commandOf(runtime: Runtime, script: string, wants?: "gc"): reado
 }
 
 /**
- * Returns the command that starts `slotmesh` under a runtime, or the executable built by `bun run build:exe`.
+ * Returns the command that starts `slotmesh` under a runtime. For "executable", the command is the standalone
+ * program that `bun run build:exe` builds.
  */
 export function slotmesh(runtime: Runtime | "executable"): readonly string[] {
   if (runtime === "executable") return [`${ROOT}build/slotmesh`];

@@ -58,8 +58,8 @@ export async function startReplicated(
 }
 
 /**
- * `down-after-milliseconds` while all servers are up. With a short value, a busy machine would cause unwanted
- * failovers.
+ * The value of `down-after-milliseconds` while all servers are up. With a short value, a busy machine would
+ * cause unwanted failovers.
  */
 export const LONG_DOWN_AFTER_MS = 15_000;
 export const SHORT_DOWN_AFTER_MS = 1000;
@@ -101,8 +101,8 @@ export async function watch(
 }
 
 /**
- * Sends a SENTINEL subcommand that replies with field-value pairs, such as SENTINEL MASTER, and returns them
- * as a map.
+ * Sends a SENTINEL subcommand that replies with field-value pairs, such as SENTINEL MASTER, and returns the
+ * pairs as a map.
  */
 export async function fieldsOf(client: Client, ...request: readonly string[]): Promise<Map<string, string>> {
   const flat = (await client.ask("SENTINEL", ...request)) as string[];

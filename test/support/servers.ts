@@ -24,7 +24,10 @@ export interface StartOptions {
   readonly config?: readonly string[];
   /** Hard limit on open files, including sockets. */
   readonly openFiles?: number;
-  /** Runs the server with its port number as its group ID, which `BreakableNetwork` requires. */
+  /**
+   * Runs the server with its port number as its group ID. The firewall rules in breakable-network.ts identify
+   * nodes by that ID.
+   */
   readonly groupByPort?: boolean;
   /** Runtime of a slotmesh server. Default: SLOTMESH_TEST_RUNTIME, or Bun if that is not set. */
   readonly runtime?: Runtime | "executable";
@@ -94,7 +97,7 @@ export function startSlotmesh(scope: Scope, flags: Flags = {}, options: StartOpt
   const base = { bind: "127.0.0.1", save: "", "enable-debug-command": "yes" };
   const runtime = options.runtime ?? TESTED_RUNTIME;
   const engine = process.env["SLOTMESH_TEST_ENGINE"];
-  const hasEngines = runtime === "bun" || runtime === "deno"; // bundles contain only the release engine
+  const hasEngines = runtime === "bun" || runtime === "deno"; // the bundle and the executable lack the debug build of the engine
   const build = engine === undefined || !hasEngines ? {} : { engine };
   const command = [...slotmesh(runtime), "server"];
   return start(scope, "slotmesh", command, { ...base, ...build, ...flags }, options);
@@ -113,13 +116,16 @@ export function subjectIsRedis(): boolean {
 }
 
 /**
- * Returns a command prefix that limits the number of open files. With undefined, the current limit is
- * inherited.
+ * Returns a command prefix that limits the number of open files. If `count` is undefined, the prefix is empty
+ * and the current limit is inherited.
  */
 export const withOpenFiles = (count: number | undefined): readonly string[] =>
   count === undefined ? [] : ["sh", "-c", `ulimit -n ${count}; exec "$@"`, "sh"];
 
-/** Runs `command` with `flags` appended, and waits until the server replies to PING. Default port: a free one. */
+/**
+ * Runs `command` with `flags` appended, and waits until the server replies to PING. Uses a free port unless
+ * `options.port` is set.
+ */
 export async function start(
   scope: Scope,
   name: string,
@@ -151,7 +157,7 @@ export async function start(
       return server;
     } catch (error) {
       await child.stop("SIGKILL");
-      // Retry if another process took the port, perhaps only briefly, between the check and the bind.
+      // Retry if another process took the port between our check that it was free and the server's bind.
       if (!/in use/i.test(child.output) || attempt === ATTEMPTS) throw error;
       if (options.port !== undefined) await untilFree(options.port);
     }

@@ -1,5 +1,5 @@
 // Helpers for testing the import side of atomic slot migration: keys of several types, an RDB snapshot of
-// them, and a client that plays the source's command stream.
+// those keys, and a client that stands in for the source's stream of commands.
 import { IMPORTING_DATABASE } from "../../assembly/abi.ts";
 import { unconnected } from "../../src/io/sockets.ts";
 import { Snapshot } from "../../src/rdb/snapshot.ts";
@@ -43,8 +43,9 @@ export function runAll(peer: Peer, requests: Iterable<Words>): void {
 }
 
 /**
- * Returns a client whose requests run in the node's staging database, like those from a migration source. A
- * request that cannot run fails the test.
+ * Returns a client whose requests run in the node's staging database, like requests from a migration source.
+ * The staging database holds imported keys until the node owns their slots. A request that cannot run fails
+ * the test.
  */
 export function streamTo(node: Node): ClientConnection {
   const stream = createStreamClient(node.clients, unconnected(), {

@@ -9,13 +9,16 @@ import type { Server } from "./servers.ts";
 export interface StreamListener {
   /** A normal client connection to the master. */
   readonly client: Client;
-  /** Writes a marker key on the master, and returns the stream between the previous marker and this one. */
+  /**
+   * Writes the marker key on the master. Returns the part of the replication stream between the previous
+   * marker write and this write.
+   */
   next(): Promise<string>;
 }
 
 /**
- * Connects with PSYNC and skips the full sync. `markKey` is the marker key, which the master must be able to
- * write.
+ * Connects with PSYNC and skips the full sync. `markKey` is the name of the key that `next` writes as a
+ * marker. The master must accept writes to that key.
  */
 export async function listenToStream(
   scope: Scope,

@@ -1,7 +1,9 @@
-// Runs the `console` blocks of a documentation page in one bash process, and compares the output with the page.
+// Runs the `console` code blocks of a documentation page in one bash process, and compares the output with
+// the page. A step is one command from such a block, with its input and expected output.
 //
-// In a block, `$ ` starts a command. `> ` or a trailing backslash continues it. A line with a redis-cli prompt is input
-// to the command. Every other line is expected output, in which `...` stands for any number of lines.
+// In a block, `$ ` starts a command. `> ` or a trailing backslash continues the command. A line with a
+// redis-cli prompt is input to the command. Every other line is expected output, in which `...` stands for
+// any number of lines.
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { BUS_OFFSET } from "../../src/cluster/options.ts";
@@ -59,7 +61,10 @@ function parseStep(text: string): Step {
   };
 }
 
-/** Drops blank lines and column padding, which depends on the width of port numbers, and masks what varies. */
+/**
+ * Drops blank lines, and collapses column padding because it depends on the width of port numbers. Also
+ * replaces the `VARIABLE` patterns with placeholders.
+ */
 function normalize(lines: readonly string[]): string[] {
   return lines
     .map((line) => line.trim().replaceAll(/\s+/g, " "))
@@ -75,14 +80,20 @@ export function matchesOutput(expected: readonly string[], actual: string): bool
   return new RegExp(`^${pattern.join("")}$`).test(lines.join(""));
 }
 
-/** A shell in a scratch copy of the checkout. Its processes and files are removed with the scope. */
+/**
+ * A shell in a scratch copy of the repository. Its processes and files are removed when the cleanup scope
+ * closes.
+ */
 export class Terminal {
   readonly #ports: ReadonlyMap<number, number>;
   readonly #dir: string;
   readonly #shell: Child;
   #commandCount = 0;
 
-  /** @param portRuns the consecutive ports that the page uses. Each run is replaced with free ports. */
+  /**
+   * @param portRuns the ranges of consecutive ports that the page uses. Each range is replaced with free
+   * ports.
+   */
   static async open(
     scope: Scope,
     portRuns: readonly (readonly [first: number, count: number])[],
@@ -117,7 +128,7 @@ export class Terminal {
     this.#shell = spawn(scope, ["bash"], { cwd: clone, env, stdin: "open" });
   }
 
-  /** Returns the free port that replaces a documented one. */
+  /** Returns the free port that replaces a port in the documentation. */
   port(documented: number): number {
     return this.#ports.get(documented)!;
   }
@@ -142,7 +153,8 @@ export class Terminal {
   async #execute({ command, input }: Step, detach: boolean): Promise<string> {
     const base = `${this.#dir}/command-${++this.#commandCount}`;
     writeFileSync(`${base}.in`, input.map((line) => `${this.#mapPorts(line)}\n`).join(""));
-    // FAKETTY makes redis-cli format replies as on a terminal. It would also affect pipes and substitutions.
+    // FAKETTY makes redis-cli format replies as on a terminal. Do not set it for a command with a pipe or a
+    // substitution, which needs the raw format.
     const terminal = /^redis-cli (?!.*(\||\$\())/s.test(command) ? "FAKETTY=1 " : "";
     const script = `${terminal}${this.#mapPorts(command)}${detach ? " &" : ""}`;
     this.#shell.writeInput(`{ ${script}\n} < '${base}.in' > '${base}.out' 2>&1; echo "exit $? ${base};"\n`);

@@ -120,7 +120,7 @@ export class Twins {
 
   /**
    * Runs `redis-cli --cluster <line>` against both clusters, and expects the same output and exit code. Does
-   * not throw if both fail alike.
+   * not throw if both runs fail in the same way.
    * @returns the normalized output, followed by the exit code in parentheses
    */
   async same(line: string, options: ManageOptions = {}): Promise<string> {
@@ -129,7 +129,7 @@ export class Twins {
     return `${reference.cliOutput.join("\n")}\n(${reference.code})`;
   }
 
-  /** Expects both clusters to have the same topology, and returns it. */
+  /** Expects both clusters to have the same topology, and returns that topology. */
   async table(names: readonly string[]): Promise<string[]> {
     const [reference, subject] = await this.both((twin) => twin.table(names));
     expect(subject).toEqual(reference);
@@ -137,8 +137,8 @@ export class Twins {
   }
 
   /**
-   * Waits until the nodes within each cluster agree. redis-cli requires this for the next command after a
-   * reshard.
+   * Waits until the nodes within each cluster agree on the topology. After a reshard, redis-cli refuses the
+   * next command until they do.
    */
   async agreed(names: readonly string[], password?: string): Promise<void> {
     await this.both((twin) => untilAgreed(twin.ports(names), undefined, password));

@@ -1,5 +1,5 @@
-// A `ClusterLoad` client's connection to one node. It runs one round trip at a time: a single write of one or
-// more requests, followed by their replies.
+// The connection from one client of the test workload (cluster-load.ts) to one node. It runs one round trip
+// at a time: a single write of one or more requests, followed by their replies.
 import { connect, type Socket } from "node:net";
 import { ReplyReader, type Value } from "../resp.ts";
 
@@ -22,7 +22,7 @@ export class LoadConnection {
     this.#socket.setNoDelay(true);
     this.#socket.on("connect", () => (this.wasOpened = true));
     this.#socket.on("data", (chunk: Buffer) => this.#data(chunk));
-    this.#socket.on("error", () => {}); // always followed by close
+    this.#socket.on("error", () => {}); // a "close" event always follows an error
     this.#socket.on("close", () => this.close("the node closed the connection"));
   }
 

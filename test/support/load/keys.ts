@@ -1,5 +1,6 @@
-// The keys of a `ClusterLoad` workload. Each value encodes a version number that increases with every write.
-// The encodings are chosen so that a partial, duplicated or misdirected write produces an invalid value.
+// The keys of the self-checking test workload (cluster-load.ts). Each value encodes a version number that
+// increases with every write. The encodings are chosen so that a partial, duplicated or misdirected write
+// produces an invalid value.
 import type { Value } from "../resp.ts";
 import { slotOf } from "./slots.ts";
 
@@ -23,7 +24,10 @@ interface Shape {
   read(name: string): readonly string[];
   /** Parses the reply to `read`. Returns the version, ABSENT or INVALID. */
   version(name: string, reply: Value): number;
-  /** Returns a request that shrinks the value without changing its version, or undefined if none is due. */
+  /**
+   * Returns a request that shrinks the value without changing its version, or undefined if the value needs no
+   * trimming yet.
+   */
   trim?(name: string, version: number): readonly string[] | undefined;
 }
 
@@ -57,8 +61,8 @@ function readNumber(reply: Value): number {
 }
 
 /**
- * Returns the version that all items of an array reply share, or INVALID. One request wrote them all, so they
- * must agree.
+ * Returns the version that all items of an array reply share, or INVALID if they differ. One request wrote
+ * all the items, so they must agree.
  */
 function common(reply: Value, read: (item: Value, index: number) => number): number {
   if (reply.kind !== "array") return INVALID;
@@ -106,8 +110,8 @@ const SHAPES = {
   },
   /** Three string keys in one slot, written with one MSET and read with one MGET. */
   group: {
-    // redis-server lists a slot's keys in creation order. Create one key early, so that a migration splits
-    // the group for a while.
+    // redis-server lists a slot's keys in creation order, and redis-cli migrates them in that order. Creating
+    // one key of the group early therefore splits the group between two nodes for part of a migration.
     begin: (name) => ["SET", `${name}:a`, stringOf(`${name}:a`, 1)],
     write: (name, version) => [
       "MSET",
@@ -129,7 +133,8 @@ export function shapeOf(key: LoadKey): Shape {
 
 /**
  * Creates the keys of one client.
- * @param tags hash tags that half of the keys use in rotation. Each other key has its own hash tag.
+ * @param tags hash tags that half of the keys use in rotation. Each of the remaining keys has its own hash
+ * tag.
  */
 export function makeKeys(client: number, count: number, tags: readonly string[]): readonly LoadKey[] {
   return Array.from({ length: count }, (_, i) => {
@@ -142,8 +147,8 @@ export function makeKeys(client: number, count: number, tags: readonly string[])
 }
 
 /**
- * One actual key in the keyspace. A group has three pieces, which a node may hold independently. Other kinds
- * have one.
+ * One actual Redis key. A `LoadKey` of kind "group" consists of three pieces, and a node may have only some
+ * of them. Every other `LoadKey` is a single piece.
  */
 export interface Piece {
   readonly name: string;

@@ -3,7 +3,7 @@
 
 const STEP_BITS = 6;
 const STEPS = 1 << STEP_BITS;
-/** Covers up to 2^32 microseconds, which is more than an hour. */
+/** Number of powers of two that the histogram covers. 2^32 microseconds is more than an hour. */
 const DOUBLINGS = 32;
 
 export class LatencyHistogram {
@@ -36,8 +36,8 @@ export class LatencyHistogram {
 }
 
 /**
- * Returns the bucket index. Below STEPS, a bucket is one microsecond wide. Above it, each power of two has
- * STEPS equal buckets.
+ * Returns the bucket index of a latency. Below `STEPS` microseconds, a bucket is one microsecond wide. From
+ * there on, each power of two is divided into `STEPS` equal buckets.
  */
 function indexOf(microseconds: number): number {
   if (microseconds < STEPS) return microseconds;

@@ -1,8 +1,9 @@
-// The cluster client of the `ClusterLoad` workload. It counts every redirection and failure instead of hiding
-// it.
+// The cluster client of the self-checking test workload (cluster-load.ts). Unlike a normal client, it counts
+// every redirection and failure.
 //
-// It learns slot owners from MOVED and from successful replies, follows ASK, and retries after TRYAGAIN. Any
-// other error reply or lost connection is an error. With `nodesMayDie`, it also retries during an outage.
+// The client learns slot owners from MOVED and from successful replies, follows ASK, and retries after
+// TRYAGAIN. Any other error reply or lost connection counts as an error. With `nodesMayDie`, the client
+// instead retries after a lost connection or an error that is normal during a failover.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Value } from "../resp.ts";
 import { ConnectionLost, encodeWords, LoadConnection } from "./connection.ts";

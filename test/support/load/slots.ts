@@ -21,7 +21,7 @@ export function slotOf(key: string): number {
 
 /**
  * Returns a hash tag, without braces, for each slot. Each tag starts with `load:`, which identifies the keys
- * of a `ClusterLoad`.
+ * of the test workload (cluster-load.ts).
  */
 export function tagsFor(slots: readonly number[]): readonly string[] {
   const wanted = new Set(slots);

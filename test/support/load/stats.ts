@@ -1,5 +1,6 @@
-// Statistics of a `ClusterLoad` workload: request counts, redirections, errors, consistency violations and
-// latency.
+// Statistics of the self-checking test workload (cluster-load.ts): request counts, redirections, errors,
+// consistency violations and latency. The workload writes an increasing version number to each key and reads
+// it back.
 import { LatencyHistogram } from "./latency-histogram.ts";
 
 export interface Report {
@@ -11,23 +12,23 @@ export interface Report {
   readonly asked: number;
   readonly tryAgain: number;
   /**
-   * Lost connections and error replies that are expected when a node is down. Counted only with
-   * `nodesMayDie`.
+   * Number of lost connections and error replies that are expected while a node is down. Counted only if the
+   * workload's `nodesMayDie` option is set.
    */
   readonly outages: number;
-  /** All other failed requests. `errorTexts` has the count for each message. */
+  /** Number of failed requests that are not outages. `errorTexts` has the count for each message. */
   readonly errors: number;
   readonly errorTexts: Readonly<Record<string, number>>;
-  /** Keys whose acknowledged write is missing. */
+  /** Number of times that an acknowledged write was found missing. */
   readonly lost: number;
-  /** Reads that returned an older version than the acknowledged one. */
+  /** Number of reads that returned a version older than the last acknowledged version. */
   readonly stale: number;
   /**
-   * Reads of a value that was never written: mixed versions, a duplicate element or a version that was not
-   * sent.
+   * Number of reads that returned a value that was never written: a mix of versions, a duplicate element or a
+   * version that was not sent.
    */
   readonly wrong: number;
-  /** Descriptions of the first lost, stale or wrong values. */
+  /** Descriptions of the first `FINDINGS_KEPT` lost, stale or wrong values. */
   readonly findings: readonly string[];
   readonly longestMs: number;
   readonly p50Ms: number;
