@@ -1,5 +1,5 @@
-// Checks that the AOF keeps every acknowledged write while its first base file is being created, which
-// happens after a full sync and when `appendonly` is turned on.
+// Checks that the AOF keeps every acknowledged write while the first AOF base file is being created. A node
+// creates that file after a full sync and when `appendonly` is turned on.
 import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ const scope = fileScope();
 const KEYS = 2000;
 const STANDALONE = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
 const ALWAYS = { ...STANDALONE, appendonly: "yes", appendfsync: "always" };
-/** A background rewrite does not finish until `resumeRewrite` is called. */
+/** Flags that keep a background AOF rewrite from finishing until `resumeRewrite` is called. */
 const STALLED_REWRITE = { "rdb-key-save-delay": 60_000_000 };
 
 const resumeRewrite = (client: Client): Promise<unknown> =>
@@ -60,7 +60,7 @@ test("a replica that is killed right after a full sync has every write that it a
   await writer.ok("SET", "streamed", "write");
   expect(Number(await writer.ask("WAIT", 1, 0))).toBe(1);
   await replica.stop("SIGKILL");
-  // redis-server loads the same files.
+  // Restart as redis-server, which also shows that Redis can load these files.
   const restarted = await (await startRedis(scope, ALWAYS, { dir: replica.dir })).connect();
   expect(await restarted.text("DEBUG", "DIGEST")).toBe(await writer.text("DEBUG", "DIGEST"));
 });
@@ -108,7 +108,7 @@ test.each([
     const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no", appendfsync };
     const server = await startSlotmesh(scope, flags);
     const client = await populated(server);
-    await attachReplica(await startRedis(scope), server); // writes are logged before the AOF is enabled
+    await attachReplica(await startRedis(scope), server); // with a replica attached, the node propagates writes even before the AOF is enabled
     await client.pipeline(["MULTI", ...commands, "EXEC"].map((command) => command.split(" ")));
     const restarted = await killAndRestart(server);
     expect([await restarted.text("GET", "n"), Number(await restarted.ask("DBSIZE"))]).toEqual([

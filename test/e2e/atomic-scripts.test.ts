@@ -1,5 +1,7 @@
-// A script that runs beyond `busy-reply-threshold` is suspended while its node handles other work. It must still be atomic
-// on disk, on replicas, and when the cluster changes around it.
+// Tests the atomicity of long Lua scripts. slotmesh suspends a script that runs beyond
+// `busy-reply-threshold`, so that the node can handle other work. The script must still be atomic on disk, on
+// replicas, and when the cluster changes while it runs. `GATE` is a Lua loop that keeps a script running
+// until the test calls `finish()`.
 import { afterEach, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -204,8 +206,8 @@ describe("in a cluster", () => {
   const FLAGS = { "repl-diskless-sync-delay": 0, "cluster-node-timeout": 15_000 };
 
   /**
-   * Starts a cluster of masters. Each entry adds a node that owns that one slot, or no slot if undefined. The
-   * first node owns all other slots, including the slot of `KEYS`.
+   * Starts a cluster of masters. Each entry of `slotsOfOthers` adds a node that owns the given slot, or no
+   * slot if the entry is undefined. The first node owns all other slots, including the slot of `KEYS`.
    */
   async function startMasters(slotsOfOthers: readonly (number | undefined)[]): Promise<Server[]> {
     const servers = await Promise.all([0, ...slotsOfOthers].map(() => startSlotmesh(scope, FLAGS)));
@@ -228,8 +230,8 @@ describe("in a cluster", () => {
     `while not redis.call('cluster', '${subcommand}'):find('${text}', 1, true) do for i = 1, 100000 do end end`;
 
   /**
-   * Lowers the node timeout so that a dead peer is detected quickly. It is sent together with the script, so
-   * the cluster is still up when the script starts.
+   * A request that lowers the node timeout, so that a dead peer is detected quickly. The request is sent in
+   * the same pipeline as the script, so that the cluster is still up when the script starts.
    */
   const before = [["CONFIG", "SET", "cluster-node-timeout", 500]];
   const UNTIL_DOWN = `${GATE} ${untilSeen("info", "cluster_state:fail")}`;
@@ -259,7 +261,8 @@ describe("in a cluster", () => {
       ["CLUSTER", "SETSLOT", SLOT, "NODE", await newOwner.text("CLUSTER", "MYID")],
       ["CLUSTER", "BUMPEPOCH"],
     ];
-    // A node deletes the keys of a lost slot after two seconds.
+    // A node normally deletes the keys of a lost slot after two seconds, so keep the script running for
+    // longer.
     const untilLost = `${untilSeen("nodes", `1-${SLOT - 1} `)} ${spin(3000)}`;
     const check = "if redis.call('get', KEYS[1]) ~= 'new' then return 0 end";
     const between = `${untilSeen("info", "cluster_state:fail")} ${SIGNAL} ${untilLost} ${check}`;

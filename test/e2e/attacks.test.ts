@@ -11,8 +11,8 @@ import { type Server, startRedis, startSubject } from "../support/servers.ts";
 
 const MIB = 1024 * 1024;
 /**
- * Upper bound on the bytes that a client can send before it is disconnected: the kernel's socket buffers at
- * both ends, plus the input that the server discards before it closes.
+ * Upper bound on the bytes that a client can send before it is disconnected. The bound covers the kernel's
+ * socket buffers at both ends, plus the input that the server discards before closing the connection.
  */
 const MAX_SENT_BYTES = 24 * MIB;
 
@@ -49,7 +49,8 @@ describe("misbehaving clients", () => {
     socket.on("drain", send);
     socket.once("connect", () => {
       socket.write(first);
-      // Wait for the reply first: the flood resets the connection, which could discard an unread reply.
+      // Wait for the reply before flooding. The flood causes a connection reset, which could discard an
+      // unread reply.
       const begin = (): void => (peer.received === "" ? void setTimeout(begin, 1) : send());
       begin();
     });

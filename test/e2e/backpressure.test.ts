@@ -1,5 +1,6 @@
-// Large values queue up behind a peer that does not read. Every byte must arrive, under Bun's sockets and under Node's.
-// Each value is distinct, so a queue that shares memory with its sender shows up as a wrong value.
+// Tests output that queues up because the peer does not read. Every byte must arrive, with Bun's sockets and
+// with Node's. Each test value is distinct. If a send queue refers to memory that is later reused, the peer
+// therefore receives a wrong value.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -13,17 +14,23 @@ import { type Flags, type Server, startSlotmesh, startRedis } from "../support/s
 const scope = fileScope();
 
 const MIB = 1024 * 1024;
-/** Far more than the kernel buffers for one loopback connection. */
+/** Amount of data to queue. This is far more than the kernel can buffer for one loopback connection. */
 const QUEUED_BYTES = 24 * MIB;
-/** A connection delivers its input in chunks of this size, and queues longer output without splitting it. */
+/**
+ * Size of the chunks in which a slotmesh connection delivers its input. Output that is longer than this is
+ * queued without being split.
+ */
 const CHUNK_BYTES = 16_384;
 
-/** The number comes first: FNV-1a sends keys that differ only at the end to the same shard. */
+/**
+ * Returns the key with index `i`. The index comes first, because the proxy's FNV-1a hash sends keys that
+ * differ only at the end to the same shard.
+ */
 const keyOf = (i: number): string => `${String(i).padStart(5, "0")}:key`;
 const valueOf = (i: number, length: number): Buffer => Buffer.alloc(length, `<${i}>`);
 const indexes = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-/** Reads `count` replies and returns the positions of those that do not end with the expected bulk string. */
+/** Reads `count` replies and returns the indexes of the replies that do not end with the expected value. */
 async function wrongReplies(client: Client, count: number, length: number): Promise<number[]> {
   const wrong: number[] = [];
   for (const i of indexes(count)) {
@@ -88,16 +95,18 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
     const proxy = await startProxy(scope, { servers: serverLines(shards) }, { runtime });
     const [client, observer] = [await proxy.connect(), await proxy.connect()];
-    // Many small replies raise the number of requests that the proxy keeps in flight for this client.
+    // The proxy allows a client more requests in flight if its replies have been small, so request many small
+    // replies first.
     await client.pipeline(indexes(2000).map((i) => ["GET", keyOf(i)]));
     for (const shard of shards) shard.child.kill("SIGSTOP");
-    // Each request fills exactly one chunk, so the proxy forwards it directly from the receive buffer.
+    // Size the value so that each request fills exactly one input chunk. The proxy then forwards the request
+    // directly from its receive buffer.
     const length = 2 * CHUNK_BYTES - encodeRequest(["SET", keyOf(0), valueOf(0, CHUNK_BYTES)]).length;
     const count = QUEUED_BYTES / CHUNK_BYTES;
     for (let from = 0; from < count; from += 4) {
       const batch = indexes(4).map((i) => encodeRequest(["SET", keyOf(from + i), valueOf(from + i, length)]));
       client.write(Buffer.concat(batch));
-      await observer.text("INFO", "server"); // the proxy reads the batch in the meantime
+      await observer.text("INFO", "server"); // during this round trip, the proxy reads the batch
     }
     for (const shard of shards) shard.child.kill("SIGCONT");
     for (let i = 0; i < count; i++) expect((await client.read()).raw.toString()).toBe("+OK\r\n");

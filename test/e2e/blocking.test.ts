@@ -26,12 +26,13 @@ describe("a job queue on a cluster", () => {
     const promoter = promote(ports, () => isOver);
     const safe = new Set<string>();
     for (let i = 0; i < JOBS; i++) {
-      // After the failover the new master has no replica to wait for, and no other node is killed.
+      // After the failover, require no acknowledgement. The new master has no replica, and it will not be
+      // killed.
       const requiredAcks = i <= JOBS / 2 ? 1 : 0;
       if (await add(ports, `job:${i}`, i % 10 === 0, requiredAcks)) safe.add(`job:${i}`);
       if (i !== JOBS / 2) continue;
       await servers.find(({ port }) => port === owner)?.stop("SIGKILL");
-      // Lower the timeout only now. Earlier, it could fail over healthy masters on a busy machine.
+      // Lower the node timeout only now. On a busy machine, a short timeout could fail over healthy masters.
       for (const { port, child } of servers)
         if (child.isRunning) await ask({ port }, "CONFIG", "SET", "cluster-node-timeout", "1500");
     }
@@ -106,8 +107,8 @@ async function requeue(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Adds a job in a transaction. Returns true if the job must survive a failover: it is not delayed, and enough
- * replicas acknowledged it.
+ * Adds a job in a transaction. Returns true if the job must survive a failover, which is the case if the job
+ * is not delayed and enough replicas acknowledged it.
  */
 async function add(
   ports: readonly number[],
@@ -129,7 +130,8 @@ async function add(
       ]);
       const [ran, waited] = [replies[3]!.value, replies[4]!.value];
       if (ran.kind === "error") throw new Error(ran.text);
-      // A delayed job may be lost: when the master dies, `promote` may have popped it and not pushed it yet.
+      // A delayed job may be lost: the master may die after `promote` has popped the job and before it has
+      // pushed the job to the waiting list.
       return !isDelayed && waited.kind === "integer" && Number(waited.text) >= requiredAcks;
     } finally {
       client.close();

@@ -1,5 +1,8 @@
 // Tests network fault injection in an embedded cluster: `partition`, `delay`, `drop` and `heal`. The nodes
 // must react as they would to a real network failure.
+//
+// One test uses `cluster-write-acks`. With that setting, a replica is "fenced" while a sibling replica of the
+// same master runs for election: the fenced replica stops acknowledging writes.
 import { afterEach, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -47,7 +50,7 @@ test("a partitioned master is failed over, and becomes a replica after heal()", 
     LIMIT_MS,
     "the restarted master is still isolated",
   );
-  expect(master.role).toBe("master"); // it has not learned about the failover
+  expect(master.role).toBe("master"); // the isolated master has not learned about the failover
   cluster.heal();
   await cluster.until("ok");
   expect(master.masterPort).toBe(replica.port);
@@ -76,7 +79,7 @@ test(
     await untilWritten("before");
     await cluster.until("ok");
     const voters = cluster.nodes.filter((node) => node.role === "master" && node !== master);
-    cluster.delay(candidate, voters, 3_600_000); // the candidate cannot win the election
+    cluster.delay(candidate, voters, 3_600_000); // the candidate's vote requests never arrive, so it cannot win the election
     await ask(candidate, "CLUSTER", "FAILOVER");
     await eventually(
       fileContains("nodes.conf", `rivals ${candidate.id}`),

@@ -101,7 +101,7 @@ test("a killed node keeps only its saved data, and a stopped node keeps all writ
   await eventually(isUp, LIMIT_MS, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("saved");
   await ask(node!, "SET", "key", "told");
-  await node!.restart(); // shuts down cleanly first, which saves
+  await node!.restart(); // a restart first shuts the node down cleanly, which saves the data
   await eventually(isUp, LIMIT_MS, "the cluster is up");
   expect(await ask(node!, "GET", "key")).toBe("told");
 }, 60_000);
@@ -126,7 +126,7 @@ test("a paused master is failed over, and becomes a replica when it resumes", as
   master.pause();
   const answer = late.ask("SET", "key", "lost");
   expect(await untilNewOwner(cluster, "key", master)).toBe(replica);
-  expect(master.role).toBe("master"); // it has not learned about the failover yet
+  expect(master.role).toBe("master"); // the paused master has not learned about the failover yet
   await ask(replica, "SET", "key", "after");
   master.resume();
   await eventually(

@@ -20,8 +20,8 @@ const packets = recordedPackets();
 const GROWTH_BYTES = 150e6;
 
 /**
- * Starts a node whose nodes.conf lists the senders of the recorded packets. Nothing listens at their
- * addresses.
+ * Starts a node whose nodes.conf lists the senders of the recorded packets as peers. These peers do not
+ * exist: nothing listens at their addresses.
  */
 async function startWithKnownPeers(): Promise<Server> {
   const dir = tempDir(scope);

@@ -1,5 +1,5 @@
-// Tests `cluster-bus-secret`. Nodes that share the secret form a normal cluster, and nodes without it cannot
-// join.
+// Tests `cluster-bus-secret`, a shared secret that authenticates nodes on the cluster bus. Nodes that share
+// the secret form a normal cluster, and nodes without the secret cannot join.
 import { afterEach, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -113,7 +113,7 @@ test("a secret can be rotated node by node without any refused link", async () =
   const [first] = cluster.ports;
   expect(await redisCli(["-p", first!, "config", "get", SECRET])).toBe(`${SECRET}\nnew\n`);
   expect(await redisCli(["-p", first!, "config", "set", SECRET, "a b c"])).toContain("at most two secrets");
-  // Only this warning indicates a wrong secret. A connection may also close during its handshake because both
-  // nodes connect to each other at the same time.
+  // Check the log instead of the count of refused links, because only this warning indicates a wrong secret.
+  // A connection may also close during its handshake when two nodes connect to each other at the same time.
   for (const node of cluster.nodes) expect(countInLog(node, "the peer does not know this node's")).toBe(0);
 }, 60_000);

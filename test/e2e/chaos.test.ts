@@ -14,7 +14,8 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 const READY_MS = 30_000;
 /**
- * A killed cluster leaves its control socket and files behind. A private TMPDIR removes them after the tests.
+ * A private TMPDIR, which is removed after the tests. A killed cluster leaves its control socket and other
+ * files there.
  */
 const env = { TMPDIR: tempDir(scope) };
 
@@ -90,7 +91,7 @@ test("restart reports that a master has lost its keys, and keeps them with --kee
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
 
   const { dir } = Object.fromEntries([(await redisCli(["-p", port, "config", "get", "dir"])).split("\n")]);
-  mkdirSync(`${dir}/dump.rdb`); // makes the save fail; mkdirSync itself throws if the previous restart left its RDB file behind
+  mkdirSync(`${dir}/dump.rdb`); // a directory at this path makes the save fail; mkdirSync also checks that the previous restart left no RDB file
   const failed = await restart("--keep-data");
   expect(failed).toMatchObject({ code: 1, output: expect.stringContaining("could not save") });
   expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");

@@ -1,5 +1,5 @@
-// Cluster mode is on by default, unlike in Redis. Errors caused by this default must suggest `cluster-enabled
-// no`.
+// Tests the errors that a user gets because slotmesh, unlike Redis, enables cluster mode by default. These
+// errors must suggest the directive `cluster-enabled no`.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";

@@ -18,7 +18,10 @@ const SLOTMESH = slotmesh(TESTED_RUNTIME);
 const BIND = { bind: "127.0.0.1" };
 const monitor = async (): Promise<string> => `sentinel monitor m 127.0.0.1 ${await freePort()} 2\n`;
 
-/** Command prefix that drops CAP_DAC_OVERRIDE, with which root ignores file permissions. */
+/**
+ * Command prefix that makes file permissions apply to root, by dropping CAP_DAC_OVERRIDE. Empty for other
+ * users.
+ */
 const UNPRIVILEGED =
   process.getuid?.() === 0
     ? ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override", "--"]
@@ -118,7 +121,8 @@ describe("a sentinel that is started outside its dir", () => {
     writeFileSync(join(dir, name), '#!/bin/sh\necho "$1 $(pwd -P)" >> events\n', { mode: 0o755 });
   }
 
-  // `true` is also a program on PATH, which must not be searched.
+  // `true` is also the name of a program on PATH. The sentinel must run the script in `dir`, not that
+  // program.
   test.each(["./notify.sh", "true"])(
     "resolves the script %s against dir, and runs it in dir",
     async (script) => {

@@ -192,7 +192,7 @@ describe("slotmesh cluster", () => {
         portBlocker.once("error", reject);
         portBlocker.listen(port + 10_000, "127.0.0.1", resolve);
       });
-    process.kill(child.pid, "SIGSTOP"); // pause the supervisor, or it might restart the node before the port is taken
+    process.kill(child.pid, "SIGSTOP"); // pause the supervisor, so that it cannot restart the node before this test has taken the port
     await crash(port);
     await eventually(
       async () =>

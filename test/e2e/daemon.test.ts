@@ -28,7 +28,9 @@ import { tempDir } from "../support/temp.ts";
 const scope = fileScope();
 const env = daemonEnvironment(scope);
 
-/** The compiled executable, which starts twice as fast as the sources. */
+/**
+ * Path of the compiled executable. The tests use it because it starts twice as fast as running from source.
+ */
 const program = join(tempDir(scope), "slotmesh");
 beforeAll(async () => {
   const { code, output } = await run([process.execPath, `${ROOT}src/bundle.ts`, "--executable", program]);
@@ -171,8 +173,8 @@ describe("a daemon that cannot start", () => {
 
 describe("during daemon startup", () => {
   /**
-   * Starts a daemon whose configuration includes a FIFO. Returns while the daemon is blocked reading the
-   * FIFO; `feed` writes to it.
+   * Starts a daemon whose configuration includes a FIFO. Returns while the daemon is blocked on reading the
+   * FIFO. The returned `feed` function writes to the FIFO, which lets the startup continue.
    */
   async function begin(): Promise<DaemonDir & { child: Child; feed(text: string): void }> {
     const daemonDir = await createDaemonDir("include more.conf");
@@ -230,7 +232,7 @@ describe("supervised", () => {
       expect(await socket.next()).toBe("STATUS=Loading the data");
       expect(await socket.next()).toBe("READY=1\nSTATUS=Ready to accept connections");
       const { process_id: pid, process_supervised: supervisor } = await info(daemonDir.port, "server");
-      expect([pid, supervisor]).toEqual([String(child.pid), "systemd"]); // daemonize is ignored
+      expect([pid, supervisor]).toEqual([String(child.pid), "systemd"]); // the server is still the child process: under systemd, `daemonize yes` is ignored
       child.kill("SIGTERM");
       expect(await socket.next()).toBe("STOPPING=1");
       expect((await child.exited).code).toBe(0);

@@ -14,7 +14,8 @@ const READY = /PID: (\d+)[^]*Ready to accept connections/;
 
 test("the node restarts when a source file changes", async () => {
   const copy = tempDir(scope);
-  // The lock file is left out, so that nothing is installed or compiled in the copy.
+  // Do not copy bun.lock. Without that file, the setup script neither installs dependencies nor compiles the
+  // engine.
   for (const part of ["src", "assembly", "build", "package.json"]) {
     cpSync(join(ROOT, part), join(copy, part), { recursive: true });
   }

@@ -1,5 +1,5 @@
-// The methods with which a test inspects and controls an embedded cluster: ownerOf, replicaOf, until, fill,
-// failover, reshard, addNode, reset and events.
+// Tests the methods that inspect and control an embedded (in-process) cluster: ownerOf, replicaOf, until,
+// fill, failover, reshard, addNode, reset and events.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
@@ -79,7 +79,8 @@ describe("a cluster of three masters with a replica each", () => {
     expect(cluster.replicaOf(key)).toBe(master);
     expect(await redisCli(["-p", replica.port, "get", key])).toBe("value:7\n");
     await expect(cluster.failover(replica)).rejects.toThrow("You should send CLUSTER FAILOVER to a replica");
-    // `failover` has already waited for this failover, so it does not count again.
+    // `until("failed over")` resolves only for a failover that has not been awaited yet, and `failover()` has
+    // already awaited this failover.
     await expect(cluster.until("failed over", 20)).rejects.toThrow("no replica has been promoted");
     const received: ClusterEvent[] = [];
     for await (const event of events) {

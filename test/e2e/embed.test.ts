@@ -89,7 +89,9 @@ describe("startServer", () => {
   });
 });
 
-/** Checks everything that is guaranteed as soon as `startCluster` resolves. Must not wait or retry. */
+/**
+ * Asserts the guarantees that hold as soon as `startCluster` resolves. This function must not wait or retry.
+ */
 async function expectReady(cluster: EmbeddedCluster, masters: number, replicas: number): Promise<void> {
   expect(cluster.ports.length).toBe(masters * (1 + replicas));
   expect(cluster.nodes.map(({ port }) => port)).toEqual([...cluster.ports]);

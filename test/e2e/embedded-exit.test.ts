@@ -8,8 +8,9 @@ import { ROOT, startSlotmesh } from "../support/servers.ts";
 const scope = fileScope();
 
 /**
- * The script waits before it stops the node, because a long-lived bus link is reconnected immediately when it
- * closes. That must not happen after `stop()`, or the new socket would keep the process alive.
+ * A program that joins a cluster and then stops its node. The program first waits, because a node reconnects
+ * a bus link immediately only if the link has been open for a while. No such reconnect may happen after
+ * `stop()`, or the new socket would keep the process alive.
  */
 const SCRIPT = `
 import { startServer } from "${ROOT}src/embed/index.ts";

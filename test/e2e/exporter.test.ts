@@ -1,5 +1,5 @@
-// Runs Debian's prometheus-redis-exporter against slotmesh and redis-server. It must export the same metrics
-// for both.
+// Runs Debian's prometheus-redis-exporter against slotmesh and redis-server. The exporter must report the
+// same metrics for both servers.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";

@@ -123,7 +123,8 @@ test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
     await client.ok("CONFIG", "SET", "auto-failover-on-shutdown", "yes");
     void client.ask("SHUTDOWN").catch(() => {});
     await master.child.exited;
-    // Check immediately: an automatic failover would have to wait for the node timeout.
+    // Check immediately. This rules out an automatic failover, which would first have to wait for the node
+    // timeout.
     expect(isReplica(await lineOf(candidate.port, candidate.id))).toBe(false);
     await expectKeys(candidate.port);
   },
@@ -148,7 +149,8 @@ test.each<[string, (replica: Server) => Promise<unknown>]>([
   const masterId = await client.text("CLUSTER", "MYID");
   for (const { port } of replicas) await redisCli(["-p", port, "cluster", "replicate", masterId]);
   await untilReplicating(replicas.map(({ port }) => port));
-  // Once the master knows that both replicas have caught up, it tries them in the order of their node IDs.
+  // On shutdown, the master tries replicas with equal offsets in the order of their node IDs. Wait until the
+  // master knows that both replicas have caught up.
   await client.ok("SET", "key", "value");
   await client.ok("CONFIG", "SET", "repl-ping-replica-period", 3600);
   await eventually(async () => {
@@ -172,8 +174,9 @@ test("a master that is paused and failed over acknowledges no pending write when
   const master = nodes.find(({ id }) => id === candidate.master)!;
   const pausedMaster = servers.find(({ port }) => port === master.port)!;
   const [busy, ...others] = await Promise.all(Array.from({ length: 9 }, () => pausedMaster.connect()));
-  // Queue all requests while the master is paused, so that it reads them in one event-loop iteration. The
-  // first request keeps it busy in DEBUG SLEEP, where it is paused again.
+  // Queue all requests while the master is paused, so that the master reads them in one event-loop iteration.
+  // The first client's SAVE shows that this iteration has begun. Its DEBUG SLEEP then keeps the master busy
+  // until the test pauses the master again.
   pausedMaster.child.kill("SIGSTOP");
   void busy!.pipeline([["SAVE"], ["DEBUG", "SLEEP", 3]]).catch(() => {});
   const waiting = others.map((client) => client.pipeline(KEYS.map((key) => ["SET", key, "too late"])));
@@ -201,7 +204,7 @@ test("a replica is not promoted if its new master stalls before the first full s
   );
   serverOf(master).child.kill("SIGCONT");
   // After its full sync, the replica may still be promoted, because the other nodes may not know yet that the
-  // master is back. Accept either direction of replication.
+  // master is back. Therefore accept either of the two nodes as the replica.
   const isLinkUp = async ({ port }: NodeLine): Promise<boolean> =>
     (await info(port, "replication"))["master_link_status"] === "up";
   await eventually(async () => (await isLinkUp(moved!)) || (await isLinkUp(master)), 20_000);

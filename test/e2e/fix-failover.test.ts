@@ -1,6 +1,6 @@
 // Tests a failover of the source or the target during a key-by-key slot migration. The promoted replica does
 // not know the slot's MIGRATING or IMPORTING state, so the migration is always left incomplete. `redis-cli
-// --cluster fix` must repair it as it does with Redis, and no key may be lost.
+// --cluster fix` ("fix" below) must repair the slot as it does with Redis, and no key may be lost.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { nodesOf, untilOk, untilReplicating } from "../support/cluster.ts";
@@ -59,8 +59,8 @@ beforeAll(async () => {
 }, 120_000);
 
 /**
- * Allows or forbids automatic failover of a replica. Only the replica under test is allowed, because healthy
- * masters can time out on a busy machine.
+ * Allows or forbids automatic failover for a replica. Only the replica under test may fail over, because
+ * healthy masters can time out on a busy machine.
  */
 async function allowFailover({ client }: FixtureNode, isAllowed: boolean): Promise<void> {
   await client.ok("CONFIG", "SET", "cluster-replica-no-failover", isAllowed ? "no" : "yes");
@@ -118,7 +118,10 @@ async function rejoin(cluster: FixtureCluster, node: FixtureNode): Promise<void>
 }
 
 interface ScenarioResult {
-  /** Result of a plain `fix` while the former master is down. Undefined if no node is down. */
+  /**
+   * Result of `redis-cli --cluster fix` without options while the former master is down. Undefined if no node
+   * is down.
+   */
   readonly refused: CliSummary | undefined;
   readonly repaired: Outcome;
   /** Where the keys are after the killed node has rejoined. */
@@ -139,7 +142,7 @@ async function runScenario(
   await fixture.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
   const former = await takeOver(cluster, end, trigger);
-  if (cluster !== clusters[0] && !subjectIsRedis()) await untilOk(cluster.running.map(({ port }) => port)); // slotmesh recovers without the fix
+  if (cluster !== clusters[0] && !subjectIsRedis()) await untilOk(cluster.running.map(({ port }) => port)); // slotmesh must recover even before fix runs
   const refused = former.isRunning ? undefined : summarize(await cluster.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: repaired, hadGossipRace } = await checkAndFix(fixture, ENTRY, {
@@ -155,9 +158,9 @@ async function runScenario(
 /**
  * Converts Redis's result to the result expected from slotmesh after a failover of the source.
  *
- * A redis-server that is importing a slot ignores the promoted replica's claim to that slot, and lists the
- * old master as the owner until the slot is fixed. slotmesh accepts the new owner, so its nodes agree and the
- * cluster is up even before the fix.
+ * A redis-server that is importing a slot ignores the promoted replica's claim to that slot. It lists the old
+ * master as the owner until fix has run. slotmesh accepts the new owner, so its nodes agree and the cluster
+ * is up even before fix runs.
  */
 function withAgreement(end: ScenarioResult): ScenarioResult {
   const agree = ({ code, lines }: CliSummary): CliSummary => ({
@@ -183,7 +186,8 @@ const CASES = [
 
 describe("fix repairs a half-migrated slot as in Redis", () => {
   test.each(CASES)("after the %s (%s) is replaced through %s", async (_, end, trigger) => {
-    // Avoid the lowest slots: redis-cli takes those first, and the reshard tests below move them.
+    // Avoid the lowest slots. The reshard tests below move those slots, because redis-cli reshards the lowest
+    // slots first.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
     const caseIndex = CASES.findIndex((each) => each[1] === end && each[2] === trigger);
     const ends = await retryOnGossipRace(late.slice(caseIndex * ATTEMPTS), (tag) =>
@@ -208,7 +212,10 @@ async function keysAt(node: FixtureNode, slots: readonly number[]): Promise<numb
   return replies.reduce((sum, { value }) => sum + (value.kind === "integer" ? Number(value.text) : 0), 0);
 }
 
-/** Returns a node's lowest slots, which redis-cli moves first, and the known hash tags that map to them. */
+/**
+ * Returns the lowest slots of a node, and the known hash tags that map to these slots. redis-cli reshards the
+ * lowest slots first.
+ */
 async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: string[] }> {
   const own = (await nodesOf(node.port)).find(({ id }) => id === node.id)!;
   const slots = own.slots
@@ -231,8 +238,8 @@ describe("a failover during a reshard under load loses no key", () => {
     await source.client.pipeline([...wanted].map(([key, value]) => ["SET", key, value]));
     expect(await source.client.ask("WAIT", 1, 5000)).toBe(1);
 
-    // Replicas learn the result of the previous fix from later heartbeats, and redis-cli refuses to reshard
-    // until all nodes agree.
+    // redis-cli refuses to reshard until all nodes agree. Wait until heartbeats have informed the replicas of
+    // the slot changes made by the previous test's fix.
     const passesCheck = async (): Promise<boolean> => (await cluster.cli("check", ENTRY)).code === 0;
     await eventually(passesCheck, 20_000, "all nodes agree");
     const writer = new Writer(cluster, moving.tags);
@@ -247,8 +254,8 @@ describe("a failover during a reshard under load loses no key", () => {
       return (await keysAt(target, moving.slots)) > quarter;
     };
     await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
-    // As in Redis, keys that the target has not replicated are lost when it is killed. Pause redis-cli until
-    // the target's replica has caught up.
+    // As in Redis, killing the target loses the keys that the target has not replicated yet. Pause redis-cli
+    // until the target's replica has caught up.
     const pausesReshard = trigger !== "a manual failover" && end === "B";
     if (pausesReshard) {
       reshard.kill("SIGSTOP");
@@ -284,7 +291,7 @@ describe("a failover during a reshard under load loses no key", () => {
   });
 });
 
-/** Returns the expected keys that are missing, exist on more than one master, or have a wrong value. */
+/** Returns the keys that are missing, that exist on more than one master, or that have a wrong value. */
 async function compare(
   cluster: FixtureCluster,
   slots: readonly number[],

@@ -26,7 +26,10 @@ const SOURCES = [
   "src",
   "tsconfig.json",
 ];
-/** The compiled engine is included, which saves each test a compilation. */
+/**
+ * The compiled WebAssembly files. They are copied into the test repository, so that the tests do not have to
+ * compile them.
+ */
 const ENGINE = ["engine.wasm", "engine.hash", "lua.allocator.wasm", "lua.allocator.hash"];
 
 const USE_LIBRARY = `
@@ -77,7 +80,8 @@ test(
     const args = ["run", "-A", "src/main.ts", "server", "--port"];
     expect(README).toContain(`deno ${args.join(" ")}`);
     const port = await freePort();
-    // A process group, so that the scope also stops the process that Deno starts after the installation.
+    // Deno starts a child process after the installation. Use a process group, so that the test's cleanup
+    // stops that child too.
     const server = spawn(scope, [provideDeno(), ...args, String(port)], { cwd: `${dir}/clone`, group: true });
     await server.waitForOutput("Ready to accept connections", INSTALL_MS);
     expect(await redisCli(["-p", port, "eval", "return 6 * 7", 0])).toBe("42\n");
@@ -95,7 +99,8 @@ test(
     const [, clone, start] = /^```sh\n(git clone .*)\n(npx .* cluster .*?) +#/m.exec(README)!;
     const port = await freePortRun(6);
     const script = `${clone!.replace("REPOSITORY", REPOSITORY)} && ${start!.replace("8001", String(port))}`;
-    // npx and Bun each start a child process. The scope finds all of them by their environment.
+    // npx and Bun each start a child process. These environment variables mark the processes, so that the
+    // test's cleanup can find and kill them.
     const env = { ...daemonEnvironment(scope), TMPDIR: dir };
     const cluster = spawn(scope, [...NODE_ONLY, "sh", "-c", script], { cwd: dir, env, group: true });
     await cluster.waitForOutput("next: redis-cli", INSTALL_MS);

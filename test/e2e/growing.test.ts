@@ -1,6 +1,6 @@
-// Adds a master to a cluster under load and removes it again. Two clusters run the scenario side by side and
-// must match after every step. Mixed Redis and slotmesh clusters move fewer slots here; test/long runs them
-// at full size.
+// Adds a master to a cluster under load and removes it again. Two clusters run this scenario side by side and
+// must match after every step. The first pair is a Redis cluster and a slotmesh cluster. The second pair is
+// two clusters that mix both servers. The mixed clusters move only 400 slots here, and more in test/long.
 import { describeGrowingCluster, MIXED, PURE } from "../support/growing-tests.ts";
 
 describeGrowingCluster(4000, PURE);

@@ -1,5 +1,5 @@
-// Tests the handles that the library returns: their methods work when detached, and spreading, serializing or
-// printing a handle shows only public state.
+// Tests the cluster and node objects ("handles") that the embedding API returns. Their methods must work when
+// detached from the object. Spreading, serializing or printing a handle must show only public state.
 import { expect, test } from "bun:test";
 import { relative } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";

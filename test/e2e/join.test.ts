@@ -1,5 +1,5 @@
-// Runs `join`, which forms a cluster from running nodes, against real redis-servers. Its commands and its
-// readiness check must work with Redis too.
+// Tests slotmesh's `join` function, which forms a cluster from running nodes. The nodes here are real
+// redis-servers, because the commands and the readiness check of `join` must work with Redis too.
 import { afterEach, expect, test } from "bun:test";
 import { CommandLink } from "../../src/launch/command-link.ts";
 import { join } from "../../src/launch/join.ts";
@@ -21,7 +21,7 @@ async function startNodes(count: number): Promise<Server[]> {
     "cluster-enabled": "yes",
     "cluster-node-timeout": 2000,
     "repl-diskless-sync-delay": 0,
-    "repl-ping-replica-period": 1, // CLUSTER SLOTS omits a replica whose replication offset is 0
+    "repl-ping-replica-period": 1, // frequent PINGs raise the replication offset: CLUSTER SLOTS omits a replica whose offset is 0
   };
   return await Promise.all(Array.from({ length: count }, () => startRedis(scope, flags)));
 }

@@ -1,5 +1,5 @@
-// Tests `restart({ keepData: true })` on embedded nodes. Persistence is off by default when a node runs in a
-// temporary directory.
+// Tests `restart({ keepData: true })`, which restarts an embedded node without losing its keys. A plain
+// restart loses the keys, because persistence is off by default when a node runs in a temporary directory.
 import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { type ClusterMember, startCluster, startSentinels, startServer } from "../../src/embed/index.ts";

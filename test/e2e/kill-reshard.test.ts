@@ -1,5 +1,5 @@
-// Kills the source and the target with SIGKILL at random points of a reshard. test/long tries more points,
-// and also runs the scenario against redis-server.
+// Kills the source and the target node with SIGKILL at random moments of a reshard. The version in test/long
+// tries more moments, and also runs the scenario against redis-server.
 import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Reshards } from "../support/kill-reshard.ts";

@@ -1,5 +1,5 @@
-// Limits on the resources that clients use: output buffers, connections and memory. A client that exceeds a
-// limit must not affect other clients.
+// Tests the limits on client resources: output buffers, connections and memory. A client that exceeds a limit
+// must not affect other clients.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

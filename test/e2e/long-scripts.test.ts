@@ -1,5 +1,5 @@
-// A cluster master that runs a long script. It keeps sending heartbeats, so it is not marked as failed, and
-// it remains the master until the script ends.
+// Tests a cluster master that runs a long Lua script. The master must keep sending heartbeats, so that it is
+// not marked as failed. A manual failover must wait until the script ends.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";

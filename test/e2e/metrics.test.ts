@@ -1,4 +1,4 @@
-// The Prometheus endpoint on `metrics-port`. Metric names follow redis_exporter.
+// Tests the Prometheus endpoint on `metrics-port`. The metrics have the same names as in redis_exporter.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { exchange } from "../support/half-close.ts";

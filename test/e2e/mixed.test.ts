@@ -1,5 +1,5 @@
-// A cluster of both redis-server and slotmesh nodes. They share the cluster bus protocol, so all nodes must
-// report the same topology.
+// Tests a cluster of both redis-server and slotmesh nodes. Both servers use the same cluster bus protocol, so
+// all nodes must report the same topology.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

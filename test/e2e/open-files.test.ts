@@ -1,5 +1,6 @@
-// Behaviour under a low open file limit (`ulimit -n`). A node reserves file descriptors for its own use and
-// lowers maxclients to fit, so it can still serve and save when idle connections take all the rest.
+// Tests behaviour under a low open file limit (`ulimit -n`). A node reserves some file descriptors for its
+// own use, and lowers maxclients to fit into the remainder. The node can therefore still serve and save when
+// idle connections reach maxclients.
 import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -35,8 +36,8 @@ describe.if(isLinux)("open files", () => {
   }
 
   /**
-   * Opens at least `count` connections, in batches of 50. Each sends `greeting`, then stays idle and never
-   * closes its side.
+   * Opens at least `count` connections, in batches of 50. Each connection sends `greeting`, then stays idle
+   * and never closes its end.
    */
   async function openIdleConnections(port: number, count: number, greeting = ""): Promise<IdleConnection[]> {
     const open = (): Promise<IdleConnection> =>
@@ -112,7 +113,7 @@ describe.if(isLinux)("open files", () => {
   });
 
   test("idle clients leave a cluster node enough file descriptors to handle a peer's failure", async () => {
-    const config = ["cluster-enabled yes"]; // with the default node timeout, no link reconnects while the links are counted
+    const config = ["cluster-enabled yes"]; // keep the long default node timeout, so that no bus link reconnects while the test counts links
     const [port = 0] = await freePorts(1);
     const limited = await startSubject(scope, {}, { port, config, openFiles: 256 });
     const others = await startNodes(scope, { ours: 2 });
@@ -122,7 +123,8 @@ describe.if(isLinux)("open files", () => {
     await untilOk([port]);
     const operator = await limited.connect();
     await operator.ok("CONFIG", "SET", "cluster-require-full-coverage", "no");
-    // If two nodes connected to each other at once, one of the two links is closed shortly afterwards.
+    // Wait for exactly one bus link per peer. If two nodes connect to each other at the same time, a second
+    // link exists briefly.
     const links = async (): Promise<string> => operator.text("INFO", "clients");
     await eventually(async () => (await links()).includes("cluster_connections:2\r\n"), 10_000);
     const idleConnections = await openIdleConnections(port, 300);

@@ -1,5 +1,5 @@
-// Slot changes (CLUSTER SETSLOT, ADDSLOTS, DELSLOTS) survive a crash right after the reply. The node records
-// them in a journal, and rewrites nodes.conf a little later.
+// Tests that slot changes (CLUSTER SETSLOT, ADDSLOTS, DELSLOTS) survive a crash right after the reply. The
+// node records each change in a journal file before it replies, and rewrites nodes.conf a little later.
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";

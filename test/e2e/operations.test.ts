@@ -1,5 +1,6 @@
-// Output and exit codes of `slotmesh rebalance`, `add-node` and `drain`: on success, when a slot migration
-// fails, and when interrupted. These tests use a fake cluster; reshaping.test.ts uses a real one.
+// Tests the output and exit codes of `slotmesh rebalance`, `add-node` and `drain`: on success, when a slot
+// migration fails, and when the command is interrupted. These tests use a fake cluster. reshaping.test.ts
+// uses a real cluster.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { FakeCluster } from "../support/fake-cluster.ts";
@@ -112,8 +113,8 @@ describe("rebalance", () => {
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
     cluster.keysOfSlot = (slot) => (slot < 4096 ? 29 : 9);
     await run(cluster, "rebalance", "--by=keys", "--yes");
-    // Every slot counts one extra key, so the load is 30 for each of the first 4096 slots and 10 for the
-    // rest.
+    // The planner weighs each slot as its key count plus one. The first 4096 slots weigh 30 each and the
+    // other 12 288 weigh 10 each, so the two groups have equal weight.
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
     expect((await run(cluster, "rebalance", "--by", "keys")).output).toContain(
       "The cluster is already balanced.",

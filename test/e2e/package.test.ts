@@ -116,7 +116,8 @@ test(
     expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], projectDir)).toMatch(
       /^slotmesh .*Node/,
     );
-    // Run the script directly: npx does not forward signals to the cluster (a terminal signals both).
+    // Run the script without npx. npx does not forward signals to the cluster, because it relies on the
+    // terminal to signal both processes.
     await servesCluster(scope, [...NODE_ONLY, `${projectDir}/node_modules/.bin/slotmesh`], projectDir);
   },
   INSTALL_MS,

@@ -1,5 +1,5 @@
-// RDB persistence across restarts. Servers and clusters are stopped by signals, SHUTDOWN, kill -9 or the
-// library, and then started again.
+// Tests RDB persistence across restarts. Servers and clusters are stopped by signals, SHUTDOWN, kill -9 or
+// the embedding API, and then started again.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -201,8 +201,8 @@ describe("slotmesh cluster --dir", () => {
     const masters = ports.length / (1 + replicas);
     const shape = ["--masters", String(masters), "--replicas", String(replicas)];
     const args = ["cluster", ...shape, "--port", String(ports[0]), "--dir", dir];
-    // Avoid replication PINGs. A master and its replica stop at the same time, and their offsets would differ
-    // if the replica missed one.
+    // Avoid replication PINGs. A master and its replica stop at the same time, so the replica could miss a
+    // PING. Their offsets would then differ.
     args.push("--repl-ping-replica-period", "3600");
     const child = spawn(scope, [process.execPath, MAIN, ...args], { cwd: ROOT, group: true });
     await child.waitForOutput("ready in", 30_000);
@@ -246,7 +246,7 @@ describe("slotmesh cluster --dir", () => {
     };
     await change("add-node", later.port);
     await change("drain", firstPort + 1);
-    await change("drain", firstPort + 2); // the node drained before still has this node in its nodes.conf
+    await change("drain", firstPort + 2); // the first drained node still lists this node in its nodes.conf
     await first.stop("SIGINT");
     const second = await start(ports, dir, 0);
     await second.waitForOutput(`${later.port}  -        master  slots`);

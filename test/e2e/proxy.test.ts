@@ -33,7 +33,8 @@ const scope = fileScope();
 const PACE_MS = 2;
 
 /**
- * Returns one key per shard. Writes keys through the proxy on `port` and checks which shard receives each.
+ * Returns one key per shard. Finds the keys by writing through the proxy on `port` and checking which shard
+ * receives each key.
  */
 async function keysOf(shards: readonly { readonly port: number }[], port: number): Promise<string[]> {
   const client = await Client.open(port);
@@ -193,7 +194,8 @@ test("the stats port serves statistics and a health check", async () => {
     ["GET /health?probe=1 HTTP/1.0\r\n\r\n", /\r\n\r\n\{"status":"ok"/],
     ["HEAD /health HTTP/1.0\r\n\r\n", /^HTTP\/1.1 200 OK\r\n[^{]*\r\n\r\n$/],
   ] as const) {
-    // Retry, because the proxy assumes that there is no request if a busy machine delays it by 100 ms.
+    // If no request arrives within 100 ms, the proxy assumes that the client will send none. A busy machine
+    // can delay the request that long, so retry.
     await eventually(
       async () => ending.test(await exchange(statsPort, request)),
       10_000,
@@ -314,7 +316,7 @@ test("cluster backend: requests pending on a hung master fail as soon as its rep
   const { pid } = servers.find((server) => server.port === port)!.child;
   process.kill(pid, "SIGSTOP");
   const written = writer.reply("INCR", `${slow}count`);
-  // Lower the timeout only now, because a busy machine could otherwise cause other failovers.
+  // Lower the node timeout only now. On a busy machine, a short timeout could fail over healthy masters.
   for (const server of servers.filter((each) => each.port !== port))
     await redisCli(["-p", server.port, "config", "set", "cluster-node-timeout", 1000]);
   const witness = masters[1]!.port;
@@ -342,7 +344,7 @@ test("cluster backend: a shard channel subscription follows its slot to the new 
     (await publisher.ask("SPUBLISH", channel, "message")) === 1;
   await early.reply("SSUBSCRIBE", channels[0]!);
   expect(await hasSubscriber(channels[0]!)).toBe(true);
-  await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // makes SETSLOT NODE bump the target's configEpoch
+  await redisCli(["-p", to!.port, "cluster", "setslot", slot, "importing", from!.id]); // IMPORTING makes the SETSLOT NODE below bump the target's configEpoch
   for (const { port } of [to!, from!, other!])
     await redisCli(["-p", port, "cluster", "setslot", slot, "node", to!.id]);
   expect(printable((await late.reply("SSUBSCRIBE", channels[1]!)).raw)).toStartWith("*3");
@@ -389,7 +391,7 @@ test("cluster backend: a transaction follows its keys during a key-by-key migrat
     await from.ok("MIGRATE", "127.0.0.1", target.port, keys[0]!, 0, 5000);
     expect(await add(...keys)).toMatchObject({ kind: "error" });
     await from.ok("MIGRATE", "127.0.0.1", target.port, keys[1]!, 0, 5000);
-    // The first transaction had no effect.
+    // Both counters reach only 2, so the failed transaction above had no effect.
     expect(await add(...keys)).toMatchObject({ items: [{ text: "2" }, { text: "2" }] });
     from.close();
     to.close();
@@ -419,7 +421,7 @@ test.skipIf(!hasNutcracker)(
     await client.ok("SET", "key", "value");
     expect(await client.ask("GET", "key")).toBe("value");
     await killMaster(sentinels, servers[0]!);
-    await twemproxy.child.exited; // the script's restart command only kills it
+    await twemproxy.child.exited; // the script's restart command only kills Twemproxy, so the test restarts it below
     const [port = 0] = twemproxy.ports;
     const again = await restartNutcracker(scope, twemproxy);
     const proxied = await Client.open(port);

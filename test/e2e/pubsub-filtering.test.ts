@@ -1,6 +1,6 @@
-// Pub/Sub filtering on the cluster bus between slotmesh nodes (see src/cluster/bus/pubsub.ts). A busy
-// publisher sends messages only to nodes that have subscribers, and a client misses no message once its
-// subscription is confirmed.
+// Tests Pub/Sub filtering on the cluster bus between slotmesh nodes (see src/cluster/bus/pubsub.ts). A node
+// that publishes many messages forwards them only to nodes that have subscribers. Once a subscription is
+// confirmed, the client must still receive every message.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -17,8 +17,8 @@ const countOf = async ({ port }: Server, what: string): Promise<number> =>
   Number((await clusterInfo(port))[`cluster_stats_messages_${what}`] ?? 0);
 
 /**
- * Returns true if the first node filters messages for `server`: a message without subscribers does not reach
- * `server`.
+ * Returns true if the first node filters the messages that it sends to `server`. The check publishes a
+ * message that has no subscribers and tests whether `server` receives it.
  */
 async function isFiltered(server: Server): Promise<boolean> {
   const before = await countOf(server, "publish_received");
@@ -62,8 +62,8 @@ test("few messages are sent to a node that has no subscriber for them", async ()
     10_000,
     "the first messages are broadcast to all nodes",
   );
-  // Retry: on a busy machine, a node may renew its subscription summary late, and receives every message
-  // until it does.
+  // Each node periodically sends the publisher a summary of its subscriptions. On a busy machine a summary
+  // may be late, and the node then receives every message until the summary arrives. Retry in that case.
   const areFewForwarded = async (): Promise<boolean> => {
     const before = await countOf(idle, "publish_received");
     for (let n = 0; n < 1000; n++) await publisher.ask("PUBLISH", "somebody", n);

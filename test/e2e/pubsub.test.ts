@@ -1,5 +1,5 @@
-// Pub/Sub between slotmesh and redis-server nodes, over the cluster bus and over replication, including with
-// ioredis and node-redis.
+// Tests Pub/Sub between slotmesh and redis-server nodes, over the cluster bus and over replication. Some
+// tests use the ioredis and node-redis clients.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { Cluster, Redis } from "ioredis";
 import { createCluster } from "redis";

@@ -1,5 +1,5 @@
-// RDB compatibility with redis-server, for collections of all sizes. One server saves a file and another
-// loads it, and both must report the same DEBUG DIGEST.
+// Tests RDB compatibility with redis-server, for collections of all sizes. One server saves a file and
+// another server loads it. Both must report the same DEBUG DIGEST.
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";

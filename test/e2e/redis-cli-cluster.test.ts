@@ -1,5 +1,6 @@
-// Runs every `redis-cli --cluster` subcommand against a Redis cluster and a slotmesh cluster side by side.
-// The output must be identical, and both clusters must end in the same state with all their keys.
+// Runs every `redis-cli --cluster` subcommand against a Redis cluster and a slotmesh cluster side by side
+// (the "twins"). The output must be identical, and both clusters must end in the same state with all their
+// keys.
 //
 // In the command lines, `@a` stands for the address of node a, and `#a` for its node ID.
 import { copyFileSync, readdirSync, readFileSync } from "node:fs";
@@ -239,8 +240,8 @@ describe("a cluster of three masters and two spare nodes", () => {
       await fillStandalone(twin, "own", "imported");
       await fillStandalone(twin, "redis", "moved");
       const single = await twin.server("single").connect();
-      // This TTL is clearly longer than that of the key it replaces, so that transfer times cannot affect the
-      // comparison.
+      // This key will replace a key with a TTL of 1000 seconds. Use a clearly longer TTL, so that the time
+      // that the transfers take cannot affect the comparison of expiry times.
       await single.ok("SET", "imported:text", "another value", "EX", 1005);
     });
     const size = (name: string): Promise<[unknown, unknown]> =>

@@ -1,6 +1,6 @@
 // Replicates random command sequences for all data types between slotmesh and redis-server, in both
-// directions. The replica attaches with a full sync after the first writes. At the end, both must have the
-// same values and expiry times.
+// directions. The replica attaches with a full sync after the first writes. At the end, master and replica
+// must have the same values and expiry times.
 import { expect, test } from "bun:test";
 import { bitmapStep } from "../conformance/bitmaps.stream.ts";
 import { genericStep } from "../conformance/generic.stream.ts";
@@ -20,7 +20,10 @@ import { Random, seeded } from "../support/random.ts";
 import type { Reply } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
-/** Commands per phase, over all clients. The phases are before, during and after the full sync. */
+/**
+ * Number of commands per phase, summed over all clients. The three phases are before, during and after the
+ * full sync.
+ */
 const STEPS = 4000;
 const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   stringStep,
@@ -183,16 +186,16 @@ async function contents(client: Client): Promise<string[]> {
 }
 
 /**
- * Returns members and scores with -0 normalized to 0. A listpack drops the sign, and even between two
- * redis-servers a replica may use a listpack where its master uses a skiplist.
+ * Returns a ZRANGE reply as text, with the score -0 replaced by 0. A listpack drops the sign of zero and a
+ * skiplist keeps it. Master and replica may use different encodings, even if both are redis-servers.
  */
 function scoresOf(reply: Reply | undefined): string | undefined {
   return reply?.raw.toString("latin1").replaceAll("$2\r\n-0\r\n", "$1\r\n0\r\n");
 }
 
 /**
- * Returns the expiry time as text. slotmesh stores times as doubles, so all times above 2^53 ms (the year
- * 287396) are treated as equal.
+ * Returns the expiry time as text. slotmesh stores times as doubles, which are inexact above 2^53 ms (the
+ * year 287396). All later times therefore give the same text.
  */
 function expiryTimeOf(reply: Reply | undefined): string {
   const text = reply?.value.kind === "integer" ? reply.value.text : "?";

@@ -1,5 +1,6 @@
-// Standalone replication with REPLICAOF, between slotmesh ("ours") and redis-server ("theirs") in every
-// combination. Replicas are compared with their master key by key, including expiry times.
+// Tests standalone replication with REPLICAOF between slotmesh ("ours") and redis-server ("theirs"), in both
+// directions and between two slotmesh servers. Replicas are compared with their master key by key, including
+// expiry times.
 import { describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { fileScope } from "../support/cleanup.ts";

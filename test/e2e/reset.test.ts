@@ -1,4 +1,5 @@
-// `cluster.reset()` restores the state of a freshly started cluster, whatever the previous test did.
+// Tests `reset()` on an embedded cluster. Whatever a previous test did, `reset()` must restore the state of a
+// freshly started cluster.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readdirSync, writeFileSync } from "node:fs";
 import { type ClusterMember, type EmbeddedCluster, startCluster } from "../../src/embed/index.ts";
@@ -110,7 +111,8 @@ describe("a master with a replica", () => {
     await eventually(async () => (await ask(master, "DBSIZE")) === 0, WAIT_MS);
   });
 
-  // Closing the connection would not be enough, because client libraries resend the command.
+  // A reset makes blocked commands time out. Closing their connections would not be enough, because client
+  // libraries reconnect and send the command again.
   test.each([false, true])("blocked commands time out (nodes restart: %p)", async (isRestarted) => {
     const client = await connect(master);
     await client.ask("DEL", "jobs");

@@ -35,7 +35,10 @@ const slotCount = ({ slots }: NodeLine): number =>
     return sum + end - start + 1;
   }, 0);
 
-/** Returns the topology as `entry` sees it, by port: a master's slot count, or a replica's master. */
+/**
+ * Returns the topology as the node `entry` sees it. The result maps each port to the slot count of a master,
+ * or to "replica of" and the master's port.
+ */
 async function shares(entry: Server): Promise<Record<number, number | string>> {
   const nodes = await nodesOf(entry.port);
   const shareOf = (node: NodeLine): number | string =>
@@ -117,7 +120,7 @@ test(
 
     const child = begin(a, ...weighted);
     await child.waitForOutput("(yes/no) ");
-    c.child.kill("SIGSTOP"); // its slots cannot migrate while it is paused
+    c.child.kill("SIGSTOP"); // the slots of `c` cannot migrate while `c` is paused
     child.writeInput("yes\n");
     await eventually(
       async () => (await shares(a))[a.port] === 4096,

@@ -1,5 +1,5 @@
-// Runs the server under Bun, Deno and Node. Nodes under all three runtimes form one cluster, and reply as
-// redis-server does.
+// Runs the server under Bun, Deno and Node.js. Servers under the three runtimes must form one cluster, and
+// must reply as redis-server does.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -74,7 +74,8 @@ test.each(RUNTIMES)(
   "under %s, starting and stopping clusters in one process leaks no file descriptors",
   async (runtime) => {
     const samples = await manyClusters(runtime, 6);
-    // Allow less than one file per cluster, because the runtime occasionally opens files of its own.
+    // A leak would cost at least one file per cluster. Allow less than that, because the runtime occasionally
+    // opens files of its own.
     expect(samples.at(-1)!.files - samples[0]!.files).toBeLessThan(samples.length - 1);
   },
 );

@@ -1,6 +1,6 @@
-// Scripts that crash or stall the Lua interpreter. Each gets an error, and the node continues with its keys,
-// scripts and functions. Stack sizes and heap limits differ between runtimes, so the tests run under Bun and
-// Node.
+// Tests scripts that crash or stall the Lua interpreter. Each such script must get an error, and the node
+// must keep its keys, cached scripts and functions. Stack sizes and heap limits differ between runtimes, so
+// the tests run under Bun and Node.js.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -10,7 +10,10 @@ import { type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
-/** The pattern matcher recurses once per `a?`. It uses only string methods, so a library can run it while loading. */
+/**
+ * Lua code that overflows the stack, because the pattern matcher recurses once per `a?`. The code uses only
+ * string methods, so that it can also run while a function library loads.
+ */
 const OVERFLOW = "local a = 'a' a:rep(300000):find(('a?'):rep(300000))";
 const OVERFLOW_ERROR = "-ERR stack overflow in the Lua interpreter";
 const EXHAUST = `local s = ('x'):rep(1e6) s = s${" .. s".repeat(100)}`;
@@ -60,7 +63,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       let reply: unknown;
       const isInTime = async (): Promise<boolean> => {
         reply = await client.ask("FUNCTION", "LOAD", "REPLACE", library("kept", "return 1", code));
-        return !String(reply).includes("FUNCTION LOAD timeout"); // a busy machine can take that long
+        return !String(reply).includes("FUNCTION LOAD timeout"); // on a busy machine, the load can time out before the code fails
       };
       await eventually(isInTime, 30_000, "the library fails within its time limit");
       expect(reply).toBe(`-ERR Error registering functions: ${error.slice(1)}`);
@@ -224,7 +227,8 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       "error(setmetatable({}, {__index = function() while true do end end}))",
       "local function spin() while true do end end while true do xpcall(spin, spin) end",
     ])("code that cannot be suspended is aborted: %s", async (script) => {
-      // Use a transaction, in which a script is never suspended, however late its first time check runs.
+      // Run the script in a transaction, where a script is never suspended. Outside a transaction, a late
+      // first time check could suspend the script instead of aborting it.
       await client.pipeline([["MULTI"], ["EVAL", script, 0]]);
       expect(await client.ask("EXEC")).toEqual([expect.stringContaining(TOO_LONG)]);
       await expectIntact();

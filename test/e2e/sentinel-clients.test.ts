@@ -1,4 +1,5 @@
-// Unmodified client libraries find the master through slotmesh sentinels and keep writing through a failover.
+// Tests that unmodified client libraries find the master through slotmesh sentinels and keep writing through
+// a failover.
 import { expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";

@@ -1,4 +1,4 @@
-// Starts masters, replicas and sentinels together, with `slotmesh cluster --sentinels` and with
+// Tests the two ways to start masters, replicas and sentinels together: `slotmesh cluster --sentinels` and
 // `startSentinels()`.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
@@ -53,7 +53,7 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
   const [sentinel] = sentinels as [Client, ...Client[]];
   expect(await masterPort(sentinel)).toBe(port);
   const watchers = [0, 1, 2].map((i) => ({ port: sentinelPort + i }));
-  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // prevents its failover on a busy machine
+  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // prevents a failover of the second master on a busy machine
   const master = await open(port);
   const pid = /^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1];
   process.kill(Number(pid), "SIGKILL");

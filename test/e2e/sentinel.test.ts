@@ -1,6 +1,6 @@
-// Sentinel processes, with slotmesh and redis-server mixed among both sentinels and monitored servers. In
-// every combination a dead master is failed over, all sentinels agree, and the old master rejoins as a
-// replica.
+// Tests Sentinel with real processes. Each sentinel and each monitored server is either slotmesh or
+// redis-server. In each tested combination, a dead master must be failed over, all sentinels must agree, and
+// the old master must rejoin as a replica.
 import { describe, expect, test } from "bun:test";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

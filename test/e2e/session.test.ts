@@ -1,4 +1,5 @@
-// An operator's first session: redis-cli creates a cluster from six nodes, then sets keys through any node.
+// Tests the first steps of a new operator: redis-cli creates a cluster from six nodes, and then sets keys
+// through any node.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

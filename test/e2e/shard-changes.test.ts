@@ -1,6 +1,6 @@
-// Changes a shard's slots or master while one of its nodes lags, is down or has no data. Checks which keys
-// the node keeps, which master it replicates, and whether it can be promoted. All failovers are manual, and
-// the node timeout is long so that a busy machine causes no others.
+// Changes a shard's slots or master while one of the shard's nodes lags, is down or has no data. The tests
+// check which keys that node keeps, which master it replicates, and whether it can be promoted. All failovers
+// are manual. The node timeout is long, so that a busy machine causes no automatic failover.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -92,7 +92,8 @@ async function moveKeyByKey(from: ClusterMember, to: ClusterMember): Promise<voi
 
 async function replaceMaster({ master, replica }: Shards): Promise<void> {
   await master.kill();
-  // A manual failover expires after 5 s, which a busy machine may exceed. Each request extends it.
+  // A manual failover times out after 5 s, and a busy machine may need longer. Each new CLUSTER FAILOVER
+  // request extends the deadline.
   const isPromoted = async (): Promise<boolean> => {
     await ask(replica, "CLUSTER", "FAILOVER", "FORCE");
     return replica.role === "master";
@@ -138,8 +139,9 @@ describe.each([
 test("a promoted replica keeps the keys of a slot that was being imported back", async () => {
   const shards = await startShards(1);
   const { cluster, master, replica, other } = shards;
-  // Drop PONG packets and delay the other nodes, so that the replica learns of the import only from the
-  // replication stream. The master's heartbeats never confirm that the slot moved away.
+  // Make the replica drop PONG packets, and delay the other nodes' packets to it. The replica then learns of
+  // the import only from the replication stream. No heartbeat of its master confirms that the slot had moved
+  // away.
   await ok(replica, "DEBUG", "DROP-CLUSTER-PACKET-FILTER", 1);
   cluster.delay(
     cluster.nodes.filter((node) => node !== master),

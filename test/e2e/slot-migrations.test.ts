@@ -1,5 +1,6 @@
-// Atomic slot migration between real nodes: what clients see during a migration, and which keys the nodes
-// have afterwards. The nodes of the shared cluster have AOF enabled.
+// Tests atomic slot migration (CLUSTER MIGRATESLOTS) between real nodes. The tests check what clients see
+// during a migration, and which keys the nodes have afterwards. Most tests share one cluster, whose nodes
+// have the AOF enabled.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -110,7 +111,8 @@ async function duringSnapshot(
     await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
     child.kill("SIGSTOP");
     if ((await slotMigrations(atSource))[0]!["state"] === "snapshotting") return true;
-    // The target was paused too early or too late (a busy machine). Move the slot back if needed, and retry.
+    // On a busy machine, the target may be paused too early or too late. Move the slot back if needed, and
+    // retry.
     child.kill("SIGCONT");
     const { state } = await untilMigrationEnds(atSource);
     if (state === "success") await migrateSlots({ port: target.port, slots: ["0"] }, [0], source.id);

@@ -1,5 +1,5 @@
-// CLUSTER SLOT-STATS in a cluster: which nodes report which slots, how replication traffic is counted, and
-// what happens when a slot migrates.
+// Tests CLUSTER SLOT-STATS in a cluster: which nodes report which slots, how replication traffic is counted,
+// and what happens when a slot migrates.
 import { expect, test } from "bun:test";
 import { startCluster } from "../../src/embed/index.ts";
 import { fileScope } from "../support/cleanup.ts";
@@ -46,12 +46,13 @@ test("a master and its replica report their shard's slots, and a migrated slot's
   const figures = (keys: number, bytesIn: number, bytesOut: number): Row[] => [
     [0, ["key-count", keys, "network-bytes-in", bytesIn, "network-bytes-out", bytesOut]],
   ];
-  // The master's output is the reply plus the propagated command. The replica sends no reply.
+  // The master's network-bytes-out is the 5-byte reply plus the propagated command. The replica sends no
+  // reply.
   expect(await statsOf(master!, "ORDERBY", "network-bytes-out", "LIMIT", 1)).toEqual(
     figures(1, length, 5 + length),
   );
   expect(await statsOf(replica!, "ORDERBY", "network-bytes-in", "LIMIT", 1)).toEqual(figures(1, length, 0));
-  // A command that is rewritten for propagation counts with its rewritten size.
+  // If a command is rewritten for propagation, the size of the rewritten command is counted.
   await master!.ok("CONFIG", "RESETSTAT");
   await master!.ask("GETEX", `${TAG}key`, "EX", 100);
   const [[, stats]] = (await statsOf(master!, "SLOTSRANGE", 0, 0)) as [Row];

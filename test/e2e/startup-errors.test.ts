@@ -1,4 +1,5 @@
-// An error that prevents a server from starting is printed once on standard error and written once to the log file.
+// Tests how a server reports an error that prevents it from starting. The error must be printed once on
+// standard error and written once to the log file.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -25,7 +26,7 @@ beforeAll(async () => {
 interface Failure {
   /** Text that identifies the error in the output and in the log. */
   readonly phrase: string;
-  /** Creates the damaged files, and returns the lines of redis.conf that cause the error. */
+  /** Creates any damaged files that the failure needs, and returns the redis.conf lines that it needs. */
   prepare(dir: string): readonly string[];
 }
 
@@ -68,7 +69,10 @@ const FAILURES = {
   },
 } satisfies Record<string, Failure>;
 
-/** Runs a server that must fail to start. `lines` follow the failure's lines in redis.conf. */
+/**
+ * Runs a server that must fail to start, and returns its log file's contents, or "" if there is no log file.
+ * `lines` are appended to redis.conf.
+ */
 async function failToStart(failure: Failure, ...lines: readonly string[]) {
   const dir = tempDir(scope);
   const configuration = [`port ${await freePort()}`, ...failure.prepare(dir), ...lines, ""];

@@ -1,5 +1,5 @@
-// The files that a node reads at startup. A corrupt or inaccessible file stops the node with a one-line error
-// and is not overwritten. A backup taken with `redis-cli --rdb -` loads.
+// Tests the files that a node reads at startup. A corrupt or inaccessible file must stop the node with a
+// one-line error, and must not be overwritten. A backup taken with `redis-cli --rdb -` must load.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import {
   lstatSync,

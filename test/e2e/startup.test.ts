@@ -1,4 +1,4 @@
-// Server startup and shutdown: startup output, configuration files, startup errors, signals and safe
+// Tests server startup and shutdown: startup output, configuration files, startup errors, signals and safe
 // defaults.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -27,7 +27,7 @@ function runServer(...args: readonly (string | number)[]): Promise<ExitResult> {
   return run([process.execPath, MAIN, "server", ...args.map(String)], { cwd: tempDir(scope) });
 }
 
-/** Returns the non-empty lines of the output. A stack trace would add many. */
+/** Returns the non-empty lines of the output. Tests count these lines to detect a stack trace. */
 function nonEmptyLines(ended: ExitResult): string[] {
   return ended.output.split("\n").filter((line) => line.trim() !== "");
 }
@@ -35,7 +35,7 @@ function nonEmptyLines(ended: ExitResult): string[] {
 describe("startup output", () => {
   test("includes the version, runtime, ports, process ID and a redis-cli hint", async () => {
     const server = await startSlotmesh(scope);
-    await server.child.waitForOutput("redis-cli"); // the server may reply before its output has been read
+    await server.child.waitForOutput("redis-cli"); // the server may accept connections before the test has read all of its output
     const { output, pid } = server.child;
     const { version } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as { version: string };
     expect(output).toContain(version);

@@ -1,5 +1,5 @@
-// Output and exit codes of `slotmesh status` against redis-server and slotmesh clusters, including clusters
-// with unreachable nodes.
+// Tests the output and exit codes of `slotmesh status` against redis-server and slotmesh clusters, including
+// clusters with unreachable nodes.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";

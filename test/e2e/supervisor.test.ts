@@ -1,4 +1,5 @@
-// `slotmesh cluster` starts a whole cluster with one process per node, and stops all of them on Ctrl-C.
+// Tests `slotmesh cluster`. This command runs a supervisor process, which starts a whole cluster with one
+// process per node and stops all nodes on Ctrl-C.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

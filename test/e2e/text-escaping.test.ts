@@ -24,8 +24,8 @@ const slotmesh = (...words: (string | number)[]): string[] => [process.execPath,
 const bulk = (text: string): string => `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
 
 /**
- * Starts a fake master whose node ID contains escape sequences. It replies with an error to every command
- * except CLUSTER NODES and CLUSTER INFO.
+ * Starts a fake master whose node ID contains escape sequences. The master replies with an error to every
+ * command except CLUSTER NODES and CLUSTER INFO.
  */
 async function startNoisyMaster(): Promise<FakeTarget> {
   const target: FakeTarget = await FakeTarget.start(scope, (request) => {
@@ -90,7 +90,8 @@ test("Sentinels find each other under a non-ASCII master name, and report it as 
 }, 60_000);
 
 test("the proxy returns a non-ASCII shard name as UTF-8, in errors and in INFO", async () => {
-  // The low bytes of these two code points are CR and LF.
+  // The low bytes of U+010D and U+010A are CR and LF. Encoding the name as Latin-1 would therefore inject a
+  // reply.
   const name = "é\u010d\u010a+OK";
   const shard = await FakeTarget.start(scope, () => HANG_UP);
   const proxy = await startProxy(scope, { servers: [`127.0.0.1:${shard.port}:1 ${name}`] });

@@ -1,4 +1,5 @@
-// Runs every command of the README's session and of the tutorial, and checks the output that the pages show.
+// Runs every command of the example session in README.md and of docs/tutorial.md. Each command must print the
+// output that the page shows.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { fileScope, Scope } from "../support/cleanup.ts";
@@ -41,9 +42,9 @@ async function settleCluster(terminal: Terminal, command: string): Promise<void>
 }
 
 /**
- * Waits until the Sentinels agree on the address of the first master. A short `down-after-milliseconds` would
- * fail over healthy masters on a busy machine, so it is set only for a master that the tutorial has just
- * stopped.
+ * Sets `down-after-milliseconds` and waits until the Sentinels agree on the address of the first master. A
+ * short value would fail over healthy masters on a busy machine, so the short value is used only for a master
+ * that the tutorial has just stopped.
  */
 async function settleSentinels(terminal: Terminal, isMasterStopped: boolean): Promise<void> {
   const sentinels = await Promise.all([26379, 26380, 26381].map((port) => Client.open(terminal.port(port))));

@@ -1,4 +1,5 @@
-// Replays the requests that `valkey-cli --cluster reshard` and `rebalance` 9.1 send, and checks the replies that the tool depends on.
+// Replays the requests that valkey-cli 9.1 sends for `--cluster reshard` and `--cluster rebalance`, and
+// checks the replies that valkey-cli depends on.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -30,7 +31,8 @@ test("a slot migrates key by key", async () => {
   await source.client.ok("SET", key, "v");
   await target.client.ok("CLUSTER", "SETSLOT", 0, "importing", source.id);
   await source.client.ok("CLUSTER", "SETSLOT", 0, "migrating", target.id);
-  // The tool aborts here, with the slot open, unless it learns how many databases to migrate.
+  // valkey-cli needs this reply to know how many databases to migrate. Without the reply, it aborts and
+  // leaves the slot MIGRATING.
   expect(await source.client.ask("CONFIG", "GET", "cluster-databases")).toEqual(["cluster-databases", "1"]);
   expect(await source.client.ask("CLUSTER", "GETKEYSINSLOT", 0, 10)).toEqual([key]);
   await source.client.ok("MIGRATE", "127.0.0.1", target.port, "", 0, 60_000, "KEYS", key);

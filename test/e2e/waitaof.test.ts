@@ -1,5 +1,5 @@
-// Tests WAITAOF with real processes. slotmesh replicas report the offset that they have fsynced, and a Redis
-// 7.0 master, which has no WAITAOF, still accepts their acknowledgements.
+// Tests WAITAOF with real processes. A slotmesh replica includes its fsynced offset in its acknowledgements.
+// A Redis 7.0 master, which has no WAITAOF, must still accept these acknowledgements.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { attachReplica } from "../support/replication.ts";

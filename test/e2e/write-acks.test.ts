@@ -1,6 +1,6 @@
 // Tests `cluster-write-acks` with real processes. With this setting, a master buffers its replies until
-// enough replicas have acknowledged the writes. Covers which replies are buffered and what happens to them
-// when the replica or the master fails.
+// enough replicas have acknowledged the writes. The tests cover which replies are buffered, and what happens
+// to these replies when the replica or the master fails.
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -14,8 +14,9 @@ const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
 
 /**
- * A Lua busy loop. A script yields after a number of instructions, not of calls, so a loop of only slow calls
- * would stall the node for a second.
+ * A Lua busy loop to insert between slow `redis.call`s. A long script yields to the node after a fixed number
+ * of Lua instructions, however long they take. A loop that contains only slow calls would therefore stall the
+ * node for a second.
  */
 const SPIN = "for i = 1, 10000 do end";
 

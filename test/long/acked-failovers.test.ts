@@ -1,7 +1,7 @@
-// Runs 200 failovers under load (SLOTMESH_FAILOVERS overrides the count), by killing masters and by
-// partitioning them from the network. With cluster-write-acks, no acknowledged write may be lost and no older
-// value may reappear. The same run without the directive shows how much is lost otherwise. Each master has
-// two replicas, so one of them may lack an acknowledged write.
+// Runs 200 failovers under load, by killing masters and by partitioning them from the network.
+// SLOTMESH_FAILOVERS overrides the count. With cluster-write-acks, no acknowledged write may be lost and no
+// older value may reappear. The same run without that directive shows how much is lost otherwise. Each master
+// has two replicas but waits for only one acknowledgement, so one replica may lack an acknowledged write.
 import { expect, test } from "bun:test";
 import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
@@ -36,7 +36,8 @@ function expectNothingLost(report: Report): void {
 test(
   "no acknowledged write is lost when masters are killed",
   async () => {
-    // On a single machine this rarely loses a write: the kernel still delivers what a killed master has sent.
+    // Even without acknowledgements, this run rarely loses a write on a single machine. The kernel still
+    // delivers the data that a killed master has sent.
     await failOver(0, "killed");
     await failOver(1, "killed", expectNothingLost);
   },

@@ -1,6 +1,6 @@
-// Tests application-defined Lua scripts and functions through ioredis and node-redis. The clients send
-// EVALSHA and fall back to the script's source when a node does not have it cached: after SCRIPT FLUSH, or
-// after a failover.
+// Tests application-defined Lua scripts and functions through ioredis and node-redis. Both clients send
+// EVALSHA, and send the script's source instead if the node has not cached the script. This happens after
+// SCRIPT FLUSH and after a failover.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Cluster, Redis } from "ioredis";
 import { type CommandParser, createClient, createCluster, defineScript } from "redis";

@@ -1,5 +1,5 @@
-// Checks that the writes of BullMQ's Lua scripts are propagated to a redis-server replica and to the AOF.
-// Both must produce the same DEBUG DIGEST as the master.
+// Checks that the writes of BullMQ's Lua scripts are propagated to a redis-server replica and to the AOF. The
+// replica, and a server restarted from the AOF, must have the same DEBUG DIGEST as the master.
 import { expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
@@ -30,7 +30,7 @@ test("a queue is identical on a replica and after a restart from the AOF", async
   );
   const children = ["paper", "ribbon"].map((name) => ({ name, queueName: "parts" }));
   await queues.flows().add({ name: "gift", queueName: "orders", children });
-  const rare = { stalledInterval: 3_600_000 }; // also the TTL of BullMQ's stalled-check key, which must not expire here
+  const rare = { stalledInterval: 3_600_000 }; // BullMQ also uses this interval as the TTL of its stalled-check key, which must not expire during the test
   queues.work("parts", async () => 1.5, rare);
   const prepare = async (job: Job): Promise<unknown> => {
     if (Number(job.id) % 3 === 0 && job.attemptsMade === 0) throw new Error("not today");

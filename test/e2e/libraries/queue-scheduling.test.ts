@@ -121,7 +121,7 @@ describe("BullMQ on a cluster that fails over", () => {
     const queues = new Queues(scope, deployment);
     const queue = queues.open("moving");
     const worker = queues.work("moving", async () => "done", { concurrency: 5 });
-    worker.on("error", () => {}); // the master on which the worker was blocked becomes a replica
+    worker.on("error", () => {}); // errors are expected, because the master on which the worker is blocked becomes a replica
     const add = (from: number) =>
       queue.addBulk(Array.from({ length: 50 }, (_, n) => ({ name: "job", data: { n: from + n } })));
     await add(0);
@@ -136,8 +136,9 @@ describe("BullMQ on a cluster that fails over", () => {
     expect(done.map(({ data }) => data.n).toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: 100 }, (_, n) => n),
     );
-    // Force the close. Otherwise the worker waits for its blocking client, which may not know the new master
-    // yet, and ioredis 6.0.0 never finishes closing a Cluster that receives MOVED while it disconnects.
+    // Force the close. A normal close waits for the worker's blocking connection, which may not know the new
+    // master yet. If that connection receives MOVED while it disconnects, ioredis 6.0.0 never finishes
+    // closing it.
     await worker.close(true);
     await queues.close();
   });

@@ -56,7 +56,7 @@ describe.each(DEPLOYMENTS)("Socket.IO on %s", (_name, start) => {
         }
         await clients[1]!.emitWithAck("join", "sports");
         const [first, second] = servers;
-        // A server can query the other only after it has discovered it.
+        // Poll, because the first server can query the second server only after discovering it.
         await eventually(
           async () => (await first!.fetchSockets()).length === 2,
           20_000,
