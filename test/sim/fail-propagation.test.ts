@@ -1,6 +1,7 @@
 // Simulation tests of FAIL propagation: every node that needs to know of a failure learns of it, even after a
-// partition, and the number of FAIL messages stays bounded. A node's rank is its position after the failed
-// node in node ID order. Only the first `IMMEDIATE_RANKS` nodes broadcast a FAIL immediately.
+// partition, and the number of FAIL messages stays bounded. For each failure, the healthy nodes are ranked by
+// node ID, starting after the failed node. Only the first `IMMEDIATE_RANKS` nodes broadcast a FAIL
+// immediately.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { IMMEDIATE_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
 import { hasFailed, isMaster } from "../../src/cluster/node.ts";

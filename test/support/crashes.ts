@@ -113,7 +113,10 @@ class States {
   }
 }
 
-/** Path of the Linux boot ID, which changes on every boot. The journal of nodes.conf starts with this ID. */
+/**
+ * Path of the Linux boot ID, which changes on every boot. A sync journal (src/io/append-file/sync-journal.ts)
+ * starts with this ID, so that recovery can detect a reboot.
+ */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 
 /**
