@@ -1,6 +1,7 @@
 // Tests Pub/Sub filtering on the cluster bus between slotmesh nodes (see src/cluster/bus/pubsub.ts). A node
-// that publishes many messages forwards them only to nodes that have subscribers. Once a subscription is
-// confirmed, the client must still receive every message.
+// that publishes many messages asks its peers for a summary of their subscriptions. It then forwards a
+// message only to peers that may have a subscriber. Once a subscription is confirmed, the client must still
+// receive every message.
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
@@ -62,8 +63,8 @@ test("few messages are sent to a node that has no subscriber for them", async ()
     10_000,
     "the first messages are broadcast to all nodes",
   );
-  // Each node periodically sends the publisher a summary of its subscriptions. On a busy machine a summary
-  // may be late, and the node then receives every message until the summary arrives. Retry in that case.
+  // A subscription summary expires unless it is renewed. On a busy machine the renewal may be late, and the
+  // idle node then receives every message in the meantime. Retry in that case.
   const areFewForwarded = async (): Promise<boolean> => {
     const before = await countOf(idle, "publish_received");
     for (let n = 0; n < 1000; n++) await publisher.ask("PUBLISH", "somebody", n);
