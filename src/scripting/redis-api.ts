@@ -19,16 +19,16 @@ const BAD_ARGUMENTS: Readonly<Record<BadArguments, string>> = {
 
 const ARGC = STATE_ARGC >> 2;
 /**
- * With up to this many arguments, the Lua stack still has space for the reply. With more, the stack is
- * cleared first.
+ * If `redis.call` has up to this many arguments, the Lua stack still has space for the reply. If it has more,
+ * the arguments are removed from the stack first.
  */
 const MAX_ARGUMENTS_KEPT_ON_STACK = 64;
 
 const DEBUG = 0;
 const WARNING = 3;
 /**
- * `redis.log` truncates messages to this size. Its arguments could add up to far more than the interpreter's
- * memory.
+ * `redis.log` truncates messages to this size. A script can pass one large string many times, so the joined
+ * message could otherwise be far larger than the interpreter's memory.
  */
 const MAX_LOG_BYTES = 1 << 20;
 

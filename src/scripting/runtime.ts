@@ -21,6 +21,7 @@ export interface RuntimeParts extends ApiParts {
   limitBytes(): number;
   /**
    * Called when a script returns an error.
+   * @param isCounted true if the error statistics already include this error
    * @param isTopLevel true if the error is the return value itself, and false if it is nested in a table
    */
   onErrorReturned(text: string, isCounted: boolean, isTopLevel: boolean): void;
@@ -29,7 +30,11 @@ export interface RuntimeParts extends ApiParts {
 /** The warning level of `ScriptHost.log`. */
 const WARNING = 3;
 
-/** Argument buffers are in the engine's memory, so all interpreters of a node share them: a discarded one cannot leak any. */
+/**
+ * The buffers for `redis.call` arguments, one set per node. They are allocated in the memory of the keyspace
+ * engine, not in Lua's. All interpreters of a node share the buffers, so that discarding an interpreter does
+ * not leak them.
+ */
 const callArguments = new WeakMap<RuntimeParts, CallArguments>();
 
 export class ScriptRuntime {

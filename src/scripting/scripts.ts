@@ -12,8 +12,8 @@ export interface Script {
   /** The flags from the shebang line. Undefined if the script has no shebang. */
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
   /**
-   * The generation of the interpreter that compiled the script, and the script's Lua registry reference in
-   * that interpreter.
+   * Sequence number of the interpreter that compiled the script (the interpreter is replaced after a
+   * failure). `reference` is the script's Lua registry reference in that interpreter.
    */
   generation: number;
   reference: number;

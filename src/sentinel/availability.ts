@@ -1,6 +1,6 @@
-// Sentinel failure detection. An instance is SDOWN (subjectively down) when this sentinel considers it down.
-// A master is ODOWN (objectively down) when a quorum of sentinels considers it down, which triggers a
-// failover.
+// Sentinel failure detection. An instance (a master, a replica or another sentinel) is SDOWN (subjectively
+// down) when this sentinel considers it down. A master is ODOWN (objectively down) when a quorum of sentinels
+// considers it down, which triggers a failover.
 import { closeCommandConnection, closeHelloConnection, requestInfo } from "./connections.ts";
 import { type Instance, type Master, masterOf } from "./instance.ts";
 import type { StepContext } from "./step-context.ts";
@@ -11,8 +11,8 @@ import type { StepContext } from "./step-context.ts";
  */
 const INFO_PERIODS = 2;
 /**
- * The Pub/Sub connection is considered dead after this many hello periods without a message. Even our own
- * hellos should arrive on it.
+ * The Pub/Sub connection is considered dead after this many hello periods without a message. A working
+ * connection receives at least this sentinel's own hello message in each period.
  */
 const HELLO_PERIODS = 3;
 
@@ -25,8 +25,8 @@ export function checkDown(step: StepContext, instance: Instance): void {
   step.emitInstanceEvent("warning", isDown ? "+sdown" : "-sdown", instance);
   if (isDown) instance.downSinceMs = nowMs;
   else if (instance.kind !== "sentinel") instance.isScriptKilled = false;
-  // The replicas' offsets are final now. Refresh them, because a failover may soon need them to select a
-  // replica.
+  // The master is down, so its replicas' offsets no longer change. Request INFO now, because a failover may
+  // soon need the offsets to select a replica.
   if (isDown && instance.kind === "master")
     for (const replica of instance.replicas.values()) requestInfo(step, replica);
 }

@@ -1,5 +1,6 @@
-// Converts numbers to and from their raw bits. A 64-bit integer or a double is two 32-bit words, and a float
-// is one. Working on bits preserves the sign and payload of a NaN, which JavaScript numbers may lose.
+// Converts numbers to and from their raw bits. A 64-bit integer or a double is represented as two 32-bit
+// words, and a float as one word. Working on bits preserves the sign and payload of a NaN, which JavaScript
+// numbers may lose.
 
 /** A 64-bit value as two 32-bit words. */
 export type Words = [low: number, high: number];

@@ -8,16 +8,22 @@ const PLUS = 0x2b;
 const MINUS = 0x2d;
 
 /**
- * Fast path limit: a smaller mantissa and these powers of ten are exact doubles, so their quotient is
- * correctly rounded.
+ * Limit for the fast path. A mantissa below this limit is an exact double, and so is each entry of
+ * POWERS_OF_TEN. Dividing such a mantissa by such a power therefore gives a correctly rounded result.
  */
 const EXACT_MANTISSA = 2 ** 53;
 const POWERS_OF_TEN = Array.from({ length: 23 }, (_, power) => 10 ** power);
-/** Hexadecimal digits beyond 64 bits affect rounding only by whether they are all zero. */
+/**
+ * The mantissa stops taking hexadecimal digits once it reaches this value. For rounding, it only matters
+ * whether any later digit is non-zero.
+ */
 const KEPT_MANTISSA = 2n ** 64n;
 
 export class NumberReader {
-  /** Offset of the first byte after the last parsed number. Equals `start` if there was no number. */
+  /**
+   * Offset of the first byte after the last parsed number. If `read` found no number, this is the offset at
+   * which it started.
+   */
   end = 0;
 
   /**

@@ -8,8 +8,8 @@ const INITIAL_SIZE = 4096;
 /** A buffer larger than this is freed after use. */
 const MAX_RETAINED_SIZE = 256 * 1024;
 /**
- * Output limit, equal to Redis's maximum string length. Without it, tables that reference each other could
- * exhaust memory.
+ * Maximum output length, equal to Redis's maximum string length. Without a limit, encoding tables that
+ * reference each other could exhaust memory.
  */
 const MAX_LENGTH = 512 * 1024 * 1024;
 

@@ -1,5 +1,6 @@
-// Reads Lua values directly from the interpreter's memory. The encoders visit every entry of a table, and a C
-// API call per entry would cost several times as much as the encoding. Reading does not change Lua's state.
+// Reads Lua values directly from the interpreter's memory. The cjson and cmsgpack encoders visit every entry
+// of a table, and a C API call per entry would cost several times as much as the encoding. Reading does not
+// change Lua's state.
 //
 // Layout of Lua 5.1 compiled for 32 bits, as byte offsets:
 //   TValue     0 content (8 bytes) | 8 type
@@ -73,8 +74,8 @@ export class Values {
   }
 
   /**
-   * Returns true if the table has a hash part, and so may have non-array keys. Tables without one share an
-   * empty dummy node.
+   * Returns true if the table has a hash part, and so may have non-array keys. Tables without a hash part all
+   * point to the same empty dummy node.
    */
   hasFields(table: Pointer): boolean {
     const key = this.#word(table + 16) + VALUE_SIZE;

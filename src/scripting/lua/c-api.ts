@@ -1,7 +1,8 @@
 // Type declarations for the Lua 5.1 C API, as exported by the interpreter's WebAssembly module. The functions
 // behave as described in the Lua manual, with pointers represented as numbers. `L` is a lua_State. A stack
 // index counts from the bottom (1, 2, …) or from the top (-1, -2, …). A `name` is the address of a
-// NUL-terminated string: see `Lua.name`.
+// NUL-terminated string: see `Lua.name` in lua.ts. A "host function" is a JavaScript function that Lua calls
+// as if it were a C function.
 
 /** An address in the interpreter's memory. */
 export type Pointer = number;
@@ -88,8 +89,8 @@ export interface LuaApi {
   lua_tonumber(L: Pointer, index: number): number;
   lua_toboolean(L: Pointer, index: number): number;
   /**
-   * Converts a number at `index` to a string in place. Writes the string's length to `length` unless that
-   * pointer is 0.
+   * Returns the address of the string at `index`. A number is first converted to a string in place. Writes
+   * the string's length to `length` unless that pointer is 0.
    */
   lua_tolstring(L: Pointer, index: number, length: Pointer): Pointer;
   lua_objlen(L: Pointer, index: number): number;
@@ -128,8 +129,8 @@ export interface LuaApi {
 
   luaL_loadbuffer(L: Pointer, bytes: Pointer, length: number, name: Pointer): number;
   /**
-   * A Lua error in the call unwinds through the calling host function, which must have been created with
-   * `Lua.register`.
+   * A Lua error in the call unwinds through the calling host function. The host function must therefore have
+   * been called by Lua (see `Lua.register`).
    */
   lua_call(L: Pointer, args: number, results: number): void;
   lua_pcall(L: Pointer, args: number, results: number, handler: number): number;

@@ -1,6 +1,6 @@
-// Patches and compiles the WebAssembly binary of the Lua interpreter. The npm package ships stock Lua 5.1.5.
-// The patches fix known vulnerabilities, match Redis's string hashing and make long library calls
-// interruptible.
+// Patches and compiles the WebAssembly binary of the Lua interpreter. The binary comes from an npm package
+// and contains stock Lua 5.1.5. The patches fix known vulnerabilities, match Redis's string hashing and make
+// long library calls interruptible.
 import { Buffer } from "node:buffer";
 import {
   appendEntry,
@@ -25,8 +25,9 @@ interface Patch {
 
 /** Patches, keyed by the function's index in the code section. */
 const PATCHES: Readonly<Record<number, Patch>> = {
-  // unpack tests only that `last - first` is not negative before it adds 1. That overflows, and unpack then writes past the
-  // end of the stack (CVE-2025-46817). Require a difference below the stack limit.
+  // Lua's `unpack` checks only that `last - first` is not negative, and then adds 1. The addition can
+  // overflow, and `unpack` then writes past the end of the stack (CVE-2025-46817). Require a difference below
+  // the stack limit.
   136: {
     from: [0x6b, 0x22, 0x02, 0x41, 0x00, 0x4e], // last - first >= 0
     to: [0x6b, 0x22, 0x02, 0x41, 0xc0, 0x3e, 0x49], // last - first < 8000, unsigned
@@ -37,9 +38,9 @@ const PATCHES: Readonly<Record<number, Patch>> = {
     from: [0x22, 0x0b, 0x2d, 0x00, 0x4b], // local.tee proto; i32.load8_u maxstacksize
     to: [0x22, 0x0b, 0x2d, 0x00, 0x4b, 0x20, 0x0b, 0x2d, 0x00, 0x49, 0x6a], // … + numparams
   },
-  // luaS_newlstr hashes only every ((length >> 5) + 1)th byte of a string. Redis hashes all bytes, so that clients cannot
-  // force collisions. Hashes determine the order of pairs(), and so the output of cjson and cmsgpack. A shift by 31 makes
-  // the step 1.
+  // luaS_newlstr hashes a string in steps of (length >> 5) + 1 bytes. Redis hashes all bytes, so that clients
+  // cannot force collisions. The hashes must match Redis's, because they determine the order of pairs(), and
+  // so the output of cjson and cmsgpack. Shifting by 31 instead of 5 makes the step 1.
   362: {
     from: [0x20, 0x02, 0x41, 0x05, 0x76, 0x22, 0x05, 0x4b], // length >> 5
     to: [0x20, 0x02, 0x41, 0x1f, 0x76, 0x22, 0x05, 0x4b],
@@ -47,9 +48,10 @@ const PATCHES: Readonly<Record<number, Patch>> = {
 };
 
 /**
- * The C functions whose loops are instrumented to poll the host, as inclusive ranges of indexes in the code
- * section. These functions can run for a long time within one VM instruction. Instrumenting the others too
- * (calls, table access, the VM) would make scripts about 15 % slower.
+ * The C functions whose loops are instrumented to poll, that is, to call JavaScript periodically so that the
+ * server can abort the script. The entries are inclusive ranges of indexes in the code section. These
+ * functions can run for a long time within one VM instruction. Instrumenting all other functions too (calls,
+ * table access, the VM) would make scripts about 15 % slower.
  */
 const POLLED: readonly (readonly [first: number, last: number])[] = [
   [63, 63], // lua_next
@@ -69,12 +71,16 @@ const POLLED: readonly (readonly [first: number, last: number])[] = [
 const FUEL = 4;
 /** A mutable i32 that starts at 2^20. */
 const FUEL_GLOBAL = [0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b];
-/** Index of the imported function that polls the host and returns new fuel: see `createImports`. */
+/**
+ * Index of the imported JavaScript function that polls and returns new fuel: see `createImports` in
+ * imports.ts.
+ */
 const REFUEL = 5;
 
 /**
- * `if (--fuel == 0) fuel = refuel()`, inserted into every loop of those functions. Lua's hook runs only between VM instructions,
- * so without this nothing could interrupt a library function, such as a pattern match that backtracks for years.
+ * The code `if (--fuel == 0) fuel = refuel()`, which is inserted into every loop of the POLLED functions.
+ * Lua's hook runs only between VM instructions. Without this code, nothing could interrupt a library
+ * function, such as a pattern match that backtracks for years.
  */
 // prettier-ignore
 const SPEND_FUEL = Uint8Array.of(
@@ -98,8 +104,8 @@ function patchFunction(body: Uint8Array, index: number): Uint8Array {
 }
 
 /**
- * Applies a patch. Throws unless its instructions occur exactly once, which indicates a different build of
- * the interpreter.
+ * Applies a patch. Throws if the original instructions are missing or occur more than once, because the
+ * binary is then a different build of the interpreter.
  */
 function applyPatch(body: Uint8Array, { from, to }: Patch): Uint8Array {
   const code = Buffer.from(body);

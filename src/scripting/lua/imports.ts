@@ -4,8 +4,8 @@
 import type { LuaApi } from "./c-api.ts";
 
 /**
- * Thrown to unwind from a Lua error to the enclosing protected call. A symbol, because an Error would capture
- * a stack trace.
+ * Thrown to unwind from a Lua error to the enclosing protected call. It is a symbol because an Error would
+ * capture a stack trace.
  */
 const LONGJMP = Symbol("longjmp");
 
@@ -15,7 +15,10 @@ const PAGE = 65536;
 /** The "function not implemented" errno, negated as system calls return it. */
 const ENOSYS = -52;
 
-/** Number of loop iterations between two polls. This takes a few milliseconds. */
+/**
+ * Number of loop iterations in the interpreter's C code between two calls of `poll`. That many iterations
+ * take a few milliseconds.
+ */
 export const POLL_INTERVAL = 1 << 20;
 
 interface ImportHost {
@@ -26,9 +29,15 @@ interface ImportHost {
   onMemoryGrown(): void;
   /** Called when the memory could not grow. */
   onGrowthFailed(): void;
-  /** Called every POLL_INTERVAL loop iterations of the C code. It must not call into Lua, but may throw. */
+  /**
+   * Called every POLL_INTERVAL loop iterations of the C code, so that the server can abort a long library
+   * call. It must not call into Lua, but may throw.
+   */
   poll(): void;
-  /** Called when Lua raises an error outside any protected call, after which it cannot continue. */
+  /**
+   * Called when Lua raises an error outside any protected call. The interpreter cannot continue after such an
+   * error.
+   */
   panic(): never;
 }
 
@@ -42,7 +51,7 @@ export function createImports(host: ImportHost): Imports {
   const protectedCalls: ((L: number, data: number) => void)[] = [];
   const implemented = {
     // Emscripten's setjmp support: C code calls `f(L, data)` through this import, then checks whether a
-    // longjmp ended it.
+    // longjmp ended the call.
     invoke_vii(f: number, L: number, data: number): void {
       const { api, functions } = host.instance();
       const stack = api.stackSave();
@@ -76,7 +85,9 @@ export function createImports(host: ImportHost): Imports {
       return 1;
     },
     emscripten_date_now: () => 0,
-    // Only `os.clock` would call this import, and scripts have no `os`. The patched loops call it for fuel (compile.ts).
+    // In the stock interpreter, only `os.clock` calls this import, and scripts have no `os` library. The
+    // loops that compile.ts patches reuse the import to poll. The result is the number of iterations until
+    // the next poll.
     _emscripten_get_now_is_monotonic(): number {
       host.poll();
       return POLL_INTERVAL;

@@ -38,9 +38,15 @@ const SPACE = 32;
 
 const SCRATCH_BYTES = 65_536;
 
-/** Offset in `lua_State` of the number of nested C calls, including those of the threads that resumed this one. */
+/**
+ * Offset of the `lua_State` field that counts a thread's nested C calls. The count includes the C calls of
+ * the threads that resumed this thread.
+ */
 export const C_CALLS = 52;
-/** Up to this many nested C calls use so little of the JavaScript stack that no headroom check is needed. */
+/**
+ * Up to this many nested C calls use so little of the JavaScript stack that `enterServer` need not check the
+ * remaining stack space.
+ */
 const SHALLOW_C_CALLS = 16;
 
 /**
@@ -81,21 +87,25 @@ export class Lua {
   /** The WebAssembly function table. A C function pointer is an index into this table. */
   readonly functions: WebAssembly.Table;
   /**
-   * True while a script is calling the server's code, and afterwards if that code threw. Such an exception is a bug in the
-   * server and must stop the node. Any other exception can only have damaged the interpreter.
+   * True while a script is calling the server's code. The flag stays true if that code throws. Such an
+   * exception is a bug in the server and must stop the node. An exception thrown while the flag is false can
+   * only have damaged the interpreter.
    */
   isInServer = false;
   /** True once an allocation has failed. */
   hasReachedLimit = false;
-  /** Called every few milliseconds while library code runs. It must not call into Lua, but may throw. */
+  /**
+   * Called every few milliseconds while a Lua library function runs, so that the server can abort a long
+   * call. It must not call into Lua, but may throw.
+   */
   onPoll: () => void = () => {};
-  /** Number of loop iterations that host functions may run before the next poll. */
+  /** Number of loop iterations that host functions may run before the next call of `onPoll`. */
   #fuel = POLL_INTERVAL;
   readonly #names = new Map<string, Pointer>();
   readonly #hostFunction = createWrapperModule(1, 1);
   /**
-   * The function that `protectedCall` is running, and the Lua registry reference to the closure that invokes
-   * it.
+   * The host function that `protectedCall` is running. `#protectedCallReference` is the Lua registry
+   * reference to the closure that invokes this function.
    */
   #protectedFunction: HostFunction = () => 0;
   readonly #protectedCallReference: number;
@@ -115,7 +125,8 @@ export class Lua {
         onMemoryGrown: () => this.#refresh(),
         onGrowthFailed: () => (this.hasReachedLimit = true),
         poll: () => this.onPoll(),
-        // The only unprotected operations that can fail are allocations, such as growing the stack of another thread.
+        // A panic means out of memory: the only operations that can fail outside a protected call are
+        // allocations, such as growing the stack of another thread.
         panic: () => {
           throw new LuaOutOfMemory();
         },
@@ -144,8 +155,8 @@ export class Lua {
 
   /**
    * Marks the start of a call from thread `L` into the server's code. Call `leaveServer` if that call returns
-   * normally. A stack overflow inside the server could leave a key half modified, so a nearly full stack is
-   * made to overflow here instead.
+   * normally. A JavaScript stack overflow inside the server could leave a key half modified. If the stack is
+   * nearly full, this method therefore throws the overflow error before the server is entered.
    * @param L the calling thread, or undefined if the call depth is unknown
    */
   enterServer(L: Pointer | undefined): void {
@@ -165,7 +176,10 @@ export class Lua {
     return result;
   }
 
-  /** Accounts for loop iterations of a host function, so that the function is polled like the C code. */
+  /**
+   * Counts loop iterations of a host function, and calls `onPoll` once per POLL_INTERVAL iterations, as the
+   * interpreter's C loops do.
+   */
   spendFuel(iterations: number): void {
     for (this.#fuel -= iterations; this.#fuel <= 0; this.#fuel += POLL_INTERVAL) this.onPoll();
   }
@@ -292,7 +306,7 @@ export class Lua {
         return run(state, this);
       } catch (error) {
         if (error instanceof LuaError) this.#raise(state, error);
-        // A longjmp passes through. The sandbox catches anything else.
+        // Rethrow. Lua's protected call handles a longjmp, and the sandbox catches any other exception.
         throw error;
       }
     };

@@ -22,7 +22,7 @@ class Cursor {
     return this.bytes[this.at++]!;
   }
 
-  /** Reads an unsigned LEB128 number. Also skips a signed one. */
+  /** Reads an unsigned LEB128 number. It can also be used to skip a signed LEB128 number. */
   number(): number {
     let value = 0;
     for (let factor = 1; ; factor *= 128) {
@@ -102,7 +102,10 @@ export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {
   return copied === 0 ? body : Buffer.concat([...parts, body.subarray(copied)]);
 }
 
-/** Supports WebAssembly 1.0 and the sign-extension instructions. */
+/**
+ * Skips the immediate operands of an instruction. Supports WebAssembly 1.0 and the sign-extension
+ * instructions.
+ */
 function skipImmediates(cursor: Cursor, opcode: number): void {
   let numbers = 0;
   if (opcode > 0xc4) throw new Error(`unsupported WebAssembly opcode ${opcode}`);

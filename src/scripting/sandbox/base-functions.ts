@@ -71,14 +71,15 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
       api.luaL_checktype(L, 1, LUA_TFUNCTION);
       const name = api.luaL_optlstring(L, 2, lua.name("=(load)"), 0);
       api.lua_settop(L, 2);
-      // The parser calls the reader before it anchors the chunk name, so a collection there could free the name
-      // (CVE-2025-49844). Keep exactly that string on the stack.
+      // Lua's parser calls the reader before it protects the chunk name from garbage collection, so a
+      // collection inside the reader could free the name (CVE-2025-49844). Keep the name on the stack, so
+      // that it stays reachable.
       api.lua_pushstring(L, name);
       api.lua_replace(L, 2);
       api.lua_pushvalue(L, 1);
       if (api.lua_pcall(L, 0, 1, 0) !== LUA_OK) return loadResult(L, -1);
-      // Replace nil with an empty piece, which also ends the input. With nil, `reader` would fetch another
-      // first piece that is not checked for bytecode.
+      // If the first piece is nil, replace it with an empty string, which also ends the input. With nil,
+      // `reader` would fetch another first piece, and that piece would not be checked for bytecode.
       if (api.lua_type(L, 3) === LUA_TNIL) {
         api.lua_pushstring(L, lua.name(""));
         api.lua_replace(L, 3);

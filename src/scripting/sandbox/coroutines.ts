@@ -1,6 +1,6 @@
 // Replacements for `coroutine.yield` and `coroutine.running`. A script runs in its own Lua thread so that the
-// server can suspend it. These functions make that thread look like the main thread: it cannot yield, and
-// `running` returns nil.
+// server can suspend the script. The replacements make that thread look like Lua's main thread: `yield` fails
+// in it, and `running` returns nil.
 import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";

@@ -1,13 +1,14 @@
 // Suspends and aborts long-running scripts. A Lua hook runs every 100 000 instructions and asks the server
 // whether the script should continue, abort, or be suspended so that the server can do other work.
 //
-// A Lua 5.1 thread can yield only if there is no C call on its stack, so not inside a `table.sort` comparator
-// or a metamethod. The standard `pcall` is a C function too, so this file reimplements it with threads. It
-// runs the protected function in a new thread. When that thread is suspended, `pcall` suspends its calling
-// thread, and so on up to the script's thread.
+// A Lua 5.1 thread can yield only if there is no C call on its stack. A script therefore cannot be suspended
+// inside a `table.sort` comparator or a metamethod. The standard `pcall` is a C function too, so this file
+// replaces it with a version that runs the protected function in a new thread. When that thread is suspended,
+// `pcall` suspends its calling thread, and so on up to the script's thread.
 //
-// A library function cannot be suspended either. It is polled while it runs (see lua/compile.ts). If the
-// server aborts the script there, an exception unwinds the interpreter.
+// A library function cannot be suspended either, and the hook does not run inside it. Instead, its loops
+// "poll": they call `#poll` every few milliseconds (see lua/compile.ts). If the server aborts the script
+// during a poll, an exception unwinds the interpreter.
 import { ReplyError } from "../../resp/errors.ts";
 import { DEBUG, LUA_MASKCOUNT, LUA_MASKLINE, LUA_OK, LUA_YIELD, type Pointer } from "../lua/c-api.ts";
 import { C_CALLS, type HostFunction, type Lua } from "../lua/lua.ts";
@@ -21,14 +22,14 @@ const HOOK_INTERVAL_INSTRUCTIONS = 100_000;
 export const PCALL_SOURCE = "=pcall";
 
 /**
- * After this many polls without a hook call, the script is considered stuck in a library function. The server
- * is not consulted earlier, because it could only abort a script that may be about to reach a point where it
- * can be suspended.
+ * After this many polls without a hook call, the script is considered stuck in a library function, and each
+ * poll calls `checkProgress`. Earlier polls do not call it: a poll can only abort the script, and the script
+ * may be about to reach a point where it can be suspended instead.
  */
 const STUCK_POLLS = 64;
 /**
- * Cost of one `pcall`, in loop iterations. A short-lived thread never runs enough instructions to trigger the
- * hook.
+ * Each `pcall` counts as this many loop iterations towards the next poll. Without this cost, a script could
+ * avoid all checks, because a short-lived thread never runs enough instructions to trigger the hook.
  */
 const THREAD_COST = 256;
 
@@ -44,8 +45,8 @@ const HOOK_COUNT = 64;
 export type Verdict = "goes on" | "suspended" | { readonly error: string };
 
 /**
- * Lua source of `pcall`. In place of pcall's results, `start` and `resume` return nil if the thread was
- * suspended.
+ * Lua source of `pcall`. `start` and `resume` return the results of the `pcall` if the thread finished, or
+ * nil if the thread was suspended.
  */
 const PCALL = `
 local start, resume, suspend = ...
@@ -90,8 +91,8 @@ export class LongRuns {
 
   #poll(): void {
     if (this.#polls === undefined) return;
-    // A few instructions can take a long time, and each new thread restarts the count. Force the hook to run
-    // at the next instruction.
+    // The hook's instruction count is not reliable: a few instructions can take a long time, and each new
+    // thread restarts the count. Force the hook to run at the next instruction.
     const { u32 } = this.lua;
     for (const thread of [this.script(), ...this.#pcallThreads]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
     if (++this.#polls < STUCK_POLLS) return;
@@ -99,7 +100,7 @@ export class LongRuns {
     if (typeof verdict === "object") throw new ReplyError(verdict.error);
   }
 
-  /** Installs the instruction count hook on a thread. Threads that it creates inherit the hook. */
+  /** Installs the instruction count hook on a thread. Threads that this thread creates inherit the hook. */
   installHook(L: Pointer): void {
     this.lua.api.lua_sethook(L, this.#hook, LUA_MASKCOUNT, HOOK_INTERVAL_INSTRUCTIONS);
   }

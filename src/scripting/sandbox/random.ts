@@ -9,7 +9,10 @@ import type { HostFunction, Lua } from "../lua/lua.ts";
 const FACTOR = 0x5deece66dn;
 const ADDEND = 0xbn;
 const MASK = (1n << 48n) - 1n;
-/** The initial state, and the low 16 bits of the state after seeding. */
+/**
+ * The generator's state before any call of `randomseed`. Seeding sets the low 16 bits of the state to
+ * SEED_LOW_BITS.
+ */
 const INITIAL_STATE = 0x1234abcd330en;
 const SEED_LOW_BITS = 0x330en;
 

@@ -1,6 +1,7 @@
-// Read-only tables for the script sandbox. Lua 5.1 has none, so scripts get an empty proxy table in place of
-// each real table. The proxy's metatable forwards reads to the real table and rejects writes. Functions that
-// bypass metatables (`next`, `rawget`, …) are replaced with versions that handle proxies.
+// Read-only tables for the script sandbox. Lua 5.1 has no read-only tables, so scripts get an empty proxy
+// table in place of each real table. The proxy's metatable forwards reads to the real table and rejects
+// writes. Functions that bypass metatables (`next`, `rawget`, …) are replaced with versions that handle
+// proxies.
 import {
   LUA_REGISTRYINDEX,
   LUA_TNIL,

@@ -1,9 +1,9 @@
-// The sandbox that scripts run in: a Lua 5.1 interpreter with no access to the outside, and with read-only
-// libraries and globals. Scripts run one at a time in a dedicated Lua thread.
+// The sandbox that scripts run in: a Lua 5.1 interpreter with no access to files or the operating system, and
+// with read-only libraries and globals. Scripts run one at a time in a dedicated Lua thread.
 //
 // The sandbox isolates interpreter failures. A WebAssembly trap, a stack overflow or running out of memory
-// fails the script and marks the sandbox as broken; the owner then replaces it. Only exceptions from the
-// server's own code are rethrown.
+// fails the script and marks the sandbox as broken. The code that created the sandbox must then replace it.
+// Only exceptions from the server's own code are rethrown.
 import {
   DEBUG,
   LUA_ENVIRONINDEX,
@@ -315,8 +315,8 @@ export class Sandbox {
 
   /** Converts the Lua error that ended a thread to a script failure, and replaces the script's thread. */
   #fail(L: Pointer, status: number): ScriptFailure {
-    // Replace the interpreter: its memory never shrinks, and it may be full of a function library's live
-    // state.
+    // After a memory error, the whole interpreter must be replaced. Its memory never shrinks, and may be full
+    // of values that a function library still references.
     if (status === LUA_ERRMEM) throw new LuaOutOfMemory();
     const failure = { ...this.#error(L), location: this.#errorLocation(L) };
     this.#tables.restore(this.lua.state);
@@ -370,8 +370,8 @@ export class Sandbox {
   }
 
   /**
-   * Returns the source location of an error: the function that raised it, or its caller if that function is a
-   * C or host function.
+   * Returns the source location of an error: the function that raised the error, or its caller if that
+   * function is native (written in C or JavaScript).
    */
   #errorLocation(L: Pointer): string | undefined {
     const { lua } = this;

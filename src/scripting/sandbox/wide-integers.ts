@@ -1,6 +1,11 @@
 // Adds 64-bit integer support to the Lua library functions that use C's `long`. That type has 64 bits in
-// Redis but 32 bits in this WebAssembly interpreter, too few for a timestamp in milliseconds. The wrappers
-// here handle values that do not fit in 31 bits and leave the rest to Lua's own functions.
+// Redis but 32 bits in this WebAssembly interpreter, too few for a timestamp in milliseconds.
+//
+// - `string.format` formats its integers here if any numeric argument is negative or above 2^31 - 1.
+// - `string.sub`, `byte`, `find` and `match` have their positions clamped to 32 bits.
+// - `tonumber` parses its argument here for every valid base other than 10.
+//
+// Lua's original functions do the rest of the work.
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { toInt64, toUint64 } from "../libraries/arguments.ts";
 import type { Pointer } from "../lua/c-api.ts";
@@ -94,8 +99,9 @@ function hasWideNumber(lua: Lua, L: Pointer): boolean {
 }
 
 /**
- * Returns the format string with its integer specifiers already expanded. A `%.0s` consumes each one's
- * argument without printing it.
+ * Returns the format string with each integer specifier (`%d`, `%x` and so on) replaced by the formatted
+ * number. The number is preceded by `%.0s`, which prints nothing but makes Lua's `string.format` skip the
+ * corresponding argument.
  */
 function withIntegers(
   format: string,
@@ -105,7 +111,8 @@ function withIntegers(
   let index = 1;
   let result = "";
   let copied = 0;
-  // Not `replaceAll`: it collects all matches first, and a format can have enough of them to exhaust the heap.
+  // Avoid `replaceAll`: it collects all matches first, and a format can have enough matches to exhaust the
+  // heap.
   for (const match of format.matchAll(SPECIFIER)) {
     const [whole, flags = "", width, precision, kind] = match;
     if (kind === undefined) continue;

@@ -1,5 +1,6 @@
 // Copies the arguments of `redis.call` from Lua's memory into the memory of the engine (the keyspace's
-// WebAssembly module), and fills the engine's argv table with them.
+// WebAssembly module). The bytes go into a reusable block of engine memory, and each argument's address and
+// length go into the engine's argv table.
 import { STATE_ARGC } from "../../../assembly/abi.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { copyWords } from "../../resp/copies.ts";
@@ -11,7 +12,7 @@ const ARGC = STATE_ARGC >> 2;
 const INITIAL_CAPACITY = 4096;
 /** A block larger than this is freed at the start of the next call. */
 const MAX_RETAINED_CAPACITY = 1_048_576;
-/** Blocks stop doubling here, well before their size overflows 32 bits. */
+/** The block size stops doubling at this limit, well before it would overflow 32 bits. */
 const MAX_DOUBLING_CAPACITY = 1 << 28;
 
 /**
@@ -33,8 +34,8 @@ export class CallArguments {
   #capacity = 0;
   #at = 0;
   /**
-   * Blocks that became too small during a call. They still contain its earlier arguments, and are freed at
-   * the next call.
+   * Blocks that became too small during a call. They still contain the earlier arguments of that call, so
+   * they are freed at the next call.
    */
   readonly #outgrown: number[] = [];
 

@@ -4,8 +4,9 @@
 const EXACT_DECIMALS = 60;
 
 /**
- * Up to this precision, a normal double's shortest representation has the same digits as its exact value.
- * Subnormals have fewer.
+ * Up to this precision, JavaScript's shortest representation of a double equals the correctly rounded result,
+ * provided that it has no more digits than requested. This does not apply to subnormal doubles, which are
+ * less precise.
  */
 const RELIABLE_DIGITS = 15;
 const SMALLEST_NORMAL = 2.2250738585072014e-308;

@@ -12,8 +12,8 @@ import { beforeNul, lineText, withoutTrailingBreaks } from "./line-text.ts";
 import { numberText } from "./number-text.ts";
 
 /**
- * Lua stack slots needed to convert one value, plus one that Redis uses for something else. This gives the
- * same nesting limit.
+ * Free Lua stack slots required before a nested value is converted. The conversion needs four. The fifth
+ * stands for a slot that Redis occupies, so that the nesting limit is the same as in Redis.
  */
 const SLOTS_PER_VALUE = 5;
 /** With fewer values than this on the Lua stack, the stack limit cannot be reached and needs no check. */
@@ -26,8 +26,8 @@ const TOO_MANY_ELEMENTS = new ReplyError(
 );
 
 /**
- * A table whose elements are being written. The table is on the Lua stack; a map or set has its current key
- * above it.
+ * A table whose elements are being written. The table is on the Lua stack. For a map or set, the current key
+ * is on the stack above the table.
  */
 interface OpenTable {
   readonly kind: "array" | "map" | "set";
@@ -189,8 +189,8 @@ export class Results {
   }
 
   /**
-   * Pops the string on top of the stack and returns its bytes. Its table keeps it alive; the view is valid
-   * until Lua allocates.
+   * Pops the string on top of the stack and returns its bytes. The table that contains the string keeps it
+   * alive. The returned view is valid until Lua next allocates memory.
    */
   #popBytes(L: Pointer): Uint8Array {
     const bytes = this.lua.readBytes(L, -1)!;
@@ -200,8 +200,9 @@ export class Results {
   }
 
   /**
-   * Limits the size of the reply. Tables that reference the same table several times expand exponentially. A
-   * reply may have as many elements as would fit into the interpreter's memory without such sharing.
+   * Counts reply elements, and throws if there are too many. A table that is referenced several times is
+   * written each time, so a small Lua value can expand exponentially. The limit is the number of elements
+   * that would fit in the interpreter's memory without such sharing.
    */
   #countElements(count: number): void {
     this.#elements += count;
@@ -210,7 +211,8 @@ export class Results {
   }
 
   /**
-   * Starts writing an array, map or set. For a map or set, the inner table replaces its wrapper on the stack.
+   * Starts writing an array, map or set. For `{map = t}` or `{set = t}`, the inner table `t` replaces the
+   * outer table on the stack.
    */
   #openTable(L: Pointer): void {
     const { api } = this.lua;

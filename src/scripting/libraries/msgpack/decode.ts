@@ -1,6 +1,7 @@
-// Decodes MessagePack into Lua values, with the same results, limits and error messages as lua-cmsgpack. The
-// decoder is iterative: open tables stay on the Lua stack and their state is stored here, so deep nesting
-// cannot overflow the JavaScript stack.
+// Decodes MessagePack into Lua values, with the same results, limits and error messages as lua-cmsgpack
+// (lua_cmsgpack.c in Redis). The decoder is iterative, so deep nesting cannot overflow the JavaScript stack.
+// Each array or map that is still being decoded is an "open table": the table stays on the Lua stack, and its
+// state is in `#remaining` and `#indexes`.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
@@ -15,7 +16,10 @@ export class MsgpackDecoder {
   #L = 0;
   #at = 0;
   #end = 0;
-  /** Number of Lua stack slots that lua-cmsgpack would be using at this point. */
+  /**
+   * Number of Lua stack slots that lua-cmsgpack would be using at this point. The count makes the stack
+   * overflow on the same inputs as in Redis.
+   */
   #slots = 0;
   /** Number of Lua stack slots reserved so far. */
   #reservedSlots = 0;
@@ -43,7 +47,10 @@ export class MsgpackDecoder {
     return this.#end - this.#at;
   }
 
-  /** Ensures that the Lua stack has space for one more value. Otherwise raises "stack overflow (text)". */
+  /**
+   * Ensures that the Lua stack has space for one more value. If the stack is full, raises the Lua error
+   * "stack overflow (<text>)".
+   */
   reserve(text: string): void {
     if (this.#slots < this.#reservedSlots) return;
     const more = Math.min(RESERVE_SLOTS, STACK_SLOTS - this.#slots);

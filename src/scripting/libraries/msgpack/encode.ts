@@ -1,6 +1,6 @@
-// Encodes Lua values as MessagePack, byte for byte like lua-cmsgpack. Integral numbers become integers. Other
-// numbers become float32 if that is lossless, and float64 otherwise. A table becomes an array only if its
-// keys are exactly 1 to n. Unsupported types become nil.
+// Encodes Lua values as MessagePack, byte for byte like lua-cmsgpack (lua_cmsgpack.c in Redis). Integral
+// numbers that fit in 64 bits become integers. Other numbers become float32 if that is lossless, and float64
+// otherwise. A table becomes an array only if its keys are exactly 1 to n. Unsupported types become nil.
 import { LUA_TBOOLEAN, LUA_TNUMBER, LUA_TSTRING, LUA_TTABLE, type Pointer } from "../../lua/c-api.ts";
 import type { Lua } from "../../lua/lua.ts";
 import type { Output } from "../output.ts";

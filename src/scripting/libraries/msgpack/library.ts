@@ -24,14 +24,14 @@ export function msgpackFunctions(lua: Lua, values: Values, output: Output): Reco
 
   /**
    * Unpacks up to `limit` values, starting at `offset`. The first result is the next offset, or -1 at the end
-   * of the input.
+   * of the input. If `limit` and `offset` are both 0, unpacks all values and returns no offset.
    */
   function unpackSome(L: Pointer, limit: bigint, offset: bigint): number {
     if (limit === 0n && offset === 0n) return unpackAll(L);
     const start = api.luaL_checklstring(L, 1, lua.lengthAt);
     const length = lua.u32[lua.lengthAt >>> 2]!;
     const offsetText = Number(BigInt.asIntN(32, offset));
-    // lua-cmsgpack prints the input length instead of the limit in this message.
+    // Redis's lua_cmsgpack.c prints the input length instead of the limit in this message.
     if (offset < 0n || limit < 0n)
       throw new LuaError(`Invalid request to unpack with offset of ${offsetText} and limit of ${length}.`);
     if (offset > length)

@@ -36,7 +36,10 @@ const SIZES: Readonly<Record<string, number>> = {
 export class Format {
   /** The current option character. */
   option = "";
-  /** Size of the current option in bytes. 0 if the size depends on the value or the option has no value. */
+  /**
+   * Size in bytes of the current option's value. 0 if the size depends on the data (`s`, `c0`) or the option
+   * has no value.
+   */
   size = 0;
   isBigEndian = false;
   #alignment = 1;

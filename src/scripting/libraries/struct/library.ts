@@ -36,7 +36,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     const start = api.luaL_checklstring(L, argument, lua.lengthAt);
     const length = lua.u32[lua.lengthAt >>> 2]!;
     const size = format.size === 0 ? length : format.size;
-    // The C library reports the following argument in this error.
+    // Redis's lua_struct.c reports the number of the next argument in this error.
     if (length < size) raiseArgumentError(lua, L, argument + 1, "string too short");
     output.copy(start, size);
     if (format.option === "c") return size;
@@ -68,7 +68,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     pack(L) {
       format.begin(L);
       output.clear();
-      // The C library pushes a nil after the arguments, so a missing argument is reported as nil.
+      // Redis's lua_struct.c pushes a nil after the arguments, so a missing argument is reported as nil.
       api.lua_pushnil(L);
       let argument = 2;
       let position = 0;
@@ -174,7 +174,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
         if (format.option === "s") raiseArgumentError(lua, L, 1, "option 's' has no fixed size");
         if (format.option === "c" && format.size === 0)
           raiseArgumentError(lua, L, 1, "option 'c0' has no fixed size");
-        // The C library ignores unknown alphanumeric options here.
+        // Redis's lua_struct.c ignores unknown alphanumeric options here.
         if (!/[0-9A-Za-z]/.test(format.option)) format.control();
         position += format.size;
       }
