@@ -1,3 +1,5 @@
+// The Redis version that slotmesh reports to clients and peers.
+
 /**
  * The Redis version that slotmesh is compatible with. HELLO, INFO and RDB files report it as the server
  * version.

@@ -78,7 +78,8 @@ export function pushRedisApi(
         try {
           values.push(at, bytes, from);
         } finally {
-          host.discardReply(); // even if Lua runs out of memory, or the client would receive this reply
+          // Discard the reply even if Lua runs out of memory. Otherwise the client would receive it.
+          host.discardReply();
         }
         if (!isError) return 1;
       }

@@ -1,3 +1,5 @@
+// The exceptions with which JavaScript code reports errors in the Lua interpreter.
+
 /**
  * Thrown by a host function (JavaScript called from Lua) to raise a Lua error, which the script can catch
  * with `pcall`.

@@ -1,3 +1,5 @@
+// Checks the free space on the JavaScript stack before a deeply nested Lua script calls into the server.
+
 /** Passed as call arguments, these values occupy 128 KiB of the JavaScript stack. */
 const ARGUMENTS: readonly number[] = Array.from({ length: 16_384 }, () => 0);
 
