@@ -1,14 +1,17 @@
-// Checkpoints of the cluster state, for rollback. A step takes a checkpoint before a change that other nodes
-// will rely on, such as a vote. If nodes.conf cannot be saved, the checkpoint is restored as if the change
-// had never happened.
+// Saves and restores the cluster state, for rollback. The state machine takes a checkpoint before a change
+// that other nodes will rely on, such as a vote. If nodes.conf cannot be saved, the checkpoint is restored as
+// if the change had never happened.
+//
+// A "step" is the state machine's handling of one event or request. A step changes the state and returns
+// effects, such as messages to send.
 import type { ClusterNode } from "./node.ts";
 import { shareSlots } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
 /**
  * Takes a checkpoint of the state.
- * @returns a function that restores it; call it only right after the same step, before the step's effects are
- * executed
+ * @returns a function that restores the checkpoint. Call the function only right after the step that took the
+ * checkpoint, before that step's effects are executed.
  */
 export function takeCheckpoint(state: ClusterState): () => void {
   const { currentEpoch, lastVoteEpoch, ok, isCurrent, size, solo, unsettledSinceMs, election, manual } =
@@ -56,8 +59,9 @@ export function takeCheckpoint(state: ClusterState): () => void {
 }
 
 /**
- * Takes a checkpoint that covers a change to one slot's owner or migration state, but no change of epoch or
- * role. Thousands of slots may change in a row, and a full checkpoint costs more than each change.
+ * Takes a small checkpoint that covers a change to one slot's owner or migration state, but no change of
+ * epoch or role. Thousands of slots may change in a row, and a full checkpoint would cost more than the
+ * change itself.
  */
 export function takeSlotCheckpoint(state: ClusterState, slot: number): () => void {
   const { slots, ok, size } = state;
@@ -96,8 +100,8 @@ function checkpointMap<K, V>(map: Map<K, V>): () => void {
 }
 
 /**
- * Takes a checkpoint of one node. The failure reports are not copied, because they remain valid whether or
- * not the save succeeds.
+ * Takes a checkpoint of one node. The node's failure reports are not copied, because they remain valid
+ * whether or not nodes.conf is saved.
  */
 function checkpointNode(node: ClusterNode): () => ClusterNode {
   shareSlots(node);

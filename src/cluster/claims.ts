@@ -1,6 +1,9 @@
 // Applies the slots, epochs and roles that other nodes claim in heartbeats and UPDATE messages. Two rules
 // resolve conflicts: the claim with the greater configEpoch wins a slot, and no two masters keep the same
 // configEpoch.
+//
+// The "claimant" is the master that claims the slots. `step` is the context of the event being handled (see
+// step-context.ts).
 import {
   FLAG_NOADDR,
   FLAG_NOFAILOVER,
@@ -52,9 +55,9 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
   if (state.isLoading) return;
-  // Update the configEpoch only together with the slots. Otherwise the sender's former slots would win
-  // against their new owner. A replica's header carries its master's configEpoch, so only a master's is
-  // recorded.
+  // Update the configEpoch only here, together with the slots. Otherwise the sender would appear to own its
+  // former slots under its new epoch, and would beat their new owner. A replica's header carries its master's
+  // configEpoch, so the value is recorded only if the sender is a master.
   if (header.master === null && header.configEpoch > sender.configEpoch) {
     sender.configEpoch = header.configEpoch;
     step.saveSoon();
@@ -75,8 +78,9 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
 }
 
 /**
- * Returns true if the node owns exactly the claimed slots. If so, adopts the bitmap: the next heartbeat
- * usually carries the same object, which makes the comparison free.
+ * Returns true if the node owns exactly the claimed slots. In that case the node keeps a reference to the
+ * `claimed` bitmap. The next heartbeat usually carries the same object, so the next check only has to compare
+ * references.
  */
 function hasSlots(node: ClusterNode, claimed: SlotBitmap): boolean {
   if (node.slots === claimed) return true;
@@ -102,7 +106,7 @@ function applyRole(step: StepContext, sender: ClusterNode, header: Header): void
 }
 
 /**
- * Applies a master's claim to each slot for which it beats the known owner.
+ * Assigns each claimed slot to the claimant if the claim beats the slot's known owner.
  * @param claimed all slots that the claimant reports as its own
  * @param isPromotedReplica true if the claimant was a replica in this node's shard until now
  */
@@ -127,7 +131,8 @@ export function applyClaim(
     if (isImported && !replacesSource(step, slot, claimed)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
-    // A promoted replica wins a tie with its old master, which took the same epoch without a vote and failed before announcing it.
+    // A promoted replica wins a configEpoch tie with its old master. A tie arises if the old master took the
+    // same epoch without a vote and failed before announcing the epoch.
     const winsTie = isPromotedReplica && owner === myShardMaster && owner?.configEpoch === configEpoch;
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
@@ -140,15 +145,17 @@ export function applyClaim(
     if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
   });
-  // Mark the slots that the claimant owns but no longer claims. Ignore packets with an outdated configEpoch.
+  // Mark as "disowned" the slots that are assigned to the claimant but that it no longer claims. Any later
+  // claim wins such a slot. Ignore packets with an outdated configEpoch.
   if (configEpoch >= claimant.configEpoch)
     forEachSlotNotIn(claimant.slots, claimed, (slot) => {
       if (!slots.isDisowned(slot)) step.saveSoon();
       slots.disown(slot);
     });
   if (changed) {
-    // Other shards' slots can be learned again after a crash, but the loss of this shard's slots must be
-    // saved first. Slots lost in an atomic migration are already saved as `leaving`.
+    // If this shard has lost slots, write nodes.conf before continuing. Other changes can be saved later,
+    // because they can be learned again after a crash. Slots lost in an atomic migration need no immediate
+    // save either, because nodes.conf already lists them as `leaving`.
     if (lost.length > transferred.length) step.saveWithoutFsync();
     else step.saveSoon();
     step.markTopologyChanged();
@@ -171,12 +178,15 @@ interface Loss {
   readonly claimant: ClusterNode;
   /** True if the claimant was a replica in this shard. */
   readonly isPromotedReplica: boolean;
-  /** True if the claimant claims no other slots. */
+  /** True if the claimant claims only the lost slots. */
   readonly isWholeClaim: boolean;
   /** True if the shard's master has no slots left. */
   readonly isLast: boolean;
   readonly lost: readonly number[];
-  /** The lost slots that were migrated atomically, and the other lost slots that contain keys here. */
+  /**
+   * `transferred` lists the lost slots that this node was migrating atomically. `withKeys` lists the other
+   * lost slots in which this master still has keys.
+   */
   readonly transferred: readonly number[];
   readonly withKeys: readonly number[];
 }
@@ -189,8 +199,8 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   const { state } = step;
   const { myself } = state;
   const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, transferred, withKeys } = loss;
-  // A promoted replica has newer data for the slots it takes. This node stays a master if it also owns slots that the
-  // replica never learned about.
+  // A promoted replica has newer data for the slots that it takes, so this node's keys in those slots are
+  // outdated. This node still stays a master if it owns other slots that the replica never learned about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
   const wasAway = isMaster(myself) ? !state.isCurrent : !state.replication.masterLinkUp;
@@ -219,10 +229,13 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
 }
 
 /**
- * Returns true if a claim may change the owner of a slot that this node is importing. Only SETSLOT NODE ends
- * an import, but the source may be replaced: by its promoted replica, which claims all of the source's slots,
- * or by any claimant once the source has stopped claiming the slot. redis-server 7.0 ignores all such claims,
- * so it reports the cluster as down until an operator fixes the slot.
+ * Returns true if a claim may change the owner of a slot that this node is importing. Only CLUSTER SETSLOT
+ * NODE ends an import, but the import's source may be replaced in two ways:
+ * - by the source's promoted replica, which claims all of the source's slots
+ * - by any claimant, once the source has stopped claiming the slot
+ *
+ * redis-server 7.0 ignores all such claims, so it reports the cluster as down until an operator fixes the
+ * slot.
  */
 function replacesSource({ state }: StepContext, slot: number, claimed: SlotBitmap): boolean {
   const owner = state.slots.owner(slot);
@@ -231,8 +244,8 @@ function replacesSource({ state }: StepContext, slot: number, claimed: SlotBitma
 }
 
 /**
- * Returns true if this master has keys in a slot that had no owner. The caller sets the slot to importing, as
- * at a restart, so that the keys can be found.
+ * Returns true if this master has keys in a slot that had no owner. The caller then sets the slot to
+ * importing, so that an operator can find the keys. A node does the same when it restarts with such keys.
  */
 function hasUnownedKeys(
   { state, keyspace }: StepContext,
@@ -243,17 +256,20 @@ function hasUnownedKeys(
   return isMaster(state.myself) && !state.solo && keyspace.countKeysInSlot(slot) > 0;
 }
 
-/** Returns true if an importing slot contains keys. This node would lose them by becoming a replica. */
+/** Returns true if an importing slot contains keys. This node would lose those keys by becoming a replica. */
 export function hasImportedKeys({ state, keyspace }: StepContext): boolean {
   for (const slot of state.slots.importing.keys()) if (keyspace.countKeysInSlot(slot) > 0) return true;
   return false;
 }
 
 /**
- * Handles the keys in slots lost to another node. An up-to-date node may have the only copy, because a
- * migration was closed before its last key moved or two migrations overlapped. It keeps the keys and sets the
- * slots to importing (redis-server deletes them). A node that was offline or cut off has outdated keys, and
- * deletes them after a short delay.
+ * Handles the keys in slots that this master has lost to another node.
+ *
+ * If this master is up to date, it may have the only copy of the keys. That happens if a migration was closed
+ * before its last key moved, or if two migrations overlapped. The master then keeps the keys and sets the
+ * slots to importing, whereas redis-server would delete the keys. If this master was offline or cut off, its
+ * keys are outdated and are deleted after a short delay.
+ * @param kept the slots in `withKeys` whose keys are kept
  */
 function handleLostKeys(
   step: StepContext,
@@ -262,8 +278,8 @@ function handleLostKeys(
   kept: ReadonlySet<number>,
 ): void {
   for (const slot of kept) openImport(step, slot, claimant.id);
-  // Notify the replicas now. A promoted replica keeps the keys only if it has received a heartbeat without
-  // the slot (see stale-keys.ts).
+  // Notify the replicas now. If a replica is promoted later, it keeps these keys only if it has received a
+  // heartbeat in which this master no longer claims the slot (see stale-keys.ts).
   if (kept.size > 0) broadcastPong(step, step.state.replicasOf(step.state.myself));
   if (withKeys.length > 0) step.do({ type: "disownSlotKeys", slots: withKeys });
   noteLost(
@@ -273,8 +289,8 @@ function handleLostKeys(
 }
 
 /**
- * If the sender claims a slot with an outdated configEpoch, sends it an UPDATE about the owner of the first
- * such slot.
+ * If the sender claims slots with an outdated configEpoch, sends the sender an UPDATE about the current owner
+ * of the first such slot.
  */
 function correctStaleClaim(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
@@ -319,7 +335,8 @@ function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpo
   const { state } = step;
   const { myself } = state;
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
-  // In these cases a later heartbeat resolves the collision.
+  // Do not take a new epoch if this master may have been replaced or cannot save the epoch. A later heartbeat
+  // then resolves the collision.
   if (mayBeReplaced(state)) return;
   if (state.saveError !== undefined || !hasNextEpoch(state.currentEpoch)) return;
   step.beginDurableChange();
@@ -333,8 +350,9 @@ function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpo
 }
 
 /**
- * Returns true for a master that was offline or cut off and is not up to date yet. A new epoch would outrank
- * a replica that was promoted meanwhile.
+ * Returns true if a replica may have replaced this master without its knowledge: the master has slots and
+ * replicas, and is not up to date after being offline or cut off. Such a master must not take a new epoch,
+ * because the epoch would outrank the promoted replica.
  */
 export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
   return (
@@ -345,8 +363,8 @@ export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
 }
 
 /**
- * Updates a node's address if its packet shows a different one, and reconnects unless the packet arrived on
- * the link used to send to it.
+ * Updates the sender's address if its packet shows a different address. Also reconnects to the sender, unless
+ * the packet arrived on the link that this node already uses to send to the sender.
  * @returns true if the address changed
  */
 export function updateAddress(step: StepContext, sender: ClusterNode, link: Link, header: Header): boolean {

@@ -1,10 +1,11 @@
-// The monotonic clock of the cluster state machine. It follows the wall clock but never runs backwards, and
-// it skips long gaps between two steps (a clock adjustment or a stalled process). A peer must not time out
-// during a period in which this node was not reading its replies.
+// The monotonic ("steady") clock of the cluster state machine. The clock follows the wall clock but never
+// runs backwards. It also skips long gaps between two calls to `advance`, which come from a clock adjustment
+// or a stalled process. Otherwise a peer could time out during a period in which this node was not reading
+// the peer's replies.
 
 /**
- * Steps occur at least every 100 ms. A gap longer than half the node timeout, clamped to these bounds, is
- * skipped.
+ * `advance` is normally called at least every 100 ms. A gap is skipped if it exceeds a threshold. The
+ * threshold is half the node timeout, clamped to these bounds.
  */
 const [SHORT_GAP_MS, LONG_GAP_MS] = [200, 2000];
 /** How far the clock advances for a skipped gap. */

@@ -1,5 +1,6 @@
-// The inputs (events) and outputs (effects) of the cluster state machine. machine.ts describes when to send
-// and execute them.
+// Defines the inputs (events) and outputs (effects) of the cluster state machine. The state machine handles
+// one event per "step" and returns a list of effects, which the server executes in order. machine.ts has the
+// details.
 import type { SubscriptionKey } from "./bus/interest.ts";
 import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
@@ -17,12 +18,12 @@ export type ClusterEvent =
   | { readonly type: "accepted"; readonly link: LinkId; readonly localIp: string; readonly remoteIp: string }
   /**
    * A link closed or failed to connect. Not sent for links that the state machine disconnected itself.
-   * `isRefused` is true if the peer's host refused the connection.
+   * `isRefused` is true if the peer's machine refused the connection.
    */
   | { readonly type: "unlinked"; readonly link: LinkId; readonly isRefused?: boolean }
   /**
-   * Bytes arrived but completed no message. This keeps a large Pub/Sub message from being mistaken for
-   * silence.
+   * Bytes arrived but did not complete a message. This event keeps the link from appearing idle while a large
+   * Pub/Sub message is arriving.
    */
   | { readonly type: "partialData"; readonly link: LinkId }
   | { readonly type: "received"; readonly link: LinkId; readonly message: BusMessage }
@@ -33,8 +34,9 @@ export type ClusterEvent =
   | { readonly type: "malformed"; readonly link: LinkId; readonly reason: string }
   | { readonly type: "configured"; readonly options: ClusterOptions }
   /**
-   * nodes.conf could not be saved. `ofStep` is true if the save was the last step's synchronous `persist`.
-   * None of that step's effects were executed, and the effects of this event replace them.
+   * nodes.conf could not be saved. `ofStep` is true if the failed save was a `persist` effect with `sync`
+   * from the last step. In that case none of that step's other effects were executed, and the effects of this
+   * event are executed instead.
    */
   | { readonly type: "saveFailed"; readonly reason: string; readonly ofStep: boolean }
   /** nodes.conf was saved after an earlier failure. */
@@ -43,7 +45,10 @@ export type ClusterEvent =
   | { readonly type: "subscribed"; readonly key: SubscriptionKey }
   /** The replication status changed. Changes to the offset alone are sent at most every 100 ms. */
   | { readonly type: "replication"; readonly facts: ReplicationFacts }
-  /** The replication stream has imported keys into these slots; `facts` include those keys. */
+  /**
+   * This replica has applied keys that its master imported into these slots. The offset in `facts` already
+   * includes those keys.
+   */
   | { readonly type: "imported"; readonly slots: readonly number[]; readonly facts: ReplicationFacts }
   /**
    * The data set is loading. Until `loaded`, the node replies to peers but starts nothing that needs the
@@ -80,8 +85,8 @@ export type ClusterEffect =
       readonly ip: string;
       readonly port: number;
       /**
-       * True if the local data is an earlier state of this master's data. If false, it must not count as a
-       * copy until a full sync completes.
+       * True if the local data is an earlier state of this master's data. If false, the local data must not
+       * qualify this replica for a failover until a full sync completes.
        */
       readonly sharesHistory: boolean;
     }
@@ -90,16 +95,16 @@ export type ClusterEffect =
   | { readonly type: "emptyKeyspace" }
   | { readonly type: "deleteSlotKeys"; readonly slots: readonly number[] }
   /**
-   * Another node now serves these slots. Their keys stay for now, but client-side caches of them are no
-   * longer kept up to date here.
+   * Another node now serves these slots. Their keys stay for now, but this node no longer sees changes to the
+   * keys, so it cannot keep client-side caches of the keys up to date.
    */
   | { readonly type: "disownSlotKeys"; readonly slots: readonly number[] }
   /** Pause client writes and replication PINGs until `untilMs` or a `resumeWrites`. */
   | { readonly type: "pauseWrites"; readonly untilMs: number }
   | { readonly type: "resumeWrites" }
   /**
-   * Replica: stop or resume sending acknowledgements to the master, then send a `replication` event
-   * immediately.
+   * Replica, with cluster-write-acks: stop (`on` is true) or resume sending acknowledgements to the master.
+   * The server must then send a `replication` event immediately.
    */
   | { readonly type: "fenceAcks"; readonly on: boolean }
   /** Deliver a Pub/Sub message from another node to local subscribers. */
@@ -109,10 +114,13 @@ export type ClusterEffect =
       readonly channel: Uint8Array;
       readonly payload: Uint8Array;
     }
-  /** `knownSubscription` advanced. Subscriptions up to that number can be confirmed to their clients. */
+  /**
+   * `state.knownSubscription` has advanced: the publishing peers now know all local subscriptions up to that
+   * sequence number, so these subscriptions can be confirmed to their clients (see bus/pubsub.ts).
+   */
   | { readonly type: "subscriptionsKnown" }
   | { readonly type: "log"; readonly level: LogLevel; readonly text: string }
   /** An epoch that an atomic slot migration was waiting for has been granted. */
   | { readonly type: "epochReserved" }
-  /** `serveHere` or the result of `route` changed. Blocked clients must be checked again. */
+  /** The routing of some slots has changed (see route.ts). Blocked clients must be checked again. */
   | { readonly type: "routesChanged" };

@@ -1,6 +1,7 @@
-// The cluster bus driver. It turns link activity into events for the cluster state machine and executes the
-// resulting effects in order. Effects on the rest of the node (replication, keyspace, clients) are passed to
-// `BusHandlers`.
+// Connects the cluster state machine to the network. The bus turns link activity into events and passes each
+// event to the state machine. Handling one event is called a step, and produces a list of effects (actions
+// such as "send this message"). The bus executes the effects in order. Effects that concern the rest of the
+// node (replication, keyspace, clients) are passed to `BusHandlers`.
 import type { ClusterEffect, ClusterEvent } from "../events.ts";
 import { isInterestMessage } from "./compact/frame.ts";
 import { FRAME_LIMIT, type FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "./frames.ts";
@@ -65,7 +66,7 @@ class BusLink implements BusConnectionUser {
     let count = 0;
     frames.add(chunk);
     for (;;) {
-      // The previous message may have identified the peer, which raises the limit.
+      // The previous message may have identified the peer. A known peer may send larger frames.
       frames.frameLimit = bus.leadsToKnown(link) ? FRAME_LIMIT : UNKNOWN_PEER_FRAME_LIMIT;
       const next = codec.next();
       if (next === undefined) break;
@@ -99,7 +100,10 @@ export class ClusterBus {
   readonly #links = new Map<LinkId, BusLink>();
   /** Inbound links on which no known node has sent a packet. */
   readonly #unknownPeers = new UnknownPeers<BusLink>();
-  /** Outbound links that are connecting. An id is removed if the state machine disconnects it meanwhile. */
+  /**
+   * Outbound links that are still connecting. If the state machine disconnects such a link, its id is removed
+   * from this set.
+   */
   readonly #connecting = new Set<LinkId>();
   readonly #waiting: ClusterEvent[] = [];
   #feeding = false;
@@ -155,9 +159,10 @@ export class ClusterBus {
   }
 
   /**
-   * Executes the effects of a step, then processes the queued events. All effects of one step run before
-   * those of the next. Otherwise a vote could be sent before it is on disk.
-   * @returns the error if nodes.conf could not be saved, in which case the effects were not executed
+   * Executes the effects of a step, then processes the queued events. All effects of one step run before the
+   * effects of the next step. Otherwise a vote could be sent before it is on disk.
+   * @returns the error if nodes.conf could not be saved, in which case the effects after the save were not
+   * executed
    */
   perform(effects: readonly ClusterEffect[]): string | undefined {
     if (this.#feeding) return this.#execute(effects);
@@ -175,8 +180,8 @@ export class ClusterBus {
   }
 
   /**
-   * Executes effects in order. If the save fails, executes the effects of the `saveFailed` event instead and
-   * returns the error.
+   * Executes effects in order. If saving nodes.conf fails, skips the remaining effects, sends a `saveFailed`
+   * event to the state machine, executes that event's effects and returns the error.
    */
   #execute(effects: readonly ClusterEffect[]): string | undefined {
     for (const effect of effects) {
@@ -213,8 +218,8 @@ export class ClusterBus {
   }
 
   /**
-   * Number of connections to reserve capacity for, open or not: one per peer with a shared link, and two per
-   * other peer.
+   * Number of bus connections to reserve capacity for, whether or not they are open. A peer that uses one
+   * link for both directions counts once. Every other peer counts twice.
    */
   get connectionCount(): number {
     let count = 0;
@@ -293,9 +298,9 @@ export class ClusterBus {
 
   /**
    * Sends a message. Pub/Sub messages are batched until the end of the event-loop iteration, so that a whole
-   * pipeline is written to each link at once. All other messages are flushed immediately, ahead of the reply
-   * to the command that caused them. Otherwise a node could confirm a slot change and crash before any peer
-   * had been notified.
+   * pipeline of PUBLISH commands is written to each link at once. All other messages are flushed immediately,
+   * before the client gets the reply to the command that caused them. Otherwise a node could confirm a slot
+   * change to the client and crash before any peer had been notified.
    */
   #send(id: LinkId, message: BusMessage): void {
     const link = this.#links.get(id);
@@ -320,8 +325,8 @@ export class ClusterBus {
   };
 
   /**
-   * Closes links that are over the send limit. This catches output that was queued after the last flush, and
-   * a limit that was lowered.
+   * Closes links that are over the send limit. Each flush also checks the limit. This periodic check covers
+   * output that was queued after the last flush, and the case in which the limit was lowered.
    */
   #closeOverfull(): void {
     if (this.sendLimitBytes === 0) return;

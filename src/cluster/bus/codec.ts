@@ -1,9 +1,9 @@
 // Encodes and decodes messages in the binary format of the Redis 7 cluster bus. All integers are big-endian.
 // All offsets and sizes are defined in layout.ts.
 //
-// The stream is a sequence of frames (frames.ts). Each starts with the 4 bytes "RCmb" and its total length. A
-// frame of a known type must have exactly the length that its contents require, or the link is closed. A
-// frame of an unknown type is decoded as `unknown`, for compatibility with newer nodes.
+// Each message is sent as one frame (see frames.ts). A frame starts with the 4 bytes "RCmb" and its total
+// length. A frame of a known type must have exactly the length that its contents require, or the link is
+// closed. A frame of an unknown type is decoded as `unknown`, for compatibility with newer nodes.
 import {
   EXTENSION,
   EXTENSION_COMPACT,
@@ -150,7 +150,7 @@ function writeHeartbeat(
     view.setUint16(at + GOSSIP.otherPort, entry.otherPort);
     at += GOSSIP.bytes;
   }
-  // Set the flag even without extensions, to signal that this node supports them.
+  // Set the flag even if the message has no extensions, to signal that this node supports extensions.
   bytes[LAYOUT.messageFlags] = (bytes[LAYOUT.messageFlags] ?? 0) | MESSAGE_HAS_EXTENSIONS;
   const { hostname, forgotten = [], readsCompact } = extensions;
   const count = (hostname === undefined ? 0 : 1) + forgotten.length + (readsCompact ? 1 : 0);
@@ -405,7 +405,8 @@ function readCount(view: DataView, at: number): number | undefined {
 }
 
 /**
- * Reads a node id of 40 hex digits. Returns null for anything else, including the zeros that mean no node.
+ * Reads a node id of 40 lower-case hex digits. Returns null for anything else, including a field of NUL
+ * bytes, which means "no node".
  */
 function readId(frame: Uint8Array, at: number): NodeId | null {
   for (let i = 0; i < ID_BYTES; i++) {

@@ -23,7 +23,10 @@ const SPARE_BYTES = 1 << 20;
 export class FrameDecoder {
   /** Maximum frame size in bytes. A longer frame is malformed. */
   frameLimit = FRAME_LIMIT;
-  /** Set once the peer may send compact frames too. */
+  /**
+   * The decoder for slotmesh's compact frames (see compact/frame.ts). Set once the peer is allowed to send
+   * them.
+   */
   compact: CompactReader | undefined;
   readonly #pending = new PendingBytes();
   #broken: Malformed | undefined;

@@ -1,6 +1,7 @@
-// A compact summary of a node's Pub/Sub subscriptions (its *interest*), which peers use to decide which
-// messages to forward. It consists of a Bloom filter of channels and a list of pattern prefixes. A false
-// positive only costs an unneeded message, but a false negative would lose one and must never occur.
+// Builds and queries a compact summary of a node's Pub/Sub subscriptions, called the node's *interest*. Peers
+// use the summary to decide which messages to forward to the node. The summary consists of a Bloom filter of
+// channels and a list of pattern prefixes. A false positive only costs an unneeded message, but a false
+// negative would lose a message and must never occur.
 import { Buffer } from "node:buffer";
 
 const [SMALLEST_TABLE, LARGEST_TABLE] = [64, 65_536];
@@ -14,9 +15,11 @@ const EVERYTHING = new Uint8Array(0);
 const WILDCARDS = new Set(Buffer.from("*?[\\"));
 
 export interface Interest {
-  /** Bloom filter with two bits per channel. Its length in bytes is a power of two. */
+  /** Bloom filter in which each channel sets two bits. Its length in bytes is a power of two. */
   readonly table: Uint8Array;
-  /** The literal prefix of each pattern. A channel that starts with none of them matches no pattern. */
+  /**
+   * The literal prefix of each pattern. A channel that starts with none of these prefixes matches no pattern.
+   */
   readonly prefixes: readonly Uint8Array[];
 }
 
@@ -72,8 +75,8 @@ function setBits(table: Uint8Array, hash: number): void {
 }
 
 /**
- * Returns true if the summary may include the key. Pass a channel's name to test it against the pattern
- * prefixes.
+ * Returns true if the summary may include the key. A channel hash is tested against the Bloom filter. A byte
+ * string, such as a channel's name, is tested against the pattern prefixes.
  */
 export function covers({ table, prefixes }: Interest, key: SubscriptionKey): boolean {
   if (typeof key === "number")

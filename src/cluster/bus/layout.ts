@@ -43,7 +43,10 @@ export const GOSSIP = {
   bytes: 104,
 } as const;
 
-/** Offsets within the data part of the other types. */
+/**
+ * Offsets within the bodies of FAIL, UPDATE, PUBLISH and MODULE packets (relative to `LAYOUT.data`), and
+ * within an extension.
+ */
 export const FAIL = { node: 0, bytes: ID_BYTES } as const;
 export const UPDATE = { configEpoch: 0, node: 8, slots: 48, bytes: 48 + BITMAP_BYTES } as const;
 export const PUBLISH = { channelLength: 0, payloadLength: 4, bulk: 8 } as const;
@@ -72,8 +75,9 @@ export const EXTENSION_HOSTNAME = 0;
 export const EXTENSION_FORGOTTEN = 2;
 export const FORGOTTEN = { id: 8, forSec: 48, bytes: 56 } as const;
 /**
- * slotmesh extension without a payload: the sender can read compact frames. The code is far from those of
- * Redis and Valkey, which skip it.
+ * A slotmesh-specific extension without a payload. It announces that the sender can read compact frames (see
+ * compact/frame.ts). The type code is far above the codes that Redis and Valkey use, and both skip unknown
+ * extensions.
  */
 export const EXTENSION_COMPACT = 0x736d;
 /** Maximum hostname length that Redis accepts, excluding the terminating NUL. */

@@ -1,7 +1,8 @@
-// Negotiates the format of a cluster bus link: Redis's format or compact frames (see compact/frame.ts). Every
-// link starts in Redis's format. The node that opened the link offers compact frames in an extension of its
-// first heartbeat, which redis-server skips. A peer that supports them accepts by replying in compact frames.
-// Each new link negotiates again, so a node never sends a format that its peer cannot read.
+// Negotiates the format of a cluster bus link: Redis's format or slotmesh's compact frames (see
+// compact/frame.ts). Every link starts in Redis's format. The node that opened the link offers compact frames
+// in an extension of its first heartbeat; redis-server ignores this extension. A peer that supports compact
+// frames accepts by replying in that format. Each new link negotiates again, so a node never sends a format
+// that its peer cannot read.
 import { encodeMessage, type Malformed } from "./codec.ts";
 import { isInterestMessage } from "./compact/frame.ts";
 import { Profiles } from "./compact/profiles.ts";
@@ -52,9 +53,9 @@ export class LinkCodec {
 
   /**
    * Encodes a message. Must be called in the order in which messages are sent.
-   * @param isKnown true if the peer is a known node; compact frames need per-link state, so unknown peers do
-   * not get them
-   * @returns an empty array if the link's format does not support the message type
+   * @param isKnown true if the peer is a known node. Unknown peers are not sent compact frames, because that
+   * format needs per-link state.
+   * @returns the frame, or an empty array if the link's format does not support the message type
    */
   encode(message: BusMessage, isKnown: boolean): Uint8Array {
     if (this.#writer === undefined && isKnown && (this.#peerReads || this.frames.compact?.hasRead)) {

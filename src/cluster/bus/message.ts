@@ -29,7 +29,9 @@ export const FLAG_NOADDR = 64;
  * PING.
  */
 export const FLAG_MEET = 128;
-/** A master that has, or had, replicas. Only such a master is a target for replica migration. */
+/**
+ * Marks a master that has, or once had, replicas. Only such a master can be the target of replica migration.
+ */
 export const FLAG_MIGRATE_TO = 256;
 export const FLAG_NOFAILOVER = 512;
 
@@ -40,12 +42,15 @@ export interface Header {
   readonly slots: SlotBitmap;
   readonly currentEpoch: number;
   readonly configEpoch: number;
-  /** Replication offset, bytes. */
+  /** Replication offset in bytes. */
   readonly offset: number;
   /** Announced IP address; empty = use the packet's source address. */
   readonly ip: string;
   readonly port: number;
-  /** TLS port, or the plain one when `port` is the TLS one; 0 = none. */
+  /**
+   * The node's second client port: the TLS port if `port` is plaintext, or the plaintext port if `port` is
+   * TLS. 0 = none.
+   */
   readonly otherPort: number;
   readonly busPort: number;
   readonly flags: number;
@@ -78,9 +83,9 @@ export interface Forgotten {
  */
 export interface Extensions {
   readonly hostname?: string;
-  /** Supported since Redis 7.2; older versions skip it. */
+  /** Nodes removed by CLUSTER FORGET. Supported since Redis 7.2; older versions skip this extension. */
   readonly forgotten?: readonly Forgotten[];
-  /** True if the sender can read compact frames on this link. */
+  /** True if the sender can read slotmesh's compact frames (see compact/frame.ts) on this link. */
   readonly readsCompact?: true;
 }
 
@@ -89,7 +94,10 @@ export type InterestBody =
   /** Requests the peer's subscriptions. `askedAtMs` is the requester's time, and the reply echoes it. */
   | { readonly type: "interestRequest"; readonly askedAtMs: number }
   | { readonly type: "interestReply"; readonly askedAtMs: number; readonly interest: Interest }
-  /** Adds one subscription to the last reply. */
+  /**
+   * Adds one subscription to the summary in the sender's last `interestReply`. The receiver echoes `number`
+   * in an `interestAck`.
+   */
   | { readonly type: "interestAdded"; readonly number: number; readonly key: SubscriptionKey }
   | { readonly type: "interestAck"; readonly number: number };
 
@@ -115,7 +123,10 @@ export type Body =
       readonly kind: number;
       readonly payload: Uint8Array;
     }
-  /** A type that this version does not know. It shows that the link is alive and is otherwise ignored. */
+  /**
+   * A message type that this version does not know. Such a message shows that the link is alive and is
+   * otherwise ignored.
+   */
   | { readonly type: "unknown"; readonly code: number };
 
 export type BodyType = Body["type"];

@@ -1,18 +1,19 @@
-// Forwards Pub/Sub messages over the cluster bus, only to nodes that may have subscribers. Like redis-server,
-// a node sends every message to every peer by default. A busy publisher asks each peer for a summary of its
-// subscriptions (interest.ts) and then filters by it. A redis-server peer never provides one, so it gets
-// every message.
+// Forwards Pub/Sub messages over the cluster bus, skipping nodes that are known to have no subscribers.
+//
+// By default, a node sends every message to every peer, like redis-server. A node that publishes heavily asks
+// each peer for a summary of the peer's subscriptions (interest.ts), and then sends only the messages that
+// match the summary. The summary is a lease: the publisher may use it for LEASE_MS after the request, or
+// until the link closes. A redis-server peer never provides a summary, so it gets every message.
 //
 //   publisher                          subscriber
 //   interestRequest ───────────────▶   sent after enough Pub/Sub traffic
-//                   ◀───────────────   interestReply: the summary, a lease valid for LEASE_MS from the request
+//                   ◀───────────────   interestReply: the summary
 //                   ◀───────────────   interestAdded: a client has made a new subscription
 //   interestAck     ───────────────▶   the subscription is now confirmed to the client
 //
 // As in Redis, a client whose subscription is confirmed must receive every later message published on any
 // node. So the confirmation waits until all peers with a lease have acknowledged the subscription, which
-// takes one round trip. A stalled peer cannot delay it for long, because leases expire. A lease also ends
-// when its link closes.
+// takes one round trip. A stalled peer cannot delay the confirmation for long, because its lease expires.
 import type { BusMessage, InterestBody } from "./message.ts";
 import { covers, type Interest, type SubscriptionKey, channelKey, withSubscription } from "./interest.ts";
 import type { Link } from "../state.ts";
@@ -23,8 +24,8 @@ const LEASE_MS = 1000;
 /** While publishing continues, the lease is renewed at this interval, before it expires. */
 const RENEW_MS = LEASE_MS / 2;
 /**
- * Lease duration on the subscriber's side, in ticks. It must outlast LEASE_MS even if the first tick comes
- * immediately.
+ * Lease duration on the subscriber's side, in ticks of 100 ms. The duration must exceed LEASE_MS even if the
+ * first tick comes immediately.
  */
 const LEASE_TICKS = 12;
 /**
@@ -47,8 +48,8 @@ export interface AdvertisedInterest {
   readonly interest: Interest;
   ticksLeft: number;
   /**
-   * Sequence numbers of subscriptions added since the summary: the last one sent to the peer, and the last
-   * one it acknowledged.
+   * Local subscriptions are numbered in sequence. `addedNumber` is the last subscription sent to the peer in
+   * an `interestAdded`. `ackedNumber` is the last subscription that the peer acknowledged.
    */
   addedNumber: number;
   ackedNumber: number;
@@ -105,8 +106,8 @@ const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
 // --- The subscriber -------------------------------------------------------------------------------------------
 
 /**
- * Called when a channel or pattern gets its first local subscriber. Notifies the peers whose summary does not
- * cover it.
+ * Called when a channel or pattern gets its first local subscriber. Notifies each peer that is filtering by a
+ * summary that does not cover the new subscription.
  */
 export function addSubscription(step: StepContext, key: SubscriptionKey): void {
   const { state } = step;
@@ -169,8 +170,9 @@ export function handleInterest(step: StepContext, link: Link, body: InterestBody
 }
 
 /**
- * Replies with the subscription summary, which starts a new lease. A peer with unacknowledged subscriptions
- * gets no reply, because it could otherwise delay their confirmation forever.
+ * Replies with the subscription summary, which starts a new lease. A peer that has not acknowledged all new
+ * subscriptions gets no reply. Otherwise that peer could keep renewing its lease and delay the confirmation
+ * of those subscriptions forever.
  */
 function advertiseInterest(step: StepContext, link: Link, askedAtMs: number): void {
   const { lastSubscription } = step.state;

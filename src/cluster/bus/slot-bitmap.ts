@@ -1,5 +1,6 @@
-// Slot bitmaps and slot ranges. Slot n is bit n & 7 of byte n >> 3, as on the cluster bus. Comparisons work
-// on 32-bit words, because two bitmaps usually differ in at most one slot.
+// Helpers for slot bitmaps and slot ranges. Slot n is bit n & 7 of byte n >> 3, as on the cluster bus. Two
+// bitmaps usually differ in at most one slot, so comparisons work on 32-bit words to skip equal parts
+// quickly.
 import { Buffer } from "node:buffer";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "./message.ts";

@@ -1,10 +1,10 @@
 // Limits the inbound cluster bus connections of unknown peers. A connection is untrusted until a known node
-// sends a packet on it, so both the number of such connections and their buffers are capped. At the limit,
-// the oldest connection is evicted, so that a new node can always send its MEET.
+// sends a packet on it, so both the number of such connections and their buffer sizes are capped. When there
+// are too many connections, the oldest connection is evicted, so that a new node can always send its MEET.
 
 /**
- * Limit for each of an unknown peer's buffers: its incomplete incoming message, and the replies that it has
- * not read.
+ * Limit in bytes for each of an unknown peer's two buffers: the incomplete incoming message, and the replies
+ * that the peer has not read yet.
  */
 const MAX_BUFFERED_BYTES = 131_072;
 
@@ -24,7 +24,7 @@ export class UnknownPeers<L extends UnknownPeerLink> {
   /**
    * Adds a link.
    * @param limit maximum number of links
-   * @returns the oldest links over the limit, which the caller must close
+   * @returns the links that the caller must close to get back within the limit, oldest first
    */
   add(link: L, limit: number): readonly L[] {
     this.#links.add(link);

@@ -1,11 +1,15 @@
-// Failover elections, for both the candidate and the voter. A replica of a failed master requests votes under
-// a new epoch from the masters that own slots, and wins with a majority. A master votes once per epoch and
-// saves its vote to disk before sending it. An epoch therefore has at most one winner, despite lost messages,
-// delays and restarts.
+// Implements failover elections, for both the candidate and the voter. A replica of a failed master requests
+// votes under a new epoch from the masters that own slots, and wins with a majority. A master votes once per
+// epoch and saves its vote to disk before sending it. An epoch therefore has at most one winner, despite lost
+// messages, delays and restarts.
 //
-// Redis has the same exception: a master that was just replaced and does not know it can vote in addition to
-// its successor. If a partition then splits the other voters exactly in half, each half has a majority. The
-// two winners get distinct epochs when they reconnect (../claims.ts).
+// There is one exception, which Redis shares. A master that was just replaced, and does not know it yet, can
+// vote in addition to its successor. If a partition then splits the other voters exactly in half, each half
+// has a majority. The two winners get distinct epochs when they reconnect (../claims.ts).
+//
+// A "sibling" is another replica of the same master. A replica's "rank" is its place in the order in which
+// siblings should run: a greater replication offset goes first. `step` is the context of the event being
+// handled (see ../step-context.ts).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
@@ -36,21 +40,28 @@ import type { StepContext } from "../step-context.ts";
  */
 const FIXED_DELAY_MS = 500;
 const RANK_DELAY_MS = 1000;
-/** Maximum interval by which simultaneous slotmesh candidates stagger their vote requests. */
+/**
+ * Upper bound on the stagger interval: the delay that separates the vote requests of slotmesh candidates that
+ * would otherwise start at the same time.
+ */
 const STAGGER_MAX_MS = 500;
 const STAGGER_TIMEOUT_DIVISOR = 30;
 /** Maximum random delay before retrying in a new epoch after a split vote. */
 const MAX_BACKOFF_MS = 300;
 /**
- * Maximum time for which a vote for a slot transfer blocks elections in the source's shard. Shorter than the
- * manual failover timeout, so a blocked manual failover can still complete.
+ * The target of an atomic slot migration needs the masters' votes for a new epoch before it takes the slots.
+ * After such a vote, the voter denies failover votes to the source's replicas for at most this long. The
+ * limit is shorter than the manual failover timeout, so a manual failover that is held up can still complete.
  */
 const TRANSFER_WINDOW_MS = 4000;
 const PROPAGATION_MS = 1000;
 
 // --- The candidate --------------------------------------------------------------------------------------------
 
-/** Advances this replica's election. Called after every event, because any event may unblock it. */
+/**
+ * Advances this replica's election. Called after every event, because any event may allow the election to
+ * proceed.
+ */
 export function driveElection(step: StepContext): void {
   const { state } = step;
   const { myself } = state;
@@ -76,29 +87,29 @@ export function driveElection(step: StepContext): void {
       if (step.nowMs >= election.untilMs || manual) scheduleElection(step, master, manual);
       return;
     case "delayed": {
-      // A master ranked ahead has been replaced. Restart the delay, so that siblings that waited for it stay
-      // staggered.
+      // The replicas of failed masters with smaller ids go first. If one of those masters has been replaced,
+      // restart the delay, so that the siblings that were waiting for it do not all request votes at once.
       const isNext = mastersAhead(state, master) < election.mastersAhead;
       if (isNext) startDelay(step, master);
       return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
-      // Retry in a new epoch if the master's configEpoch has reached this one (it imported slots meanwhile),
-      // or if the vote was split.
+      // Retry in a new epoch if the vote was split, or if the master's configEpoch has reached the election's
+      // epoch because the master imported slots meanwhile.
       if (master.configEpoch >= election.epoch || step.nowMs >= election.retryAtMs) {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (step.nowMs > election.endAtMs) {
         step.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
         state.election = { phase: "backoff", untilMs: election.endAtMs + retryDelayMs(step, master) };
       } else if (step.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
-      // Retry if another node has won this epoch or a later epoch has started. Its voters can vote again in
-      // the next epoch.
+      // Retry if another node has won this epoch or a later epoch has started. The masters that voted for
+      // that node can vote again in the next epoch.
       else if (isTaken(state, election.epoch) || isPast(step, election.epoch)) {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (
         state.currentEpoch === election.epoch &&
         election.retryAtMs === Infinity && // this epoch can still be won
-        step.nowMs < election.endAtMs - ASK_EVERY_MS // a later vote could arrive after the deadline and bind the voter for nothing
+        step.nowMs < election.endAtMs - ASK_EVERY_MS // leave time for the votes to arrive: a late vote is wasted, yet makes the voter deny the siblings
       ) {
         state.election = { ...election, askedAtMs: step.nowMs };
         askVoters(step, master, manual, election.votes);
@@ -110,22 +121,26 @@ export function driveElection(step: StepContext): void {
 }
 
 /**
- * Returns the delay after an expired election. By then, voters that preferred a sibling are free again and
- * vote for the first candidate to ask. Simultaneous requests would split the vote again, so the best-ranked
- * candidate gets a head start and jitter separates the others.
+ * Returns the delay before the next attempt after an election has expired. By then, the voters no longer
+ * prefer the sibling that they voted for, and vote for the first candidate to ask. Simultaneous requests
+ * would split the vote again, so the best-ranked candidate gets a head start and random jitter separates the
+ * other candidates.
  */
 function retryDelayMs(step: StepContext, master: ClusterNode): number {
   const jitter = step.state.random();
   return step.state.options.nodeTimeoutMs * (electionDelayMs(step, master) === 0 ? jitter / 4 : 0.5 + jitter);
 }
 
-/** Returns true if the cluster has moved past this epoch, so that it is better to retry in a new one. */
+/**
+ * Returns true if the cluster has moved past this epoch and the candidate should retry in a new epoch. Always
+ * false if any voter is a redis-server (see `hasRedisVoter`).
+ */
 const isPast = (step: StepContext, epoch: number): boolean =>
   step.state.currentEpoch > epoch && !hasRedisVoter(step);
 
 /**
- * Returns true if a voter is a redis-server. After one vote, it would not vote for this shard again soon,
- * even in a new epoch.
+ * Returns true if any reachable voter is a redis-server. After voting for a replica, a redis-server does not
+ * vote in that shard again for some time, even in a new epoch.
  */
 const hasRedisVoter = (step: StepContext): boolean =>
   votersOf(step).some((node) => isRedisServer(step.state, node));
@@ -137,12 +152,14 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
 }
 
 /**
- * Returns the reason why this replica must not start an election, or undefined if it may:
- * 1. It cannot save a new epoch.
- * 2. It may lack acknowledged writes. This check is skipped if it has caught up in a manual failover.
- * 3. It is configured not to fail over (automatic failover only).
- * 4. Its data is too old: the link to the master was down for too long before the failure, or was never up
- *    (automatic failover only).
+ * Returns the reason why this replica must not start an election, or undefined if it may. The possible
+ * reasons are:
+ * 1. The replica cannot save a new epoch.
+ * 2. The replica may lack acknowledged writes. This check is skipped if the replica has caught up in a manual
+ *    failover.
+ * 3. The replica is configured not to fail over (automatic failover only).
+ * 4. The replica's data is too old: the link to the master was down for too long before the failure, or was
+ *    never up (automatic failover only).
  */
 function reasonNotToRun(step: StepContext, manual: boolean): string | undefined {
   const { options, replication, saveError } = step.state;
@@ -189,16 +206,20 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
 }
 
 /**
- * Returns how long this replica waits so that other candidates go first:
- * 1. For each healthy sibling with a greater offset, as long as a redis-server would wait. A slotmesh sibling
- *    normally starts immediately, but it may be delayed, and overtaking it would lose writes. A replica that
- *    has never synced waits for every healthy sibling regardless of offsets. Its own offset may belong to
- *    another history, or be 0 like that of a master that loaded its keys from disk.
- * 2. One short stagger step, to avoid simultaneous requests, for each sibling that has a greater offset but
- *    is unreachable, has the same offset and a smaller id, or has not reported its offset since the master
- *    went silent.
- * 3. One stagger step for each other failed master with a smaller id. A voter has one vote per epoch, so two
- *    candidates in the same epoch would split the votes.
+ * Returns how long this replica waits so that other candidates go first. The delay is the sum of three parts:
+ *
+ * 1. The delay that redis-server would use, given the number of healthy siblings with a greater offset. A
+ *    slotmesh sibling normally starts immediately, but it may be delayed, and overtaking it would lose
+ *    writes. A replica that has never synced waits for every healthy sibling, because its own offset is
+ *    meaningless. That offset may come from another replication history, or be 0, which is also the offset of
+ *    a master that loaded its keys from disk.
+ *
+ * 2. One short stagger interval for each remaining sibling that might request votes at the same time. Such a
+ *    sibling has a greater offset but is unreachable, or has the same offset and a smaller id, or has not
+ *    reported its offset since the master went silent.
+ *
+ * 3. One stagger interval for each other failed master with a smaller id. A voter has one vote per epoch, so
+ *    two candidates in the same epoch would split the votes.
  */
 function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
   const { myself, options, replication } = state;
@@ -209,7 +230,8 @@ function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
     const isOffsetStale = node.replicationOffsetAtMs < master.pingSentAtMs;
-    // Count two ranks, because this replica's offset may make the sibling wait one rank as well.
+    // Count the sibling twice. This replica's meaningless offset may look greater, in which case the sibling
+    // also waits one RANK_DELAY_MS.
     if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
     else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
     else if (leadBytes > 0 || isOffsetStale || (leadBytes === 0 && node.id < myself.id)) staggerSteps++;
@@ -219,8 +241,9 @@ function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
 }
 
 /**
- * Returns true if the node is a sibling that has not reported its offset since the master had been silent for
- * half the node timeout. The offsets decide the order of candidates if the master fails.
+ * Returns true if the node is a sibling whose offset should be refreshed. Once the master has been silent for
+ * half the node timeout, each sibling must report its offset again. The offsets decide the order of
+ * candidates if the master fails.
  */
 export function needsFreshOffset({ state, nowMs }: StepContext, node: ClusterNode): boolean {
   if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // called for every peer, so check this first
@@ -232,7 +255,7 @@ export function needsFreshOffset({ state, nowMs }: StepContext, node: ClusterNod
 
 function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
   if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
-  if (!hasEveryWrite(step)) return; // waiting for the siblings' statuses
+  if (!hasEveryWrite(step)) return; // with cluster-write-acks, wait for the siblings to report their offsets
   if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master, manual);
 }
 
@@ -259,9 +282,9 @@ function requestVotes(step: StepContext, master: ClusterNode, manual: boolean): 
 export const isVoter = (node: ClusterNode): boolean => isMaster(node) && node.slotCount > 0;
 
 /**
- * Returns the size of a majority of the voters, counting masters that are not yet known as such. After a
- * failover, this node may see the old master as a replica before it sees the promoted replica's claim. If
- * neither were counted, a minority could win an election.
+ * Returns the number of votes that form a majority. The total includes promoted replicas that this node does
+ * not yet know as masters. After a failover, this node may see the old master as a replica before it sees the
+ * promoted replica's claim. If neither node were counted, a minority could win an election.
  */
 export function votesNeeded({ state }: StepContext): number {
   const unknownMasters =
@@ -302,8 +325,9 @@ function askVoters(
 }
 
 /**
- * Subtracts a process stall, which the steady clock skips, from the election's remaining time. Votes sent
- * during the stall may be outdated, because the master may have recovered since.
+ * Subtracts the duration of a process stall from the election's remaining time. The state machine's clock
+ * skips stalls (../clock.ts), so the deadline would otherwise be extended. Votes sent during the stall may be
+ * outdated, because the master may have recovered since.
  */
 export function ageElection({ state }: StepContext, stalledMs: number): void {
   const { election } = state;
@@ -311,7 +335,8 @@ export function ageElection({ state }: StepContext, stalledMs: number): void {
 }
 
 /**
- * Handles a vote. It counts if it comes from a master with slots and its epoch is at least the election's.
+ * Handles a vote. The vote counts if it comes from a master with slots and its epoch is at least the
+ * election's epoch.
  */
 export function handleAuthAck(step: StepContext, sender: ClusterNode, header: Header): void {
   const { election } = step.state;
@@ -325,22 +350,23 @@ export function handleAuthAck(step: StepContext, sender: ClusterNode, header: He
 }
 
 /**
- * Handles a slotmesh voter's notice that its vote for this epoch is spent. Schedules a retry in a new epoch
- * once a majority is impossible.
+ * Handles a slotmesh voter's notice that it can no longer vote in this epoch. Schedules a retry in a new
+ * epoch once a majority is impossible.
  */
 export function handleElectionDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
   const { state } = step;
   const { election } = state;
   if (election.phase !== "voting" || election.epoch !== epoch) return;
   if (election.votes.has(sender.id)) return; // the denial answers a repeated request
-  // A second denial means that a full retry interval has passed. Stop waiting for voters that have not
-  // replied.
+  // A second denial from the same voter means that a full retry interval has passed. Count the voters that
+  // still have not replied as denials.
   if (election.denials.has(sender.id) && !hasRedisVoter(step))
     for (const { id } of votersOf(step)) if (!election.votes.has(id)) election.denials.add(id);
   election.denials.add(sender.id);
   const master = state.masterOf(state.myself);
   if (master === undefined || canStillWin(step, election.denials)) return;
-  // Stagger the siblings again, because each voter keeps preferring the candidate that it voted for.
+  // Apply the election delay again, so that the siblings retry in rank order. Otherwise the vote would stay
+  // split, because each voter keeps preferring the candidate that it voted for.
   const waitMs = hasFailed(master) ? electionDelayMs(step, master) : backoffMs(step);
   state.election = { ...election, retryAtMs: step.nowMs + waitMs };
 }
@@ -353,8 +379,9 @@ export const canStillWin = (step: StepContext, denials: ReadonlySet<NodeId>): bo
 export const backoffMs = ({ state }: StepContext): number => state.random() * MAX_BACKOFF_MS;
 
 /**
- * Promotes this replica and takes over its master's slots, under an epoch that it won or chose without a vote
- * (TAKEOVER).
+ * Promotes this replica and takes over its master's slots.
+ * @param configEpoch the epoch that this replica won in an election, or chose without a vote (CLUSTER
+ * FAILOVER TAKEOVER)
  */
 export function takeOver(step: StepContext, configEpoch: number): void {
   const { state } = step;
@@ -363,9 +390,10 @@ export function takeOver(step: StepContext, configEpoch: number): void {
   if (old === undefined) return;
   step.beginDurableChange();
   if (configEpoch > myself.configEpoch) myself.configEpoch = configEpoch;
-  // The old master may have voted in this epoch. Its slots must not get a second vote.
+  // This node inherits the old master's vote, and the old master may already have voted in this epoch. Do not
+  // vote in it a second time.
   state.lastVoteEpoch = state.currentEpoch;
-  state.askedSiblingsAtMs = 0; // skip the withdrawal, so that the siblings stay fenced from the old master
+  state.askedSiblingsAtMs = 0; // do not send `withdraw`: the siblings must not resume acknowledging the old master's writes
   const claimed = old.slots.slice();
   becomeMaster(step);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
@@ -387,7 +415,7 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
     recordDeferredCandidate(step, sender);
     return denyIfEpochSpent(step, sender, header);
   }
-  if (sender.link === undefined || !sender.linkUp) return; // do not spend a vote that cannot be sent
+  if (sender.link === undefined || !sender.linkUp) return; // do not use up this epoch's vote if it cannot be sent
   step.beginDurableChange();
   const master = state.masterOf(sender);
   if (master !== undefined) {
@@ -426,7 +454,8 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";
-  // 9. A winner needs time to announce itself before a sibling gets a vote for the same slots.
+  // 9. If this node recently voted for a sibling, that sibling may have won. Give it time to announce itself
+  //    before voting for another replica of the same master.
   const chosen = preferredCandidate(step, master);
   if (chosen === undefined) return undefined;
   master.votedFor = updatePreference(step, chosen, sender);
@@ -436,8 +465,8 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
 }
 
 /**
- * Returns true if this master recently voted for its own replica. That replica may now own the slots, and the
- * vote that goes with them.
+ * Returns true if this master recently voted for its own replica. That replica may now own this master's
+ * slots, and would then vote in this master's place.
  */
 const hasVotedForOwnReplica = ({ state, nowMs }: StepContext): boolean =>
   state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < MANUAL_LIMIT_MS;
@@ -449,9 +478,9 @@ function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): voi
 
 /**
  * Returns true if this master should deny its own replica a vote, to prevent a livelock. If all masters fail
- * over manually at once, each votes only for its own replica and no candidate wins. So a master that has
- * voted for its replica once gives priority to the replicas of masters with smaller ids, as long as they keep
- * asking.
+ * over manually at once, each master votes only for its own replica and no candidate wins. So a master that
+ * has already voted for its replica gives priority to the replicas of masters with smaller ids, as long as
+ * those replicas keep requesting votes.
  */
 function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
   const { id, votedAtMs } = state.myself;
@@ -468,8 +497,8 @@ function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
 }
 
 /**
- * Returns the replica of this master that this node voted for recently. That replica may get another vote in
- * a later epoch. Its siblings must wait for two node timeouts.
+ * Returns the replica of the given master that this node voted for recently, if any. That replica may get
+ * another vote in a later epoch. Its siblings must wait for two node timeouts.
  */
 function preferredCandidate(
   { state, nowMs }: StepContext,
@@ -481,8 +510,9 @@ function preferredCandidate(
 
 /**
  * Returns the preferred candidate after a new vote request. If each voter kept preferring a different
- * sibling, none would win. So when the preferred candidate asks again without having won, the preference
- * passes to the best-ranked sibling that outranks it and was denied meanwhile.
+ * sibling, no sibling would win. So the voter remembers, as `nextCandidate`, the best-ranked sibling that it
+ * has denied and that outranks the preferred candidate. When the preferred candidate asks again without
+ * having won, that sibling becomes the preferred candidate.
  */
 function updatePreference(
   step: StepContext,
@@ -500,7 +530,10 @@ const ranksBefore = (one: ClusterNode, other: ClusterNode): boolean =>
   one.replicationOffset > other.replicationOffset ||
   (one.replicationOffset === other.replicationOffset && one.id < other.id);
 
-/** Records this node's vote for node `id` to take slots from `sourceNode`. */
+/**
+ * Records that this node voted to let node `id`, the target of an atomic slot migration, take slots from
+ * `sourceNode`.
+ */
 export function recordPendingTransfer(
   step: StepContext,
   sourceNode: ClusterNode,
@@ -512,9 +545,10 @@ export function recordPendingTransfer(
 }
 
 /**
- * Returns true if a target that this node voted for may still take the slots, or may have taken them without
- * this node knowing. A promoted replica of the source would claim the same slots. Once the target's
- * configEpoch reaches the reserved epoch, its slots are known.
+ * Returns true if a migration target that this node voted for may still take the slots, or may have taken
+ * them without this node knowing. A promoted replica of the source would then claim the same slots. Once this
+ * node sees the target's configEpoch reach the epoch that was voted on, it also knows which slots the target
+ * owns.
  */
 function isTransferPending(
   { state, nowMs }: StepContext,
@@ -532,8 +566,8 @@ const transferWindowMs = ({ options }: ClusterState): number =>
   Math.min(TRANSFER_WINDOW_MS, options.nodeTimeoutMs);
 
 /**
- * Returns how long a reserved epoch may be used. The rest of the transfer window is left for the new claim to
- * propagate.
+ * Returns how long a migration target may use the epoch that the masters voted for. The rest of
+ * `transferWindowMs` is left for the target's new claim to reach the other nodes.
  */
 export function reservationLifetimeMs(state: ClusterState): number {
   const wholeMs = transferWindowMs(state);
@@ -551,7 +585,7 @@ export function denyIfEpochSpent(step: StepContext, sender: ClusterNode, { curre
 
 /**
  * Returns the reason why this master cannot vote in the header's epoch, or undefined if it can. These checks
- * apply to both elections and epoch reservations.
+ * apply both to failover elections and to a migration target's request for a new epoch.
  * @param isForOwnReplica true if the request comes from this master's own replica
  */
 export function reasonNotToVote(

@@ -1,6 +1,8 @@
-// Manual failover (CLUSTER FAILOVER). The master pauses writes until the replica has caught up, so that no
-// data is lost. The replica then holds a normal election, with a flag that makes the masters vote although
-// its master has not failed.
+// Implements manual failover (CLUSTER FAILOVER). The master pauses writes until the replica has caught up, so
+// that no data is lost. The replica then holds a normal election, with a flag that makes the masters vote
+// although the replica's master has not failed.
+//
+// A comment that starts with "Master:" or "Replica:" names the role in which the function runs.
 import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
@@ -37,8 +39,9 @@ export function startManual(step: StepContext): void {
 
 /**
  * Replica: starts a failover without pausing the master.
- * @param inSyncReplicas all remaining in-sync replicas, if a restarted master has confirmed that none has
- * more data than this replica
+ * @param inSyncReplicas set only if a restarted master asks this replica to take over (see
+ * write-acks/recovery.ts). Lists the replicas that still have every write they acknowledged. The master has
+ * confirmed that none of them has more data than this replica.
  */
 export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[]): void {
   endManual(step);
@@ -73,8 +76,9 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
 
 /**
  * Master: returns true if writes are paused and the replica may take over at the current offset. Returns
- * false during an ownership transfer (see ../requests/ownership-transfer.ts), because the promoted replica
- * would claim those slots too.
+ * false while an atomic slot migration is transferring some of this master's slots (see
+ * ../requests/ownership-transfer.ts). The promoted replica and the migration target would both claim those
+ * slots.
  */
 export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
   return (
@@ -105,8 +109,9 @@ export function handlePausedMaster(step: StepContext, sender: ClusterNode, heade
 }
 
 /**
- * Replica: allows the election once it has reached the master's final offset. Offsets are comparable only
- * while the link is up, which shows that both nodes share a replication history.
+ * Replica: allows the election once the replica has reached the master's final offset. Offsets are comparable
+ * only while the replication link is up, because only then are both nodes known to share a replication
+ * history.
  */
 export function checkCaughtUp(step: StepContext): void {
   const { state } = step;
@@ -133,9 +138,9 @@ function expireManual(step: StepContext): void {
 }
 
 /**
- * Replica: subtracts a process stall, which the steady clock skips, from the failover's remaining time. The
- * master kept running and may have resumed writes. A stalled master keeps waiting instead, because it may
- * have been replaced.
+ * Replica: subtracts the duration of a process stall from the failover's remaining time. The state machine's
+ * clock skips stalls (../clock.ts), but the master kept running and may have resumed writes. Does nothing on
+ * a master: a stalled master keeps writes paused, because it may have been replaced.
  */
 export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;

@@ -12,10 +12,12 @@ const ORPHAN_DELAY_MS = 5000;
 /**
  * Migrates this replica to an orphaned master if all of these conditions hold:
  * 1. The cluster state is ok and cluster-allow-replica-migration is enabled.
- * 2. This replica's master has the most working replicas, and more than cluster-migration-barrier.
- * 3. This replica has the smallest id among the working replicas of such masters, so that only one replica
- *    moves.
- * 4. cluster-write-acks is 0. Otherwise the master relies on this replica's data.
+ * 2. No master has more working replicas than this replica's master, and their number exceeds
+ *    cluster-migration-barrier.
+ * 3. This replica has the smallest id among the working replicas of the masters with that many replicas, so
+ *    that only one replica moves.
+ * 4. cluster-write-acks is 0. Otherwise the current master relies on this replica's data.
+ * 5. The orphaned master has had no working replica for at least ORPHAN_DELAY_MS.
  */
 export function moveToOrphan(step: StepContext): void {
   const { state, nowMs } = step;
@@ -39,7 +41,8 @@ export function moveToOrphan(step: StepContext): void {
 }
 
 /**
- * Returns true for a replica with a sibling. Other nodes cannot migrate, so they skip the search for orphans.
+ * Returns true if this node is a replica and its master has another replica. No other node can migrate, so no
+ * other node needs to search for orphaned masters.
  */
 const hasSibling = (state: ClusterState): boolean =>
   isReplica(state.myself) && state.peers().some((node) => state.isReplicaInShard(node));

@@ -2,8 +2,12 @@
 //
 // A master whose slots were all migrated away replicates the node that took the last slot, as in Redis. But a
 // master that was replaced while it was offline, and any replica that missed the failover, must rejoin their
-// own shard. That shard may have migrated slots to other nodes since, and the claims arrive in any order. The
-// Redis 7.0 bus carries no shard id, so the shard is identified by its members: the master and its replicas.
+// own shard under its new master, the "successor". The successor may have migrated slots to other shards
+// since, and the slot claims arrive in any order. So the node that takes the last slot is not always the
+// successor.
+//
+// The Redis 7.0 bus carries no shard id, so the shard is identified by its "members": the old master's
+// replicas.
 import type { NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { RESTART_DELAY_MS } from "../health.ts";
@@ -12,7 +16,10 @@ import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
-/** A replaced master deletes the keys of lost slots after about 2 s (../lost-slots.ts). Before that, its data set is complete. */
+/**
+ * A replaced master deletes the keys of its lost slots after about 2 s (../lost-slots.ts). Within this
+ * shorter time, the master's data set is certain to be still complete.
+ */
 const COMPLETE_DATA_MS = 1500;
 
 /**
@@ -25,19 +32,25 @@ export interface ShardChange {
   readonly members: readonly NodeId[];
   /** The number of slots that each node took from the master. */
   readonly takers: ReadonlyMap<NodeId, number>;
-  /** Set once the master has no slots left: the replicas whose current role is still unknown, and the deadline for their answers. */
+  /**
+   * Set once the master has no slots left. `replicas` lists the replicas whose current role is still unknown,
+   * and `untilMs` is the deadline for their replies.
+   */
   readonly pending?: { readonly replicas: readonly NodeId[]; readonly untilMs: number };
 }
 
 const changeOf = ({ state, nowMs }: StepContext): ShardChange =>
   state.shardChange ?? { sinceMs: nowMs, members: [], takers: new Map() };
 
-/** Restores the promoted replica that nodes.conf names. */
+/** Rebuilds a `ShardChange` after a restart. `id` is the promoted replica that was saved in nodes.conf. */
 export function restoreSuccessor(id: NodeId, nowMs: number): ShardChange {
   return { sinceMs: nowMs - COMPLETE_DATA_MS, members: [id], takers: new Map([[id, 1]]) };
 }
 
-/** Returns the former replica in this shard that took slots from its master. */
+/**
+ * Returns the id of the former replica in this shard that took slots from the shard's master, if there is
+ * one.
+ */
 export function promotedMember({ shardChange }: Readonly<ClusterState>): NodeId | undefined {
   return shardChange?.members.findLast((id) => shardChange.takers.has(id));
 }
@@ -47,8 +60,8 @@ export const isBeingReplaced = ({ shardChange }: ClusterState): boolean =>
   shardChange !== undefined && shardChange.takers.size > 0;
 
 /**
- * Called after applying the current role of a node that was a replica in this shard. Records whether it has
- * left the old master, and stops waiting for its reply.
+ * Called after applying the current role of a node that was a replica in this shard. Records the node as a
+ * member if it no longer replicates the old master, and stops waiting for the node's reply.
  */
 export function noteMemberRole(step: StepContext, node: ClusterNode): void {
   const { state } = step;
@@ -75,8 +88,8 @@ export function noteTakenSlots(step: StepContext, taker: ClusterNode, count: num
 }
 
 /**
- * Called when the shard's master has lost its last slot. Replicates its successor now, or once the shard's
- * replicas have reported their roles.
+ * Called when the shard's master has lost its last slot. Replicates the successor immediately if the
+ * successor is known. Otherwise pings the shard's replicas and waits for them to report their roles.
  */
 export function rejoinShard(step: StepContext): void {
   const { state, nowMs } = step;
@@ -87,7 +100,10 @@ export function rejoinShard(step: StepContext): void {
   if (state.shardChange?.pending !== undefined) for (const node of replicas) ping(step, node);
 }
 
-/** Completes `rejoinShard` when the successor is known, or when no replica is left to wait for. */
+/**
+ * Completes `rejoinShard` when a promoted member is known, when all replicas have reported their roles, or
+ * when the deadline has passed.
+ */
 export function replicateSuccessor(step: StepContext): void {
   const { state, nowMs } = step;
   const change = state.shardChange;
@@ -107,8 +123,8 @@ export function replicateSuccessor(step: StepContext): void {
 }
 
 /**
- * Returns the shard's current master: a promoted member, or else a node that took slots and that a member
- * replicates.
+ * Returns the shard's current master. The first choice is a member that has been promoted. The second choice
+ * is a node that took slots from the old master and that a member now replicates.
  */
 export function successorOf(state: ClusterState): ClusterNode | undefined {
   const change = state.shardChange;
@@ -134,8 +150,8 @@ function mostSlotsTaken(nodes: readonly ClusterNode[], { takers }: ShardChange):
 }
 
 /**
- * Called at every tick. Discards the record if the master still serves slots two node timeouts after the
- * change, because it then remains a separate shard.
+ * Called at every tick. Discards `state.shardChange` if the old master still serves slots two node timeouts
+ * after the change. The old master and the promoted replica then remain separate shards.
  */
 export function ageShardChange(step: StepContext): void {
   const { state, nowMs } = step;

@@ -4,12 +4,14 @@
 // A compact frame is a MessagePack byte string (0xc6 and a 4-byte length) that contains one array of
 // integers, strings and byte strings. Redis frames start with "R", so both formats can be mixed on one link.
 //
-// Most frames are heartbeats in which nothing about the sender has changed except perhaps its offset. These
-// *brief* heartbeats contain no array: just one byte below 0x80 (type and header bits), the offset if it
-// changed (7 bytes), and the gossip. They are encoded and decoded by hand, which is several times faster.
+// Most frames are heartbeats in which nothing about the sender has changed except perhaps its replication
+// offset. These *brief* heartbeats contain no array. They consist of one byte below 0x80 (the message type
+// and header bits), the offset if it changed (7 bytes), and the gossip section. Brief heartbeats are encoded
+// and decoded without the MessagePack library, which is several times faster.
 //
-// msgpackr also decodes maps, errors, regular expressions and records, for which it compiles code. A peer
-// must not be able to trigger that, so `isFlatArray` checks each frame before msgpackr sees it.
+// The library, msgpackr, can also decode maps, errors, regular expressions and its own "record" type, and it
+// generates code to decode records. A peer must not be able to trigger these features, so `isFlatArray`
+// checks each array before msgpackr decodes it.
 
 import { TYPES } from "../layout.ts";
 import type { Body, BodyType, InterestBody } from "../message.ts";
@@ -30,13 +32,14 @@ export const isInterestMessage = (body: Body): body is InterestBody =>
 export const COMPACT_MARK = 0xc6;
 export const COMPACT_HEAD_BYTES = 5;
 /**
- * Longer frames are rejected. A heartbeat that gossips about the maximum number of nodes needs about a
- * quarter of this.
+ * Maximum size of a compact frame in bytes; longer frames are rejected. A heartbeat that gossips about the
+ * maximum number of nodes needs about a quarter of this limit.
  */
 export const COMPACT_FRAME_LIMIT = 1 << 20;
 
-// Header bits, the second value of a frame. The first three are the sender's state. Each NEW_ bit means that
-// a part of the header has changed since the previous frame and is included.
+// Header bits, which are the second element of a frame's array. The first three bits describe the sender's
+// state. Each NEW_ bit means that one part of the message header has changed since the previous frame, and
+// that this frame includes the new value.
 export const CLUSTER_FAILS = 1;
 export const PAUSED = 2;
 export const FORCE_ACK = 4;
@@ -46,8 +49,8 @@ export const NEW_SLOTS = 32;
 export const NEW_PROFILE = 64;
 
 /**
- * The first byte of a brief heartbeat is below this value. Its high four bits are the type, and its low four
- * bits are the lowest header bits.
+ * The first byte of a brief heartbeat is below this value. The byte's high four bits are the message type,
+ * and its low four bits are the header bits CLUSTER_FAILS, PAUSED, FORCE_ACK and NEW_OFFSET.
  */
 export const BRIEF_END = 0x80;
 export const BRIEF_TYPE_SHIFT = 4;
@@ -55,8 +58,8 @@ export const OFFSET_BYTES = 7;
 
 const REFUSED = -128;
 /**
- * Payload size of a MessagePack value, indexed by its first byte. A negative entry -n means that an n-byte
- * length follows.
+ * Payload size of a MessagePack value, indexed by the value's first byte. A negative entry -n means that an
+ * n-byte length follows. REFUSED marks the types that a frame must not contain.
  */
 const PAYLOAD_BYTES = new Int8Array(256).fill(REFUSED);
 PAYLOAD_BYTES.fill(0, 0x00, 0x80).fill(0, 0xe0); // small integers
@@ -96,7 +99,7 @@ export function readUint(bytes: Uint8Array, at: number, size: number): number {
 
 /**
  * Writes a big-endian unsigned integer.
- * @returns the offset after it
+ * @returns the offset after the integer
  */
 export function writeUint(bytes: Uint8Array, at: number, size: number, value: number): number {
   let left = value;

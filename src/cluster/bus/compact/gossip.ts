@@ -1,6 +1,9 @@
-// Encodes and decodes the gossip section of compact frames, for one direction of one link. A node's profile
-// (id, address and flags) is sent only when it changes. After that, an entry without an outstanding PING
-// usually takes three bytes: the node's number, and its PONG time relative to the previous entry's.
+// Encodes and decodes the gossip section of compact frames (see frame.ts), for one direction of one link.
+//
+// The sender assigns each node a small number. A node's profile (id, address and flags) is sent only the
+// first time and whenever it changes. Other gossip entries usually take three bytes: the node's number, and
+// its PONG time relative to the PONG time of the previous entry. An entry needs full timestamps (LONG) if a
+// PING is outstanding or if the difference is too large.
 //
 //   | number u16 | bits u8 | if LONG: pongReceivedAtSec u32, pingSentAtSec u32 | if NEW: profile |
 import type { GossipEntry } from "../message.ts";
@@ -12,12 +15,15 @@ import { MAX_PROFILES, type Profile, type Profiles } from "./profiles.ts";
 const LONG = 128;
 /** Set if the node's profile follows. */
 const NEW = 64;
-/** The low six bits hold the seconds since the previous entry's PONG time, plus this bias. */
+/**
+ * Unless LONG is set, the low six bits of `bits` contain this entry's PONG time minus the previous entry's
+ * PONG time, in seconds. This bias is added because the difference can be negative.
+ */
 const DELTA_BIAS_SEC = 32;
 const MAX_ENTRY_BYTES = 128;
 
 export class GossipWriter {
-  /** The last profile sent on this link, by node number. */
+  /** The last profile sent on this link for each node, indexed by node number. */
   readonly #sent: (Profile | undefined)[] = [];
   /** PONG time of the last entry written. */
   #pongAtSec = 0;
@@ -57,12 +63,16 @@ export class GossipWriter {
 }
 
 export class GossipReader {
-  /** The last profile received on this link, by the peer's node number. */
+  /**
+   * The last profile received on this link for each node, indexed by the number that the peer assigned to the
+   * node.
+   */
   readonly #received: (Profile | undefined)[] = [];
   #pongAtSec = 0;
 
   /**
-   * @param profiles the table shared by all links of this node, because most peers send identical profiles
+   * @param profiles the profile table. All links of this node share it, because most peers send identical
+   * profiles.
    */
   constructor(private readonly profiles: Profiles) {}
 

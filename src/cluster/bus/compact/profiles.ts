@@ -1,6 +1,6 @@
-// Table of node profiles for compact gossip, shared by all links. A profile is the part of a gossip entry
-// that rarely changes: id, address and flags. Profiles are immutable, so a link detects a change by comparing
-// a profile's reference with the last one it sent.
+// A table of node profiles for the gossip in compact frames (see gossip.ts), shared by all links. A profile
+// is the part of a gossip entry that rarely changes: id, address and flags. Profile objects are immutable, so
+// a link detects a change by checking whether the current object is the one that it last sent.
 import { Buffer } from "node:buffer";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { plainBytes } from "../../../resp/copies.ts";
@@ -10,9 +10,9 @@ import type { GossipEntry, NodeId } from "../message.ts";
 import { readUint, writeUint } from "./frame.ts";
 
 export interface Profile extends Omit<GossipEntry, "pingSentAtSec" | "pongReceivedAtSec"> {
-  /** Identifies the node in outgoing gossip; less than MAX_PROFILES. */
+  /** A small integer that stands for the node in outgoing gossip. Less than MAX_PROFILES. */
   readonly number: number;
-  /** The encoded profile, sent when it is new to a link. */
+  /** The encoded profile. It is sent on each link that has not carried this profile yet. */
   readonly packed: Uint8Array;
 }
 
@@ -26,8 +26,8 @@ export const MAX_PROFILES = 8192;
 export class Profiles {
   readonly #known = new Map<NodeId, Profile>();
   /**
-   * Profiles by the last four bytes of their id, so that a repeated profile is found without decoding its
-   * strings.
+   * Profiles indexed by the last four bytes of their node id. A profile that is received again can then be
+   * found without decoding its strings.
    */
   readonly #byIdEnd = new Map<number, Profile>();
 
@@ -35,8 +35,8 @@ export class Profiles {
   of(entry: ProfileFields): Profile {
     const known = this.#known.get(entry.id);
     if (known !== undefined && areEqual(known, entry)) return known;
-    // When the table is full, reuse the numbers. This is safe, because each link sees a new object and sends
-    // it again.
+    // When the table is full, empty it and start numbering from 0 again. Reusing a number is safe: the new
+    // profile is a different object, so each link sends the profile in full before relying on the number.
     if (known === undefined && this.#known.size === MAX_PROFILES) this.#known.clear();
     const { id, ip, port, otherPort, busPort, flags } = entry;
     const number = known?.number ?? this.#known.size;
@@ -48,8 +48,8 @@ export class Profiles {
   }
 
   /**
-   * Returns the profile encoded at the start of bytes [at, to), or undefined if it is invalid. Its size is
-   * `packed.length`.
+   * Returns the profile encoded at the start of bytes [at, to), or undefined if the encoding is invalid. The
+   * profile's `packed.length` is the number of bytes that the encoding occupies.
    */
   at(bytes: Uint8Array, at: number, to: number): Profile | undefined {
     const known = this.#byIdEnd.get(idEnd(bytes, at));

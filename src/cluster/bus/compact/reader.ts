@@ -29,8 +29,8 @@ import { unpackSlots } from "./slots.ts";
 const unpackr = new Unpackr({ useRecords: false });
 
 /**
- * Cursor over the values of a frame. Each method consumes one value, and throws if it has the wrong type or
- * range.
+ * Cursor over the decoded array elements of a frame. Each method consumes one value, and throws if the value
+ * has the wrong type or is out of range.
  */
 class Values {
   #at = 0;
@@ -62,7 +62,10 @@ class Values {
     throw new Error(`a value that is not a string of at most ${max} characters`);
   }
 
-  /** Returns a view into the link's buffer, which is reused. Copy it to keep it. */
+  /**
+   * Reads a byte string. The result is a view into the link's reusable buffer, so the caller must copy any
+   * bytes that it keeps.
+   */
   bytes(): Uint8Array {
     const value = this.values[this.#at++];
     if (value instanceof Uint8Array) return value;
@@ -103,7 +106,7 @@ class Values {
 
 export class CompactReader {
   #header: Header | undefined;
-  /** The header bits that a frame has if its header is unchanged. */
+  /** The header bits that the next frame will have if its header equals `#header`. */
   #bits = 0;
   #extensions: Extensions = { readsCompact: true };
   readonly #gossip: GossipReader;
@@ -114,7 +117,7 @@ export class CompactReader {
     this.#gossip = new GossipReader(profiles);
   }
 
-  /** True once a compact frame has been received, which shows that the peer can read them too. */
+  /** True once a compact frame has been received. A peer that sends compact frames can also read them. */
   get hasRead(): boolean {
     return this.#header !== undefined;
   }

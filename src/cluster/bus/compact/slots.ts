@@ -1,5 +1,6 @@
-// Encodes a set of slots for a compact frame: the first and last slot of each range, or the raw bitmap if
-// that is no larger.
+// Encodes and decodes a set of slots for a compact cluster bus frame (see frame.ts). The encoding lists the
+// first and last slot of each range. If that list would be at least as large as the slot bitmap, the bitmap
+// is sent instead.
 import { addRanges, BITMAP_BYTES, emptyBitmap, slotRanges } from "../slot-bitmap.ts";
 import type { SlotBitmap } from "../message.ts";
 import { readUint } from "./frame.ts";
@@ -32,7 +33,8 @@ function pack(slots: SlotBitmap): Uint8Array {
 }
 
 /**
- * Cache of decoded single-range sets, by their encoding. Nodes that run in one process receive the same sets.
+ * Cache of decoded slot sets that consist of a single range, keyed by their encoding. The cache helps when
+ * many nodes run in one process, because they all receive the same sets.
  */
 const runs = new Map<number, SlotBitmap>();
 const MAX_CACHED_RANGES = 256;

@@ -27,7 +27,10 @@ import { GossipWriter } from "./gossip.ts";
 import { idBytes, type Profiles } from "./profiles.ts";
 import { packSlots } from "./slots.ts";
 
-/** Larger Pub/Sub messages use Redis's format, because its header overhead is then negligible. */
+/**
+ * A Pub/Sub message larger than this many bytes is sent in Redis's format, because Redis's larger header is
+ * then a negligible overhead.
+ */
 const PUBSUB_MESSAGE_BYTES = 65_536;
 const EVERYTHING = NEW_OFFSET | NEW_EPOCHS | NEW_SLOTS | NEW_PROFILE;
 
@@ -45,7 +48,9 @@ export class CompactWriter {
   #header: Header | undefined;
   #hostname = "";
   readonly #gossip: GossipWriter;
-  /** The last subscription summary sent on this link. */
+  /**
+   * The last summary of this node's Pub/Sub subscriptions (see ../interest.ts) that was sent on this link.
+   */
   #interest: Interest | undefined;
 
   /** @param profiles the table shared by all links of this node */
@@ -89,7 +94,7 @@ export class CompactWriter {
     return toFrame(values);
   }
 
-  /** Appends a subscription summary, or 0 if it is the same as the last one sent. */
+  /** Appends a subscription summary, or 0 if the summary has not changed since it was last sent. */
   #addInterest(values: Value[], askedAtMs: number, interest: Interest): void {
     values.push(askedAtMs);
     if (interest === this.#interest) values.push(0);
@@ -97,7 +102,10 @@ export class CompactWriter {
     this.#interest = interest;
   }
 
-  /** Encodes a brief heartbeat, for a header in which at most the offset and the state bits have changed. */
+  /**
+   * Encodes a brief heartbeat (see frame.ts). This form is used when nothing in the header has changed except
+   * the replication offset and the flags in `stateOf`.
+   */
   #writeBrief(header: Header, { type, gossip }: Heartbeat, changed: number): Uint8Array {
     scratch.end = COMPACT_HEAD_BYTES;
     scratch.bytes[scratch.end++] = (TYPES.indexOf(type) << BRIEF_TYPE_SHIFT) | stateOf(header) | changed;

@@ -1,7 +1,7 @@
 // An authenticated cluster bus connection (cluster-bus-secret). Each side proves that it knows the shared
-// secret without sending it, and then signs everything that it sends. Incoming data is delivered only if it
-// was signed for this connection, direction and position. It therefore cannot be altered, dropped, replayed,
-// reflected or taken from another connection.
+// secret without sending the secret. After this handshake, all data is sent in signed chunks, called records.
+// A record is delivered only if it was signed for this connection, direction and position. Data therefore
+// cannot be altered, dropped, replayed, reflected or taken from another connection.
 //
 //   initiator                                   acceptor
 //     marker, nonce                        ──▶
@@ -11,9 +11,9 @@
 //     records: length, signature, bytes    ◀─▶    records
 //
 // Proofs and signatures are HMACs. A proof covers its sender's role and the handshake so far, including both
-// nonces, which are new for each connection. The initiator proves first, so an unauthenticated client gets
-// nothing to test guessed secrets against. Each direction has its own record key, derived from the secret and
-// the whole handshake. A record's signature also covers its sequence number.
+// nonces, which are new for each connection. The initiator sends its proofs first, so an unauthenticated
+// client gets nothing to test guessed secrets against. Each direction has its own record key, derived from
+// the secret and the whole handshake. A record's signature also covers its sequence number.
 import { readUint } from "../compact/frame.ts";
 import { PendingBytes } from "../pending-bytes.ts";
 import type { BusConnection, BusConnectionUser } from "../transport.ts";
@@ -37,12 +37,13 @@ const NONCE_BYTES = 16;
 const SIGNATURE_BYTES = 16;
 const LENGTH_BYTES = 2;
 /**
- * A longer frame is split into several records. This limits how much is buffered before a signature is
- * verified.
+ * Maximum payload of a record in bytes. Longer data is split into several records. This limits how much the
+ * receiver buffers before it can verify a signature.
  */
 const MAX_RECORD_BYTES = 0xffff;
 
-// Domain separation: the first byte signed with a secret is one of these values, plus 1 for the initiator.
+// Domain separation. Whenever a secret is used as an HMAC key, the input starts with one byte that identifies
+// the purpose: PROOF or KEY for the acceptor, and PROOF + 1 or KEY + 1 for the initiator.
 const PROOF = 0;
 const KEY = 2;
 
@@ -243,7 +244,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
 
   #refuse(reason: string): false {
     this.#stage = "over";
-    // After `finish`, the user no longer tracks the connection, so close it here.
+    // After `finish`, the handler no longer tracks the connection and would not close it, so close it here.
     if (this.#isFinishing) this.close();
     else this.handler?.refused?.(reason);
     return false;

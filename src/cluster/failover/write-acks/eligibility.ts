@@ -1,20 +1,27 @@
-// Decides whether a replica may run for election with cluster-write-acks, under which a write is acknowledged
-// only after `requiredAcks` of the master's in-sync replicas have it (see replication/in-sync-replicas.ts). A
-// candidate must have every acknowledged write, and the old master must be unable to acknowledge more.
+// Decides whether a replica may run for election when cluster-write-acks is enabled. With that setting, a
+// write is acknowledged only after `requiredAcks` of the master's in-sync replicas have it (see
+// replication/in-sync-replicas.ts). A candidate must have every acknowledged write, and the old master must
+// be unable to acknowledge more. A "sibling" is another replica of the same master.
 //
-// 1. With R in-sync replicas, any R - requiredAcks + 1 of them include one that has a given acknowledged
-//    write. The candidate asks its siblings for their offsets, and runs once it is at least as far as that
-//    many replicas, itself included. The stream has no gaps, so it then has every such write.
+// 1. With R in-sync replicas, any group of R - requiredAcks + 1 of them includes a replica that has a given
+//    acknowledged write. The candidate asks its siblings for their status, which includes their offset. The
+//    candidate runs once it knows such a group, itself included, in which no replica has a greater offset
+//    than its own. A replica applies writes in order, so the candidate then has every acknowledged write.
+//
 // 2. The candidate and each sibling that replies are *fenced*: they stop sending acknowledgements to the old
 //    master, which may be alive and only cut off from the voters. Too few replicas are then left to
 //    acknowledge a write or a change of the in-sync set. A fence ends when the candidate withdraws
-//    (fencing.ts), never by timeout, because the candidate may have won and been cut off before announcing
-//    it.
-// 3. Fencing also applies to a manual failover, because the paused master resumes after a timeout. A fence
-//    stays in force under the next master too, because the candidate may still win later with the replies it
-//    already has. A winner that has replied to other candidates therefore serves only after they withdraw.
-// 4. A restarted replica has lost the data in its memory. It neither runs nor replies until its master's
-//    stream lists it as in sync again.
+//    (fencing.ts). A fence never times out, because the candidate may have won and been cut off before
+//    announcing the result.
+//
+// 3. Fencing also applies to a manual failover, because the paused master resumes after a timeout.
+//
+// 4. A fence stays in force under the next master, because the candidate may still win later with the replies
+//    that it already has. A winner that has replied to other candidates therefore serves clients only after
+//    those candidates withdraw.
+//
+// 5. A restarted replica has lost the data in its memory. It neither runs for election nor replies to
+//    candidates until its master lists it as in sync again.
 //
 // If too few siblings reply, the shard stays down until they return or an operator runs CLUSTER FAILOVER
 // TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate
@@ -38,8 +45,8 @@ import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
 // --- The candidate --------------------------------------------------------------------------------------------
 
 /**
- * Returns the reason why this replica must not run regardless of its siblings' offsets, or undefined if there
- * is none.
+ * Returns the reason why this replica must not run for election, whatever its siblings' offsets are. Returns
+ * undefined if there is no such reason.
  */
 export function missingWritesReason({ state }: StepContext): string | undefined {
   const { options, replication } = state;
@@ -72,9 +79,10 @@ export function hasEveryWrite(step: StepContext): boolean {
   const hasOlderStream = (id: NodeId): boolean => {
     const status = answerOf(id);
     if (status === undefined || status.replId === acked.replId) return false;
-    // A master that has not listed its in-sync replicas yet has accepted no writes, so its stream is the
-    // previous one under a new replId. Only that master can confirm this, so equal epochs count only after
-    // its recovery has compared the replicas.
+    // The sibling has a different replId. Its data is older if that replId belongs to an earlier epoch. The
+    // epochs can also be equal: a master that has not listed its in-sync replicas yet has accepted no writes,
+    // so only its replId has changed. Only that master can confirm this case, so equal epochs count only
+    // after the restarted master has compared its replicas (see recovery.ts).
     return (
       status.epoch < acked.epoch ||
       (status.epoch === acked.epoch && replicasComparedByMaster(state) !== undefined)
@@ -95,8 +103,8 @@ export function hasEveryWrite(step: StepContext): boolean {
 }
 
 /**
- * Returns the in-sync replicas that a restarted master has compared, none of which has more data than this
- * replica. Undefined if there was no such comparison.
+ * If a restarted master has asked this replica to take over, returns the in-sync replicas that the master
+ * compared. None of them has more data than this replica. Returns undefined if there was no such comparison.
  */
 const replicasComparedByMaster = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
   manual.phase === "ready" ? manual.inSyncReplicas : undefined;
@@ -121,8 +129,8 @@ function requiredReplies(
   const siblings = inSyncReplicas.filter(isOther);
   const someCount =
     Math.max(1, inSyncReplicas.length - requiredAcks + 1) - (inSyncReplicas.length - siblings.length);
-  // Also ask competing candidates that are not listed as in sync. One of them may have replaced the master
-  // and acknowledged writes of its own.
+  // Also ask the other candidates that have fenced this replica, even if they are not listed as in sync. Such
+  // a candidate may have replaced the master and acknowledged writes of its own.
   const each = competingCandidatesOf(state).filter((id) => !siblings.includes(id));
   return { each, some: someCount > 0 ? siblings : [], someCount };
 }
@@ -151,7 +159,7 @@ export function handleOutcomeRequest(step: StepContext, sender: ClusterNode, mas
   const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
   if (election.phase !== "idle" || !isUnreplaced) return;
   withdraw(step);
-  clearSiblingStatuses(step); // the sibling is about to unfence, so its earlier status is invalid
+  clearSiblingStatuses(step); // the sibling will resume acknowledging writes, so the offset that it reported is no longer valid
   sendToPeer(step, sender, "withdraw");
 }
 
@@ -183,8 +191,8 @@ export function handleTakeOver(step: StepContext, sender: ClusterNode, text: str
 }
 
 /**
- * Handles a status request. For a sibling's request, this replica first fences itself, and `answerCandidates`
- * replies once acknowledgements have stopped.
+ * Handles a status request. A master gets an immediate reply. For a sibling's request, this replica first
+ * fences itself, and `answerCandidates` (fencing.ts) replies once acknowledgements have stopped.
  */
 export function handleStatusRequest(step: StepContext, sender: ClusterNode, requestToken: string): void {
   const { state } = step;

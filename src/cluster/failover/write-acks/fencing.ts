@@ -1,7 +1,7 @@
-// Fencing for failover with cluster-write-acks. A replica that reports its offset to a failover candidate
-// stops sending acknowledgements to its master. It stays fenced until each such candidate has withdrawn, has
-// become the master or has been forgotten. The fence is saved to nodes.conf before the reply is sent.
-// eligibility.ts explains why elections need it.
+// Implements fencing for failover with cluster-write-acks. A replica that reports its offset to a failover
+// candidate becomes "fenced": it stops sending acknowledgements to its master. The replica stays fenced until
+// each such candidate has withdrawn, has become the master or has been removed with CLUSTER FORGET. The fence
+// is saved to nodes.conf before the offset is reported. eligibility.ts explains why elections need fencing.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
@@ -11,7 +11,8 @@ import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
 
 /**
  * Fences this replica on behalf of a candidate.
- * @param requestToken the token of the candidate's status request, if it needs a reply
+ * @param requestToken the token to echo in the reply to the candidate's request for this replica's offset;
+ * undefined if no reply is needed
  */
 export function addFence(step: StepContext, candidate: NodeId, requestToken?: string): void {
   const { state, nowMs } = step;
@@ -61,8 +62,8 @@ export function restoreFence({ state }: StepContext, candidateIds: readonly Node
 }
 
 /**
- * Called at every tick. Once the candidates' elections must have ended, asks them for the outcome, because a
- * `withdraw` may have been lost.
+ * Called at every tick. Once enough time has passed for the candidates' elections to end, asks each candidate
+ * for the outcome, because its `withdraw` message may have been lost.
  */
 export function pollCandidates(step: StepContext): void {
   const { state, nowMs } = step;
@@ -87,8 +88,9 @@ export function pollCandidates(step: StepContext): void {
 }
 
 /**
- * Called when the shard has a new master, which may be this node. Releases the fence for the winner and for
- * this node. The fence remains for other candidates, which are polled soon.
+ * Called when the shard has a new master, which may be this node. Removes the winner and this node from the
+ * fence's candidates. If other candidates remain, the fence stays in force and those candidates are soon
+ * asked for their outcome.
  */
 export function releaseFenceForWinner(step: StepContext, winner: NodeId): void {
   const { state, nowMs } = step;
@@ -98,12 +100,13 @@ export function releaseFenceForWinner(step: StepContext, winner: NodeId): void {
 }
 
 /**
- * Returns true if this master may still be replaced by a candidate that it replied to while it was a replica.
+ * Returns true if this master is still fenced. While it was a replica, it reported its offset to another
+ * candidate, and that candidate may still win an election and replace it.
  */
 export const isAwaitingCandidates = ({ myself, fence }: ClusterState): boolean =>
   fence !== undefined && isMaster(myself);
 
-/** Removes the fence. Called when no candidate is left, or when an operator's command overrides it. */
+/** Removes the fence. Called when no candidate is left, or when an operator's command overrides the fence. */
 export function unfence(step: StepContext): void {
   if (step.state.fence === undefined) return;
   step.state.fence = undefined;
