@@ -8,10 +8,16 @@ const RULE = "=".repeat(80);
 
 export const NOTICES_FILE = "THIRD-PARTY-NOTICES.txt";
 
-/** Packages whose code is embedded as WebAssembly, where the bundler does not see it. */
+/**
+ * Packages whose code is embedded as WebAssembly. They are listed here because they are not among the
+ * bundler's input files.
+ */
 const WASM_PACKAGES = ["assemblyscript", "wasmoon-lua5.1"];
 
-/** MIT-licensed projects compiled into the Lua interpreter. Its npm package does not include their notices. */
+/**
+ * MIT-licensed projects compiled into the Lua interpreter, with their copyright holders. The interpreter's
+ * npm package does not include their notices.
+ */
 const INTERPRETER_PARTS = {
   "Lua 5.1": "Lua.org, PUC-Rio",
   Emscripten: "the Emscripten authors",
@@ -25,7 +31,8 @@ const section = (title: string, text: string): string => `${RULE}\n${title}\n${R
  * sources.
  */
 function packageFolderOf(file: string): string | undefined {
-  // The checkout itself is inside a node_modules folder when Bun installs it from a git URL.
+  // When Bun installs slotmesh from a git URL, slotmesh's own sources are inside a node_modules folder too,
+  // so compare the folder with ROOT.
   const folder = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(resolve(file))?.[0];
   return folder === resolve(ROOT) ? undefined : folder;
 }

@@ -28,7 +28,10 @@ export interface TableShape {
   readonly buckets: number;
   /** Number of elements in the fullest bucket. */
   readonly longest: number;
-  /** Histogram of bucket sizes: the number of buckets that occupy 1 cache line, 2 cache lines, and so on. */
+  /**
+   * Histogram of bucket sizes: the number of buckets that occupy 1 cache line, 2 cache lines, and so on. The
+   * last entry also counts all larger buckets.
+   */
   readonly byLines: readonly number[];
 }
 

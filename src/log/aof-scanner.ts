@@ -39,13 +39,16 @@ export class AofScanner {
   #argumentsLeft = 0;
   /** Unread bytes of the current argument. */
   #bytesLeft = 0;
-  /** The command name, collected only if it can be MULTI or EXEC: a short name without arguments. */
+  /**
+   * The command name. It is collected only if the command could be MULTI or EXEC: a name of at most five
+   * bytes, without arguments. Otherwise undefined.
+   */
   #commandName: string | undefined;
   #isInTransaction = false;
 
   /**
-   * @param onCommandBytes receives the command bytes in order, as views into the input, with the file offset
-   * of the end of each view
+   * @param onCommandBytes receives the input in order, without annotation lines. Each call passes a view into
+   * the input and the file offset at which the view ends.
    * @param from file offset of the first byte
    */
   constructor(

@@ -1,4 +1,4 @@
-// The AOF buffer: records that have not been written to the append-only file yet. With
+// The AOF buffer: records (RESP write commands) that have not been written to the append-only file yet. With
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
@@ -66,7 +66,7 @@ export class AofStream extends RecordStream {
   }
 
   override endUnit(): void {
-    if (this.wantsRecords) super.endUnit(); // the AOF may have been turned off during the unit
+    if (this.wantsRecords) super.endUnit(); // the AOF may have been turned off between this MULTI and its EXEC
   }
 
   #stamp(): void {

@@ -1,15 +1,19 @@
-// The mutation log propagates every keyspace change, as a record, to its readers, such as the replication
-// backlog and the AOF. Data that only replicas need (PING, offsets, the stream from a master) is handled by
-// the backlog and is not a record.
+// The mutation log propagates every keyspace change to its readers, such as the replication backlog and the
+// AOF.
 //
-// A record is a RESP command that reproduces a change deterministically: it lists the members that were
-// actually popped, and uses absolute expiry times. A *unit* is a group of records that must be applied
-// atomically, like MULTI … EXEC.
+// Each change is passed as a *record*: a RESP command that reproduces the change deterministically. For
+// example, the record of SPOP lists the members that were actually popped, and expiry times are absolute. A
+// *unit* is a group of records that must be applied atomically, like MULTI … EXEC.
+//
+// Data that only replicas need (PING, offsets, the stream from a master) does not pass through this log. The
+// replication backlog handles that data itself.
 import type { LongRequest } from "../resp/encode.ts";
 
 /**
- * One or more complete RESP commands. A view into engine memory is valid only until the next engine call. The
- * blocks of a LongRequest are immutable and can be retained without copying.
+ * One or more complete RESP commands. A Uint8Array may be a view into the memory of the engine (the
+ * WebAssembly module), and is then valid only until the next engine call. A LongRequest is a command whose
+ * large argument is stored in separate blocks. Those blocks are immutable and can be retained without
+ * copying.
  */
 export type LogRecord = Uint8Array | LongRequest;
 
@@ -17,7 +21,7 @@ export type LogRecord = Uint8Array | LongRequest;
 export type PropagationTarget = "replicas" | "file";
 
 export interface RecordReader {
-  /** Undefined if a script cannot exclude this reader. */
+  /** The propagation target that this reader represents. Undefined if a script cannot exclude this reader. */
   readonly audience?: PropagationTarget;
   /** True if the reader currently accepts records. */
   readonly wantsRecords: boolean;
@@ -43,7 +47,7 @@ export interface RecordReader {
 export class MutationLog {
   /** True if any reader needs each record to be limited to one slot. */
   bySlot = false;
-  /** True while changes are not propagated because the readers already have them. */
+  /** True while changes are not propagated because the readers already have them, as during an AOF replay. */
   isMuted = false;
   /** Total size of all records so far, in bytes. */
   loggedBytes = 0;
@@ -71,7 +75,10 @@ export class MutationLog {
     return this.#excluded;
   }
 
-  /** Excludes these readers from the records that follow. */
+  /**
+   * Excludes the readers of these propagation targets from the records that follow. Replaces any earlier
+   * exclusion.
+   */
   exclude(audiences: readonly PropagationTarget[]): void {
     if (audiences === this.#excluded) return;
     this.#excluded = audiences;

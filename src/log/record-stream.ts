@@ -1,9 +1,11 @@
-// Serializes mutation log records into one command stream, for replicas or for the AOF. It inserts SELECT
-// when the database changes, and wraps records that must be applied atomically in MULTI and EXEC.
+// Serializes the records of the mutation log (RESP write commands, see mutation-log.ts) into one command
+// stream, for replicas or for the AOF. Inserts SELECT when the database changes, and wraps records that must
+// be applied atomically in MULTI and EXEC.
 //
-// A staging database (rdb/staging-databases.ts) is written as database 0 plus a control record: `SELECT 0`,
-// `ECHO slotmesh:arriving`. The control record applies until the next SELECT. It has no effect on
-// redis-server, which stores the keys in database 0.
+// A staging database is an internal database for the keys of migrating slots (see rdb/staging-databases.ts).
+// The stream selects it with `SELECT 0` followed by a control record, such as `ECHO slotmesh:arriving`. The
+// control record applies until the next SELECT. It has no effect on redis-server, which stores the keys in
+// database 0.
 import { stagingName } from "../rdb/staging-databases.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";

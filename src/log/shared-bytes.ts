@@ -1,6 +1,7 @@
-// An append-only byte buffer shared by several readers, each with its own position. The bytes are stored in
-// blocks. A block is dropped, and recycled for new data, once it is outside the retention window and every
-// reader has passed it. Large writes can add their own blocks without copying (`adopt`).
+// An append-only byte buffer shared by several readers, each with its own position. The buffer also retains a
+// configurable number of the most recent bytes (the window) for readers that reconnect. The bytes are stored
+// in blocks. A block is dropped, and recycled for new data, once it is outside the window and every reader
+// has passed it. Large writes can add their own blocks without copying (`adopt`).
 //
 //                 start                                   end
 //    | block 0      .      | block 1          | block 2    . free |
@@ -13,7 +14,7 @@ const NOTHING = new Uint8Array(0);
 
 interface Block {
   readonly bytes: Uint8Array;
-  /** Offset of the block's first byte. The block ends where the next one starts. */
+  /** Offset of the block's first byte. The block ends where the next block starts. */
   readonly start: number;
   /** True if this class allocated the block and may recycle it. False for an adopted block. */
   readonly isOwn: boolean;
@@ -183,8 +184,8 @@ export class SharedBytes {
         this.#push(this.#spare.pop() ?? new Uint8Array(BLOCK_SIZE), true);
         this.#freeBytes = BLOCK_SIZE;
       }
-      // Most writes fit in the current block. Skip `subarray` then: creating the view costs as much as the
-      // copy.
+      // Most writes fit in the current block. In that case, skip `subarray`, because creating the view costs
+      // as much as the copy.
       const isWhole = taken === 0 && bytes.length <= this.#freeBytes;
       const part = isWhole ? bytes : bytes.subarray(taken, taken + this.#freeBytes);
       (this.#blocks.at(-1) as Block).bytes.set(part, BLOCK_SIZE - this.#freeBytes);
@@ -200,8 +201,8 @@ export class SharedBytes {
     let whole = 0;
     while (whole < this.#blocks.length && this.#endOf(whole) <= needed) whole++;
     if (whole > 0) this.#recycle(whole);
-    // New readers cannot start before `needed`, even if the first block still contains those bytes: the
-    // window is exact.
+    // New readers cannot start before `needed`, even if the first block still contains earlier bytes. The
+    // window size therefore does not depend on block boundaries.
     this.#start = needed;
   }
 

@@ -1,9 +1,9 @@
-// Control records that inform replicas and the AOF about atomic slot migrations. Each record is the single
-// argument of an ECHO in the replication stream, so it has no effect on a server that does not understand it,
-// such as redis-server:
+// Formats and parses the control records that inform replicas and the AOF about atomic slot migrations. Each
+// record is the single argument of an ECHO in the replication stream, so it has no effect on a server that
+// does not understand it, such as redis-server:
 //
-//   slotmesh:arriving          after SELECT 0, until the next SELECT: the keys belong to slots that are being imported
-//   slotmesh:departed          the same, for slots that have been exported
+//   slotmesh:arriving          follows SELECT 0; the keys up to the next SELECT belong to slots being imported
+//   slotmesh:departed          follows SELECT 0; the keys up to the next SELECT belong to exported slots
 //   slotmesh:arrived 0-99 205  this node now owns these slots and their keys
 //   slotmesh:leaving id 0-99   ownership of these slots is being transferred to node `id`
 //   slotmesh:staying 0-99 205  no ownership transfer of these slots is in progress (any more)

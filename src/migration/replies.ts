@@ -1,6 +1,6 @@
 // Parses the replies from the target of a MIGRATE: one line each for AUTH and SELECT (if they were sent),
-// then one line per RESTORE. A key is acknowledged if AUTH, SELECT and its own RESTORE all succeeded. The
-// client receives the first error.
+// then one line per RESTORE. A key is acknowledged if AUTH, SELECT and the key's own RESTORE all succeeded.
+// The client that sent MIGRATE receives the first error.
 import { byteText } from "../resp/byte-text.ts";
 import { joinBytes } from "../resp/copies.ts";
 
@@ -35,11 +35,12 @@ export class RestoreReplies {
   }
 
   /**
-   * Starts parsing, once all requests have been written. Input that arrived earlier (a server at `maxclients`
-   * sends an error and closes) is treated as the first replies, as in redis-server.
+   * Starts parsing. Call this method once all requests have been written. Input may have arrived earlier: for
+   * example, a server at `maxclients` sends an error and closes. Such input is treated as the first replies,
+   * as in redis-server.
    * @param setupCount number of requests before the first RESTORE (AUTH, SELECT)
    * @param restores number of RESTORE requests
-   * @returns the same as `feed`
+   * @returns false on a protocol error
    */
   expect(setupCount: number, restores: number): boolean {
     this.#setupRepliesLeft = setupCount;
@@ -48,8 +49,8 @@ export class RestoreReplies {
   }
 
   /**
-   * True if extra bytes follow the last reply. The connection cannot be reused: they would be read as the
-   * next request's reply.
+   * True if extra bytes follow the last reply. The connection then cannot be reused, because the extra bytes
+   * would be read as the reply to the next request.
    */
   get hasSurplus(): boolean {
     return this.isComplete && this.#rest.length > 0;
@@ -64,7 +65,10 @@ export class RestoreReplies {
     return this.isComplete || this.#rest.length <= MAX_LINE_BYTES;
   }
 
-  /** Parses complete reply lines. Returns the offset after the last one, or undefined on a protocol error. */
+  /**
+   * Parses complete reply lines. Returns the offset after the last parsed line, or undefined on a protocol
+   * error.
+   */
   #readLines(bytes: Uint8Array): number | undefined {
     let at = 0;
     while (!this.isComplete) {

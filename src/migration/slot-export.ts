@@ -1,6 +1,16 @@
-// The source side of an atomic slot migration, as a state machine without I/O. It decides which
-// `CLUSTER SYNCSLOTS` requests to send to the target and handles the replies. The server owns the connection,
-// the keys and the clock, and passes in the results of the cluster state machine.
+// The source side of an atomic slot migration, as a state machine without I/O. It decides which `CLUSTER
+// SYNCSLOTS` requests to send to the target and handles the replies. The server owns the connection, the keys
+// and the clock. The server also passes in results from the cluster state machine (src/cluster), which tracks
+// slot ownership and epochs.
+//
+// The requests:
+//
+//   BEGIN    starts the migration
+//   MARK     asks the target to reply once it has applied everything sent so far
+//   TAKE     asks the target to take ownership of the slots
+//   OUTCOME  asks the target whether it took ownership
+//
+// The phases:
 //
 //   connecting -> starting -> snapshot -> streaming -> pausing -> transferring -> done
 //                                          ^------ epoch is stale ------'  |
@@ -13,8 +23,8 @@
 //   transferring  TAKE was sent; the slots remain paused
 //   unconfirmed   the outcome of TAKE is unknown
 //
-// After TAKE, only the target knows whether it took ownership. The source therefore repeats an OUTCOME
-// request until the target replies or the cluster state shows the result.
+// After TAKE, only the target knows whether it took ownership. If TAKE gets no reply, the source repeats an
+// OUTCOME request until the target replies or the cluster state shows the result.
 import type { TransferStatus } from "../cluster/requests/ownership-transfer.ts";
 
 export type ExportPhase =
@@ -43,7 +53,10 @@ export type ExportEvent =
   | { readonly type: "held" }
   /** The cluster state machine has reclaimed the slots after a `release` with `isInDoubt`. */
   | { readonly type: "released" }
-  /** `fate` is what the cluster state shows about the paused slots. */
+  /**
+   * A periodic timer event. `fate` is the ownership status of the paused slots according to the cluster
+   * state.
+   */
   | { readonly type: "tick"; readonly fate: TransferStatus }
   /** The migration has failed or was cancelled. */
   | { readonly type: "stop"; readonly as: "failed" | "cancelled"; readonly reason: string };
@@ -56,15 +69,16 @@ export type ExportEffect =
   /** Take the snapshot now. Send its keys, then stream all later writes to the slots. */
   | { readonly type: "copy" }
   /**
-   * Inform this node's replicas that the target may soon own the slots, so that a promoted replica asks the
-   * target for the outcome.
+   * Inform this node's replicas that the target may soon own the slots. If a replica is promoted later, it
+   * then knows that it must ask the target for the outcome.
    */
   | { readonly type: "announce" }
   /** Pause the slots. `epoch` is the epoch that the target reserved for them. */
   | { readonly type: "hold"; readonly epoch: number }
   /**
-   * Resume serving the slots. With `isInDoubt` this needs a new epoch (and so votes and a writable disk), and
-   * a `released` event reports success.
+   * Resume serving the slots. `isInDoubt` is true if the target may already own the slots. This node must
+   * then reclaim the slots with a new epoch, which needs the votes of other masters and a writable disk. A
+   * `released` event reports that the reclaim succeeded.
    */
   | { readonly type: "release"; readonly isInDoubt: boolean }
   /**
@@ -75,8 +89,8 @@ export type ExportEffect =
   | { readonly type: "ended" };
 
 /**
- * The slots are paused once the target lags by at most this many bytes, which it applies in a few
- * milliseconds. The limit doubles every second.
+ * The slots are paused once the target lags by at most this many bytes. The target can apply this amount in a
+ * few milliseconds. The limit doubles with each second of the streaming phase.
  */
 const MAX_LAG_BYTES = 65_536;
 /** The migration fails if the target neither replies nor reads data for this long. */
@@ -137,7 +151,9 @@ export class SlotExport {
     return this.phase === "done" || this.phase === "failed" || this.phase === "cancelled";
   }
 
-  /** True if the migration can still be cancelled. That is impossible once the target may own the slots. */
+  /**
+   * True if the migration can still be cancelled. Cancelling is impossible once the target may own the slots.
+   */
   get canStop(): boolean {
     return !this.isOver && !this.#isInDoubt;
   }
@@ -148,8 +164,9 @@ export class SlotExport {
   }
 
   /**
-   * Resets the timeout. Called when the connection accepts more of the data that the target must read before
-   * it can reply: the snapshot, or the writes before a MARK.
+   * Resets the timeout. Called when the connection accepts more data. The target cannot reply until it has
+   * read the snapshot or the writes that precede a MARK, so progress on that data shows that the target is
+   * alive.
    */
   onProgress(nowMs: number): void {
     if (this.phase === "snapshot" || this.phase === "streaming") this.#receivedAtMs = nowMs;
@@ -206,8 +223,8 @@ export class SlotExport {
     const epoch = /^\+TAKEN (\d+)$/.exec(line)?.[1];
     if (epoch !== undefined) return this.#emit({ type: "give", epoch: Number(epoch) });
     if (this.phase === "unconfirmed") {
-      // Other replies, such as LOADING, do not settle the outcome. If a third node owns the slots, the
-      // cluster bus reports that.
+      // Only NEVER (the target did not take the slots) settles the outcome here. Other replies, such as
+      // LOADING, are ignored. If a third node owns the slots, this node learns that from the cluster bus.
       if (line === "+NEVER")
         this.#fail("the connection to the target was lost before the target took ownership of the slots");
       return;
@@ -245,8 +262,8 @@ export class SlotExport {
     }
     if (fate === "given") return this.#end("done", "");
     if (fate === "notOwner") return this.#end("failed", "this node is no longer a master");
-    // A FAIL flag alone is not enough: the target may have been partitioned from the other nodes and be
-    // reachable again.
+    // Reclaim the slots only if this node cannot reach the target either. The target's FAIL flag alone is not
+    // enough: the target may have been partitioned from the other nodes and be reachable again.
     if (fate === "abandoned" && this.#isUnreachable) return this.#emit({ type: "release", isInDoubt: true });
     if (this.#hasLink && silentMs > TAKE_TIMEOUT_MS) {
       this.#onLinkLost();

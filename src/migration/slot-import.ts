@@ -1,6 +1,9 @@
 // The target side of an atomic slot migration, as a state machine without I/O. Keys are imported into a
-// staging database that clients cannot access. They are served only after all of them have arrived and this
-// node owns the slots. Any earlier failure discards them, and the source loses nothing.
+// staging database that clients cannot access. The keys are served only after all of them have arrived and
+// this node owns the slots. Any earlier failure discards the imported keys, and the source loses nothing.
+//
+// The source sends `CLUSTER SYNCSLOTS` requests. MARK asks for a reply once all earlier data has been
+// applied. TAKE asks this node to take ownership of the slots.
 //
 //   snapshot -> streaming -> transferring -> taken
 //      '------------'-------------'--------> dropped
@@ -9,9 +12,9 @@
 //   streaming     later writes are being applied
 //   transferring  the source has paused the slots and sent TAKE
 //
-// The target replies to a MARK only after the masters have voted for the epoch of the ownership transfer, so
-// the vote does not lengthen the pause. It also waits for its own replicas first, so that a promoted replica
-// has the imported keys.
+// Before the target replies to a MARK, it waits for two things. First, its own replicas must catch up, so
+// that a promoted replica has the imported keys. Second, the masters must vote for the epoch of the ownership
+// transfer. Voting at this point keeps the vote out of the time during which the source pauses the slots.
 
 export type ImportPhase = "snapshot" | "streaming" | "transferring" | "taken" | "dropped" | "cancelled";
 
@@ -28,7 +31,9 @@ export type ImportEvent =
    * yet.
    */
   | { readonly type: "reserved"; readonly epoch: number | undefined }
-  /** The wait timed out, but `cluster-write-acks` requires more replicas to have the data. */
+  /**
+   * The wait for the replicas timed out, but `cluster-write-acks` requires more replicas to have the data.
+   */
   | { readonly type: "lagging" }
   /**
    * The cluster state machine's response to `take`. `refusal` is undefined if this node now owns the slots.
@@ -39,8 +44,8 @@ export type ImportEvent =
   /** An operator cancelled the migration. */
   | { readonly type: "cancelled" }
   /**
-   * This node is being flushed. The source may be flushed next, so abort the import: otherwise its keys could
-   * survive both flushes.
+   * This node is being flushed, which aborts the import. The source may be flushed next, and if the import
+   * continued, the migrating keys could survive both flushes.
    */
   | { readonly type: "flushed" }
   | { readonly type: "closed"; readonly reason: string }
@@ -60,7 +65,10 @@ export type ImportEffect =
   | { readonly type: "discard" }
   | { readonly type: "ended" };
 
-/** Timeouts for lagging replicas. The shorter one applies while the slots are paused. */
+/**
+ * Timeouts for lagging replicas. The shorter timeout applies while the source has paused the slots, and to
+ * each repeated wait.
+ */
 const REPLICA_TIMEOUT_MS = 1000;
 const PAUSED_REPLICA_TIMEOUT_MS = 100;
 /** The import is aborted if the source sends nothing for this long. */
@@ -84,9 +92,9 @@ export class SlotImport {
   #effects: ImportEffect[] = [];
 
   /**
+   * @param graceMs TAKE is valid only for this long after the last reply to a MARK. After that time, the
+   * source may have reclaimed the slots or been replaced by a failover.
    * @param nowMs monotonic time, here and in all methods
-   * @param graceMs TAKE is valid only for this long after the last reply to a MARK. By a later time, the
-   * source may have reclaimed the slots or been replaced.
    */
   constructor(
     private readonly graceMs: number,
@@ -180,8 +188,8 @@ export class SlotImport {
   }
 
   /**
-   * Keeps waiting for the replicas. The source deletes its keys after the transfer, so keys that the replicas
-   * lack would be lost if this node failed.
+   * Keeps waiting for the replicas, and sends the source an empty line as a keepalive. The source deletes its
+   * keys after the transfer, so keys that the replicas lack would be lost if this node failed.
    */
   #keepWaiting(nowMs: number): void {
     const awaited = this.#awaitingReplicas;
@@ -207,7 +215,7 @@ export class SlotImport {
         { type: "ended" },
       );
     } else if (refusal === "EPOCH") {
-      this.phase = "streaming"; // the epoch is stale: the next MARK reserves a new one
+      this.phase = "streaming"; // the epoch is stale: the next MARK reserves a new epoch
       this.#effects.push({ type: "send", line: "-EPOCH" });
     } else this.#refuse(refusal);
   }

@@ -38,7 +38,10 @@ export const MAX_TOTAL_WEIGHT = 4_294_967_295;
  */
 const POINTS_PER_SHARD = 160;
 const POINTS_PER_DIGEST = 4;
-/** The ring is indexed by this many equal buckets, so that few buckets contain more than one point. */
+/**
+ * The ring is divided into this many equal buckets, which index the points for fast lookup. With this number,
+ * few buckets contain more than one point.
+ */
 const RING_BUCKETS = 4096;
 const RING_BITS = 32;
 const BUCKET_BITS = 12;
@@ -55,8 +58,9 @@ export class Distribution {
    */
   #total = 0;
   /**
-   * The positions of the points on the ring, ascending. Ketama has many points per shard. Modula has one, at
-   * the end of the shard's range.
+   * The positions of the points on the ring, ascending. A key belongs to the shard of the first point at or
+   * after the key's hash. Ketama has many points per shard. Modula has one point per shard, at the end of the
+   * shard's range.
    */
   #points = new Uint32Array(0);
   /** The shard index of each point. */

@@ -1,5 +1,5 @@
-// Builds command table rows from a shard's reply to COMMAND. With them, the proxy can route commands that the
-// shards support and slotmesh itself does not.
+// Builds command table entries (rows) from the reply of a backend server (a shard) to COMMAND. With these
+// entries, the proxy can route commands that the shards support and slotmesh itself does not.
 import { type Flag, printedFlags } from "../commands/flags.ts";
 import type { Command, KeyFlag, KeySpec } from "../commands/row.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";

@@ -1,5 +1,5 @@
-// Merges the RESP replies of several shards into one reply for the proxy's client. If any shard replies with
-// an error, that error is the result.
+// Merges the RESP replies of several shards into one reply for the proxy's client. Each shard answers one
+// part (a sub-request) of the client's request. If any shard replies with an error, that error is the result.
 import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import { copyBytes } from "../resp/copies.ts";

@@ -10,7 +10,10 @@ export type Route =
   | { readonly type: "split"; readonly merge: Merge }
   /** Send the request to every shard, and merge the replies. */
   | { readonly type: "everywhere"; readonly merge: Merge }
-  /** Reject the request: it addresses one particular server, and the proxy cannot know which. */
+  /**
+   * Reject the request: the command addresses one particular server, and the proxy cannot know which server
+   * is meant.
+   */
   | { readonly type: "refused" };
 
 const POLICIES: Readonly<Record<string, Merge>> = {
@@ -27,8 +30,8 @@ export function routeOf({ tips = [], keys = [], flags }: Command): Route {
   if (keys.length > 0) {
     if (request !== "multi_shard") return { type: "whole" };
     if (response === undefined) return { type: "split", merge: "in order" };
-    // A command with an unsupported response policy, such as MSETNX, must be atomic, which only a single
-    // server can guarantee.
+    // Do not split a command with an unsupported response policy. Such a command (MSETNX, for example) must
+    // be atomic, and only a single server can guarantee that.
     return merge === undefined ? { type: "whole" } : { type: "split", merge };
   }
   // `all_nodes` is treated like `all_shards`: replicas receive changes from their masters, and the proxy runs

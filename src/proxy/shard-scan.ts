@@ -1,6 +1,6 @@
-// Implements the proxy's SCAN cursor across several independent servers. The cursor is the only state of an
-// iteration, because the next call may reach another proxy process, and shards may be added or removed in
-// between. It therefore identifies the current shard by hashes, not by index:
+// Implements the proxy's SCAN cursor across several independent servers (shards). The cursor is the only
+// state of an iteration, because the next call may reach another proxy process. Shards may be added or
+// removed between calls, so the cursor identifies the current shard by hashes, not by index:
 //
 //   cursor = the shard's own cursor * 2^30 + mark, below 2^64; 0 starts and ends an iteration
 //   mark   = hash of the shard's name, 12 bits | hash of its address, 18 bits
@@ -46,7 +46,7 @@ export class ShardOrder {
   readonly #shards: readonly OrderedShard[];
 
   constructor(shards: readonly ScannedShard[]) {
-    const taken = new Set([0]); // cursor 0 would end the iteration
+    const taken = new Set([0]); // mark 0 is reserved, because cursor 0 ends the iteration
     this.#shards = shards
       .map(({ name, address }, index) => {
         const nameHash = hashOf(name, NAME_BITS);
@@ -63,14 +63,15 @@ export class ShardOrder {
     const mark = Number(BigInt.asUintN(Number(MARK_BITS), cursor));
     const exact = this.#shards.find((shard) => shard.mark === mark);
     if (exact !== undefined) return { index: exact.index, shardCursor: cursor >> MARK_BITS };
-    // The shard was replaced or removed. Rescan all shards with the same name hash, because the cursor could
-    // refer to any of them.
+    // The cursor's shard was replaced or removed. Restart at the first shard with the same name hash, because
+    // the cursor could refer to any shard with that hash. If there is no such shard, continue with the next
+    // shard in the order.
     const next = this.#shards.find(({ nameHash }) => nameHash >= mark >>> ADDRESS_BITS);
     return next === undefined ? undefined : { index: next.index, shardCursor: 0n };
   }
 
   /**
-   * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
+   * Returns the next cursor for the client. The caller must check that the result fits in 64 bits.
    * @param shardCursor the cursor that the shard returned
    */
   cursorAfter({ index }: ScanPosition, shardCursor: bigint): bigint {

@@ -2,17 +2,17 @@
 // cursor is the only state of an iteration:
 //
 //   cursor = the master's own cursor * 2^32 + start * 2^15 + phase * 2^14 + slot, below 2^64
-//   start  = start time of the iteration in seconds, modulo 2^17, so it can last about 36 hours
+//   start  = start time of the iteration in seconds, modulo 2^17; an iteration can last about 36 hours
 //
 // Cursor 0 starts and ends an iteration.
 //
-// Phase 0 runs SCAN on one master after another, and covers the slots that have not moved since the start. A
-// master is identified by its lowest unmoved slot, and masters are scanned in the order of those slots. If
-// that slot moves away, the master comes later in the order and is scanned again from the start. A master
-// never moves to an earlier position, so none is skipped.
+// Phase 0 runs SCAN on one master after another, and covers the slots that have not moved since the start.
+// The cursor identifies a master by the master's lowest unmoved slot, and masters are scanned in the order of
+// those slots. If that slot moves away, the master comes later in the order and is scanned again from the
+// start. A master never moves to an earlier position, so no master is skipped.
 //
-// Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at its current
-// owner.
+// Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at the slot's
+// current owner.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;
@@ -40,8 +40,8 @@ export interface SlotHistory<Master> {
 const secondsOf = (ms: number): number => Math.floor(ms / 1000);
 
 /**
- * Returns true if the slot may have moved since the iteration started. A move within the starting second
- * counts.
+ * Returns true if the slot may have moved since the iteration started. A move in the same second as the start
+ * counts as a move.
  */
 export const hasMoved = (
   { movedAtMs }: SlotHistory<unknown>,
@@ -50,8 +50,8 @@ export const hasMoved = (
 ): boolean => secondsOf(movedAtMs[slot]!) >= startedAtSeconds;
 
 /**
- * Returns the lowest unmoved slot of the next master after the slot `after`, or undefined if all masters have
- * been scanned.
+ * Finds the next master to scan: the first master whose lowest unmoved slot is greater than `after`. Returns
+ * that slot, or undefined if all masters have been scanned.
  */
 function nextSlot(
   history: SlotHistory<unknown>,
@@ -95,7 +95,7 @@ export function slotPositionAt(
 }
 
 /**
- * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
+ * Returns the next cursor for the client. The caller must check that the result fits in 64 bits.
  * @param masterCursor the cursor that the master returned
  */
 export function cursorAfter(

@@ -27,9 +27,10 @@ export interface SlotOwners {
 }
 
 /**
- * Parses the reply to CLUSTER SLOTS, a list of `[first, last, [host, port, id, …], …]`. Throws an Error if it
- * is malformed.
- * @param queriedHost the host of the queried node, which omits its own address if it does not know it
+ * Parses the reply to CLUSTER SLOTS, a list of `[first, last, [host, port, id, …], …]`. Throws an Error if
+ * the reply is malformed.
+ * @param queriedHost the host of the queried node. Used where the reply has an empty host, because a node may
+ * not know its own address.
  */
 export function readSlots(reply: ReplyValue, queriedHost: string): readonly SlotOwners[] {
   return listOf(reply).map((range) => {

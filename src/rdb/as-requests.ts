@@ -1,11 +1,11 @@
-// Converts RDB contents into the commands that recreate them. Used to propagate keys that arrive as an RDB to
-// replicas, and to write an AOF base file without an RDB preamble. Strings become SET. Other values become
-// RESTORE with a DUMP payload, because only the engine knows their encoding. Both commands overwrite an
-// existing key.
+// Converts RDB contents into the commands that recreate them. The commands are used when keys arrive as an
+// RDB and must be propagated to replicas, and to write an AOF base file without an RDB preamble. Strings
+// become SET. Other values become RESTORE with a DUMP payload, because only the engine (the WebAssembly
+// module) can decode them. Both commands overwrite an existing key.
 //
 // A RESTORE must be buffered completely and executes in one step. A large collection is therefore split into
 // many commands that each add a few elements, so that no step takes time proportional to the size of the
-// value. The key must not exist beforehand.
+// value. These commands do not overwrite, so the key of a large collection must not exist beforehand.
 import {
   RDB_TYPE_HASH,
   RDB_TYPE_LIST_QUICKLIST_2,
@@ -33,7 +33,7 @@ const SPLITTABLE_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE_ZSET_2,
 ]);
 
-/** Placeholder for a command that creates no key. */
+/** Placeholder key for a command that creates no key, such as FUNCTION LOAD. */
 const NO_KEY: RdbKey = {
   database: 0,
   key: new Uint8Array(0),
@@ -47,9 +47,10 @@ export type RequestCallback = (keyInfo: RdbKey, request: Uint8Array | LongReques
 
 export class RequestSink implements RdbSink {
   /**
-   * @param keyspace receives each key before its command is emitted, and finds the end of each value; it need
-   * not store the keys
-   * @param add receives the commands that build a large collection, which `keyspace` does not receive
+   * @param keyspace receives each key before the key's command is emitted, and finds the end of each value;
+   * this sink need not store the keys
+   * @param add receives the commands that build a large collection; such a collection is not stored through
+   * `keyspace`
    * @param isWanted returns true if `onRequest` currently uses the commands that it receives
    */
   constructor(
@@ -138,8 +139,9 @@ const expiryOf = ({ expireAtMs }: RdbKey): readonly Part[] =>
   expireAtMs === undefined ? [] : ["PXAT", expireAtMs];
 
 /**
- * Wraps a value and collects a copy of its bytes. The copy is emitted when the value is complete, or passed
- * to a replacement value if it grows too large.
+ * Wraps an RdbValue (the consumer of one value's bytes) and collects a copy of the bytes. When the value is
+ * complete, the copy is passed to `onComplete`. If the value grows too large first, a replacement consumer
+ * takes over and receives the copy instead.
  */
 class CollectedValue implements RdbValue {
   #pieces: Uint8Array[] = [];
@@ -147,8 +149,8 @@ class CollectedValue implements RdbValue {
   #isLarge = false;
 
   /**
-   * @param createLarge creates the replacement for a value that turns out to be large; undefined if there is
-   * none
+   * @param createLarge creates the replacement consumer for a value that turns out to be large; undefined if
+   * the value cannot be split
    */
   constructor(
     private value: RdbValue,

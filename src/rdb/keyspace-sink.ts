@@ -1,4 +1,6 @@
-// Stores the contents of an RDB, from a file or from a full sync, in the keyspace.
+// Stores the contents of an RDB, from a file or from a full sync, in the keyspace. The keyspace is in the
+// engine (the WebAssembly module). On the fast path, the engine loads keys directly from a chunk of input.
+// All other keys are parsed by `RdbReader` and passed to this sink one at a time.
 import { LARGEST_STRING } from "../../assembly/abi.ts";
 import { RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
 import type { IncomingValue } from "../engine/incoming.ts";
@@ -21,7 +23,10 @@ export interface KeyspaceParts {
   readonly keys: Keys;
   readonly rdb: Rdb;
   readonly loadedDatabases: number;
-  /** True if cluster mode is the reason for a single database. Default: false. */
+  /**
+   * True if the server runs in cluster mode. Only selects the hint in the error message for an out-of-range
+   * database. Default: false.
+   */
   readonly clusterEnabled?: boolean;
 }
 
@@ -53,13 +58,17 @@ export interface KeyspaceSinkOptions {
   shouldKeep?(keyInfo: RdbKey): boolean;
   /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
-  /** `shouldKeep` is called only for keys that expire before this time, in Unix milliseconds. */
+  /**
+   * Allows the fast path even though `shouldKeep` is set. The caller guarantees that `shouldKeep` accepts
+   * every key that does not expire before this time (Unix milliseconds), so the fast path may store such keys
+   * without the call. Default: `shouldKeep` disables the fast path.
+   */
   readonly keepsFromMs?: number | undefined;
 }
 
 /**
- * Largest chunk, in bytes, that the engine loads directly. Larger chunks contain large values, which are
- * copied to the engine incrementally.
+ * Largest chunk for the fast path, in bytes. A larger chunk contains a large value, which is copied to the
+ * engine incrementally instead.
  */
 const MAX_CHUNK_BYTES = 262_144;
 

@@ -1,6 +1,7 @@
-// Incremental RDB parser that accepts input in chunks of any size. Each record is parsed completely or not at
-// all. If bytes are missing, the reader notes how many it needs, buffers input until it has them, and parses
-// the record again from its start.
+// Incremental RDB parser that accepts input in chunks of any size, and passes the contents to a sink
+// (`RdbSink`). A record is one opcode or key with its data. If a record is incomplete, the reader notes how
+// many bytes are missing, buffers input until they have arrived, and parses the record again from its start.
+// Collections and large strings are the exception: their bytes are streamed to the sink as they arrive.
 import {
   RDB_AUX,
   RDB_ENCODED,
@@ -64,7 +65,10 @@ export const keyText = (key: Uint8Array): string =>
 /** A key and its metadata. */
 export interface RdbKey {
   readonly database: number;
-  /** A view into the reader's buffer, as are string values. Copy it to retain it. */
+  /**
+   * The key name. Like a string value, it is a view into the reader's buffer and must be copied to be
+   * retained.
+   */
   readonly key: Uint8Array;
   /** Expiry time in Unix milliseconds; undefined if the key does not expire. */
   readonly expireAtMs: number | undefined;
@@ -78,7 +82,8 @@ export interface RdbSink {
   /** Receives the source code of a function library. The sink owns the bytes. */
   library?(code: Uint8Array): void;
   /**
-   * Receives the RESIZEDB hint: the expected number of keys. Tables that grow incrementally do not need it.
+   * Receives the RESIZEDB hint: the expected number of keys. A sink whose tables grow incrementally does not
+   * need the hint.
    */
   resize?(database: number, keys: number, expires: number): void;
   string(key: RdbKey, value: Uint8Array): void;
@@ -102,15 +107,15 @@ export interface RdbSink {
 /** A chunk of input from which the sink loads keys directly. */
 export interface RdbPiece {
   /**
-   * Loads consecutive keys that need no special handling, starting at `from`. Returns the offset at which it
-   * stopped.
+   * Loads consecutive keys that need no special handling, starting at offset `from`. Returns the offset at
+   * which loading stopped.
    */
   take(database: number, from: number): number;
 }
 
 /**
- * A collection or large string that is being loaded incrementally. It retains what it consumes. Throws
- * RdbError.
+ * The consumer of a collection or large string that is being loaded incrementally. The reader does not keep
+ * consumed bytes, so the consumer must copy whatever it needs. Methods throw RdbError.
  */
 export interface RdbValue {
   /**
@@ -123,7 +128,10 @@ export interface RdbValue {
   abandon(): void;
 }
 
-/** The engine functions that the reader uses. */
+/**
+ * The checksum and decompression functions that the reader uses, and the string length limit. The engine (the
+ * WebAssembly module) provides them.
+ */
 export interface RdbCodec {
   /** Maximum string length in bytes. A longer declared length is rejected without waiting for the data. */
   readonly longestString: number;
@@ -155,8 +163,8 @@ const HEAD_LENGTH = 9;
 /** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
 const MAX_BUFFERED_STRING_BYTES = 262_144;
 /**
- * Extra buffer capacity, in bytes, for the chunk that completes a large record. Also the largest buffer that
- * is kept for reuse.
+ * Extra buffer capacity, in bytes, for the chunk that completes a large record. A buffer larger than this is
+ * not kept for reuse.
  */
 const BUFFER_SLACK_BYTES = 1 << 20;
 /** The buffer for a large record grows to at most this multiple of the bytes received so far. */
@@ -165,10 +173,13 @@ const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The length of the longest signature. */
+/** Length of the longest signature (`VALKEY`), in bytes. */
 export const RDB_SIGNATURE_BYTES = 6;
 
-/** True if the bytes start like an RDB of Redis or Valkey, whether or not its version is supported. */
+/**
+ * Returns true if the bytes start like an RDB of Redis or Valkey, whether or not the RDB's version is
+ * supported.
+ */
 export function hasRdbSignature(bytes: Uint8Array): boolean {
   return /^(?:REDIS|VALKEY)/.test(decoder.decode(bytes.subarray(0, RDB_SIGNATURE_BYTES)));
 }
@@ -331,7 +342,8 @@ export class RdbReader {
         return;
       case RDB_SELECTDB:
         this.#database = this.#length();
-        // This index is reserved for a staging database, so a file must not select it directly.
+        // The indexes of the staging databases (internal databases for slot migration) are reserved, so a
+        // file must not select them directly.
         if (stagingName(this.#database) !== undefined)
           throw new RdbError(`database ${this.#database} is out of range for slotmesh`);
         return;

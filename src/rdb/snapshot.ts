@@ -1,18 +1,20 @@
 // Writes a point-in-time RDB snapshot without `fork`, in small steps while the server continues to serve
 // requests. A key that is about to change is written first. The RDB therefore contains the state at the start
-// of the snapshot, and the mutation log contains every later change.
+// of the snapshot. The mutation log (the stream of write commands to replicas and the AOF) contains every
+// later change.
 //
-// Slots are written in order. A write to a slot that has not been reached causes only the affected keys to be
-// written early, not the whole slot, because one pipeline can touch hundreds of slots before another client
-// is served. A large value is written in several steps, and a command that modifies it waits until they
-// finish. The chunks of one value must be contiguous in the file.
+// Slots are written in order. If a command modifies a slot that has not been reached, only the affected keys
+// are written early. Writing the whole slot would take too long, because one pipeline can touch hundreds of
+// slots before another client is served. A large value is written in several steps, and a command that
+// modifies the value waits until all steps have finished. The chunks of one value must be contiguous in the
+// file.
 //
-// Keys that expire or are evicted during the snapshot may be missing from it. The mutation log contains their
-// DEL.
+// Keys that expire or are evicted during the snapshot may be missing from the RDB. The mutation log contains
+// a DEL for each of these keys.
 //
-// Atomic slot migration (server/migration/) moves slots between database 0 and the staging databases. The
-// snapshot reads a moved slot from its new database, and writes it under the database that it had at the
-// start.
+// Atomic slot migration (server/migration/) moves slots between database 0 and the staging databases, which
+// are hidden from clients. The snapshot reads a moved slot from its new database, and writes the slot under
+// the database number that it had at the start.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Bytes } from "../engine/scratch.ts";
 import { byteText } from "../resp/byte-text.ts";
@@ -37,8 +39,8 @@ export interface SlotSource {
   readonly keyCount: number;
   step(): Uint8Array;
   /**
-   * Appends the entry of a key that is about to change to `out`, unless it is already written. Returns false
-   * if the value is too large for one step.
+   * Appends the RDB entry of a key that is about to change to `out`, unless the key has already been written.
+   * Returns false, and appends nothing, if the value is too large for one step.
    */
   writeKey(key: Bytes, out: GrowingBytes): boolean;
   /** Returns a copy of the key name. */
@@ -74,7 +76,7 @@ interface DatabaseProgress {
   readonly currentDatabases: Uint8Array;
   readonly open: Map<number, SlotSource>;
   /**
-   * Buffered entries of keys that were written early. One shared buffer avoids an allocation for each of
+   * Buffered RDB entries of keys that were written early. One shared buffer avoids an allocation for each of
    * these small entries.
    */
   readonly early: GrowingBytes;
@@ -148,7 +150,7 @@ export class Snapshot {
   }
 
   /**
-   * Writes the rest of one database ahead of the others, or the rest of the whole snapshot.
+   * Writes the rest of one database before the other databases, or writes the rest of the whole snapshot.
    * @param database current database number; undefined for all databases
    * @returns false if `shouldContinue` stopped the work before it was complete
    */
@@ -184,8 +186,8 @@ export class Snapshot {
 
   /**
    * Called after a slot has been emptied in every database and the deletions have been logged. Stops writing
-   * the slot: an import can refill it without calling `prepare`, and those keys belong only in the mutation
-   * log.
+   * the slot. A slot import could refill the slot without calling `prepare`, and the imported keys belong
+   * only in the mutation log, not in the snapshot.
    */
   onSlotEmptied(slot: number): void {
     for (const remaining of this.#remaining) this.#end(remaining, slot);
@@ -198,9 +200,9 @@ export class Snapshot {
   }
 
   /**
-   * Writes a key, in every database, before a command modifies it.
-   * @returns true if the key may be modified now. Otherwise `onValueWritten` is called when the caller should
-   * retry.
+   * Writes a key, in every database, before a command modifies the key.
+   * @returns true if the key may be modified now. If the result is false, the caller must wait for
+   * `onValueWritten` and then call `prepare` again.
    */
   prepare(slot: number, key: Bytes): boolean {
     let mayChange = true;
@@ -229,8 +231,8 @@ export class Snapshot {
   }
 
   /**
-   * Writes the next chunk. Returns false if there was no work, so the caller can call again without checking
-   * the time.
+   * Writes the next chunk. Returns false if only a trivial amount of work was done, such as skipping an empty
+   * slot. The caller can then call again without checking `shouldContinue`.
    */
   #writePiece(): boolean {
     if (this.#partialValue !== undefined) {
@@ -238,8 +240,8 @@ export class Snapshot {
       this.#put(remaining, slot, source, source.step());
       return true;
     }
-    // Check the size first: this runs for every slot, even empty ones, and creating an iterator each time
-    // would be expensive.
+    // Check the size of the map first. This code runs for every slot, including empty slots, and creating an
+    // iterator each time would be expensive.
     if (this.#awaited.size > 0) {
       const [name, awaited] = this.#awaited.entries().next().value!;
       this.#awaited.delete(name);
