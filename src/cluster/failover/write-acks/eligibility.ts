@@ -191,8 +191,9 @@ export function handleTakeOver(step: StepContext, sender: ClusterNode, text: str
 }
 
 /**
- * Handles a status request. A master gets an immediate reply. For a sibling's request, this replica first
- * fences itself, and `answerCandidates` (fencing.ts) replies once acknowledgements have stopped.
+ * Handles a status request. A master's request is passed to recovery.ts. For a sibling's request, this
+ * replica first fences itself, and `answerCandidates` (fencing.ts) replies once acknowledgements have
+ * stopped.
  */
 export function handleStatusRequest(step: StepContext, sender: ClusterNode, requestToken: string): void {
   const { state } = step;
