@@ -43,8 +43,8 @@ export interface ServerOptions {
    */
   readonly dir?: string | undefined;
   /**
-   * Configuration directives. The log goes to `node.log` in `dir` unless `logfile` is set (`""` means
-   * standard output). In a temporary directory, `save` defaults to `""`. Default: none.
+   * Configuration directives. Default: none. The log goes to `node.log` in `dir` unless `logfile` is set
+   * (`""` means standard output). If `dir` is temporary, snapshots are off unless `save` is set.
    */
   readonly config?: Directives | undefined;
   /**
@@ -80,9 +80,9 @@ export interface RequestPattern {
 /** Options for `restart`. */
 export interface RestartOptions {
   /**
-   * Saves a snapshot before the node stops, so that it keeps its keys and functions without persistence. If the snapshot cannot be
-   * saved, `restart` rejects and the node keeps running. It also rejects for a node that is not running and has no persistence.
-   * Default: false.
+   * Saves a snapshot before the node stops, so that its keys and function libraries survive even if
+   * persistence is off. If the snapshot cannot be saved, `restart` rejects and the node keeps running.
+   * `restart` also rejects if the node is already stopped and persistence is off. Default: false.
    */
   readonly keepData?: boolean | undefined;
 }
@@ -110,11 +110,13 @@ export interface BreakableNode {
    */
   stop(): Promise<void>;
   /**
-   * Starts the node again, with the same port, files and directives. A running node is stopped first. Resolves when the node serves
-   * clients. Rejects with an Error if it cannot start, or if its cluster was stopped.
+   * Starts the node again, with the same port, files and directives. A running node is stopped first.
+   * Resolves when the node serves clients. Rejects with an Error if the node cannot start, or if its cluster
+   * was stopped.
    *
-   * In a temporary directory `save` and `appendonly` are off by default. The node then **loses its keys** unless `keepData` is set.
-   * The replicas of a master resynchronize with it, so the whole shard becomes empty.
+   * In a temporary directory, `save` and `appendonly` are off by default. The node then **loses its keys**
+   * unless `keepData` is set. If the node is a master, its replicas then sync the empty data set, so the
+   * whole shard loses its keys.
    */
   restart(options?: RestartOptions): Promise<void>;
   /**
@@ -150,18 +152,18 @@ export interface BreakableNode {
 }
 
 /**
- * The clock that all embedded nodes in this process share, across all start functions. It does not affect the
- * process's own `Date` and timers, and a test runner's fake timers do not affect it.
+ * The clock that all embedded nodes in this process share, whichever function started them. It does not
+ * affect the process's own `Date` and timers, and a test runner's fake timers do not affect it.
  */
 export interface EmbeddedClock {
   /**
    * Advances the clock by `ms` milliseconds: keys expire, timeouts fire, and unresponsive nodes are detected
-   * and failed over. The last 60 seconds are simulated in small steps, which takes about one real second. Any
-   * time before that is skipped at once, as if the machine had been suspended. Resolves when the clock has
-   * reached the new time. Rejects with an Error unless `ms` is a finite number of 0 or more.
+   * and failed over. The last 60 seconds are simulated in small steps, which takes about one real second. If
+   * `ms` is longer, the clock first jumps by the excess, as if the machine had been suspended. Resolves when
+   * the clock has reached the new time. Rejects with an Error unless `ms` is a finite number of 0 or more.
    *
-   * `reset` and `restart` do not set the clock back. It returns to real time when a start function is called
-   * while no node is running.
+   * `reset` and `restart` do not set the clock back. The clock returns to real time when `startServer`,
+   * `startCluster` or `startSentinels` is called while no node is running.
    */
   advance(ms: number): Promise<void>;
 }
@@ -173,9 +175,9 @@ export interface EmbeddedServer extends BreakableNode {
   /** `port` as an array, for code that accepts either a server or a cluster. */
   readonly ports: [number];
   /**
-   * Shuts the server down gracefully, like `SHUTDOWN`. A temporary directory is removed, so a later `restart`
-   * starts without data. Rejects with an Error if the data could not be saved. The server stops in that case
-   * too.
+   * Shuts the server down gracefully, like `SHUTDOWN`. If the directory is temporary, it is removed, and a
+   * later `restart` starts without data. Rejects with an Error if the data could not be saved. The server
+   * stops in that case too.
    */
   stop(): Promise<void>;
   /** Calls `stop`. Supports `await using server = await startServer()`. */
@@ -183,7 +185,8 @@ export interface EmbeddedServer extends BreakableNode {
 }
 
 /**
- * Starts a single server that serves all keys, in this process. Resolves when the server accepts connections.
+ * Starts a single server that serves all keys, in this process. Cluster mode is on by default, so `SELECT`
+ * and `replicaof` need `config: { "cluster-enabled": false }`. Resolves when the server accepts connections.
  * Rejects with a StartError if an option is invalid, the port is in use or the directory is unusable.
  */
 export declare function startServer(options?: ServerOptions): Promise<EmbeddedServer>;
@@ -273,7 +276,7 @@ export type ClusterEvent =
       readonly type: "slots";
       /** The slots that changed owner. */
       readonly slots: readonly SlotRange[];
-      /** The previous owner. Undefined if no node owned the slots at the previous poll. */
+      /** The previous owner. Undefined if no node owned the slots before this change. */
       readonly from: ClusterMember | undefined;
       /** The new owner. */
       readonly to: ClusterMember;
@@ -329,7 +332,7 @@ export interface EmbeddedCluster {
   /** Returns a running replica of the master that owns the key's slot, or undefined if there is none. */
   replicaOf(key: string | Uint8Array): ClusterMember | undefined;
   /**
-   * Waits until the condition is met, for at most `timeoutMs` milliseconds. Default: 30 000. On timeout,
+   * Waits until the condition is met, for at most `timeoutMs` milliseconds (default: 30 000). On timeout,
    * rejects with an Error that describes what was still unmet. Also rejects if the cluster is stopped.
    */
   until(what: ClusterCondition | ClusterPredicate, timeoutMs?: number): Promise<void>;
@@ -340,17 +343,21 @@ export interface EmbeddedCluster {
    */
   failover(replica: ClusterMember): Promise<void>;
   /**
-   * Writes `count` string keys: `key:0` = `value:0`, `key:1` = `value:1`, and so on. The keys hash to slots
-   * on all masters. Resolves with the key names. Rejects with an Error if a write fails.
+   * Writes `count` string keys: `key:0` = `value:0`, `key:1` = `value:1`, and so on. The keys are spread
+   * over the masters by slot. Resolves with the key names. Rejects with an Error if a write fails.
    */
   fill(count: number): Promise<readonly string[]>;
   /**
-   * Returns the cluster to the state of a fresh start, for the next test. Deletes keys, functions and cached scripts, undoes
-   * `CONFIG SET` and injected faults, and clears statistics. Blocking commands time out. Clients that subscribe, monitor, track keys or
-   * are in a transaction are disconnected.
+   * Returns the cluster to the state of a fresh start, for the next test. Deletes keys, function libraries
+   * and cached scripts, undoes `CONFIG SET` and injected faults, and clears statistics. Blocking commands time
+   * out. Clients that use Pub/Sub, `MONITOR`, `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected.
    *
-   * Idle clients stay connected, unless all nodes have to restart: after a node stopped, a failover, a change of slots or members, a
-   * script that is still running, or a change of a node's address, directory or initial password.
+   * Idle clients normally stay connected. In these cases `reset` restarts all nodes, which disconnects every
+   * client:
+   * - A node has stopped, or a failover has occurred.
+   * - Slots have moved, or nodes were added or removed.
+   * - A script is still running.
+   * - `CONFIG SET` has changed a node's address, its directory, or the password that it started with.
    *
    * Rejects with an Error if the cluster was stopped, or does not become healthy again.
    */
@@ -399,14 +406,14 @@ export interface EmbeddedCluster {
    */
   drop(rate: number): void;
   /**
-   * Returns an iterator over the changes from this call until the cluster is stopped. The nodes are polled
-   * every 5 ms, so a change that is reverted sooner may be missed.
+   * Returns an iterator over the changes that occur after this call. The iterator ends when the cluster
+   * stops. The nodes are polled every 5 ms, so a change that is reverted sooner may be missed.
    */
   events(): AsyncIterableIterator<ClusterEvent>;
   /**
-   * Stops all nodes permanently and removes a temporary directory. Nodes save a snapshot first if the `save`
-   * directive has save points. Rejects with an Error if data could not be saved. The nodes stop in that case
-   * too.
+   * Stops all nodes permanently, and removes the directory if it is temporary. Nodes save a snapshot first if
+   * the `save` directive has save points. Rejects with an Error if data could not be saved. The nodes stop in
+   * that case too.
    */
   stop(): Promise<void>;
   /** Calls `stop`. Supports `await using cluster = await startCluster()`. */
@@ -419,7 +426,7 @@ export interface EmbeddedCluster {
  *
  * Rejects with a StartError if an option is invalid or a node cannot start. Rejects with an Error that
  * describes the unmet condition if the cluster is not ready within `timeoutMs`. In both cases, all nodes are
- * stopped and a temporary directory is removed.
+ * stopped, and the directory is removed if it is temporary.
  */
 export declare function startCluster(options?: ClusterOptions): Promise<EmbeddedCluster>;
 
