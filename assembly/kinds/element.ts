@@ -2,8 +2,8 @@
 
 export abstract class Element {
   /**
-   * The list element, set member or hash field. An integer's text is valid only until the next element is
-   * read.
+   * Address of the list element, set member or hash field. An integer-encoded element is formatted into a
+   * temporary buffer, which the next read overwrites.
    */
   static text: usize = 0;
   static textLength: u32 = 0;

@@ -58,8 +58,8 @@ export abstract class Record {
     At.setEnd(at + length + 2);
   }
   /**
-   * Writes only the header of an argument of `length` bytes. The caller supplies the bytes, and `close`
-   * writes the final CRLF.
+   * Writes only the header of an argument of `length` bytes. The argument's bytes are not stored in this
+   * buffer: the sender inserts them between the header and the CRLF that `close` writes.
    */
   static open(length: u32): void {
     At.setEnd(writeHead(At.end(), 0x24, length));

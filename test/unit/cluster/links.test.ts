@@ -1,4 +1,5 @@
-// Tests the merging of the two links between a pair of slotmesh nodes into one.
+// Two slotmesh nodes keep only one of their two bus links. Tests that a node pings its peer again after the
+// other link closes.
 import { expect, test } from "bun:test";
 import type { LinkId } from "../../../src/cluster/bus/message.ts";
 import { ScriptedNode, pong } from "./scripted-node.ts";
