@@ -155,7 +155,7 @@ async function movedKeys(
       listings.push(keysOf(slot, [shard, target]));
     }
     queriedCount += listings.length;
-    for (const listing of await Promise.all(listings)) keys.push(...listing);
+    for (const key of (await Promise.all(listings)).flat()) keys.push(key);
   }
   return { keys, next: slot === SLOT_COUNT ? 0n : cursorOf({ ...stop, slot }) };
 }
@@ -183,7 +183,8 @@ async function keysOf(slot: number, shards: readonly (Shard | undefined)[]): Pro
   const keys: string[] = [];
   for (const shard of shards)
     if (shard !== undefined)
-      keys.push(...bulksOf(await query(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)));
+      for (const key of bulksOf(await query(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)))
+        keys.push(key);
   return keys;
 }
 
