@@ -254,7 +254,7 @@ describe("with an attached replica", () => {
     await witness.ok("CLIENT", "SETNAME", "witness");
     const script = `
       local function isThere(text) return redis.call('client', 'list'):find(text) end
-      redis.call('del', KEYS[1]) -- who has begun to write is not stopped
+      redis.call('del', KEYS[1]) -- write first, so that the script is not aborted
       while isThere('name=witness') or isThere('flags=S') do ${SPIN} end
       local untilSec = redis.call('time')[1] + ARGV[1]
       repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;

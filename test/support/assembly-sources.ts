@@ -103,7 +103,7 @@ export function textOf({ range }: SyntaxNode): string {
   return range.source.text.slice(range.start, range.end);
 }
 
-/** Returns a node's file and line, such as `assembly/heap.ts:12`. */
+/** Returns a node's file and line, such as `assembly/heap/heap.ts:12`. */
 export function locationOf({ range }: SyntaxNode): string {
   const line = range.source.text.slice(0, range.start).split("\n").length;
   return `${range.source.normalizedPath}:${line}`;

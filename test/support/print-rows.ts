@@ -52,7 +52,7 @@ function printRow(row: Command, indent: string): string {
 function printKeySpec({ flags, begin, find, notes }: KeySpec): string {
   const names = flags.map((flag) => JSON.stringify(flag)).join(", ");
   const spec = helperOf(begin, find, names);
-  return notes === undefined ? spec : `noted(${spec}, ${JSON.stringify(notes)})`;
+  return notes === undefined ? spec : `withNotes(${spec}, ${JSON.stringify(notes)})`;
 }
 
 function helperOf(begin: KeySpec["begin"], find: KeySpec["find"], names: string): string {

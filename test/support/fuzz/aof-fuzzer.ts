@@ -15,6 +15,10 @@ import { type Argument, encodeRequest } from "../resp.ts";
 import { type Fuzzer, usedWhenEmpty } from "./fuzzer.ts";
 import { mutated } from "./mutations.ts";
 
+/** The one-line error for an AOF that cannot be loaded. */
+const LOAD_ERROR =
+  /^(?:Bad file format reading|Unexpected end of file reading|Unrecoverable error reading|FATAL AOF MANIFEST FILE ERROR in|Can't open the append-only file|Fatal error loading the DB from) \P{Cc}*\. The file was not modified$/u;
+
 const STRIDE = 6007;
 const CHECKSUM = 8;
 const MANIFEST = "appendonly.aof.manifest";
@@ -113,7 +117,7 @@ export class AofFuzzer implements Fuzzer {
     try {
       aof.reload();
     } catch (error) {
-      if (!(error instanceof StartError) || !/^\P{Cc}*\. The file was not modified$/u.test(error.message))
+      if (!(error instanceof StartError) || !LOAD_ERROR.test(error.message))
         throw error;
       for (const [name, content] of files)
         if (!readFileSync(join(this.#directory, name)).equals(content))

@@ -125,8 +125,8 @@ describe("the replication backlog", () => {
     log.adopt([bytes("kept")]);
     log.restart(7);
     const other = log.open("other") as LogReader;
-    log.appendStream(bytes("anew"));
-    expect(drain(log, other)).toBe("anew");
+    log.appendStream(bytes("next"));
+    expect(drain(log, other)).toBe("next");
   });
 
   test("random appends, readers and windows never lose or repeat a byte", () => {
