@@ -1,6 +1,6 @@
-// Prepares a source checkout: installs the packages in the lock file and compiles the WebAssembly modules.
-// Each step is skipped if its output is up to date. That is decided by content hashes, because modification
-// times are meaningless in a fresh checkout.
+// Prepares a source checkout: installs the packages in the lock file and compiles the WebAssembly modules
+// (the keyspace engine and Lua's memory allocator). Each step is skipped if its output is up to date. Content
+// hashes decide what is up to date, because modification times are meaningless in a fresh checkout.
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -15,8 +15,8 @@ const allocator = { target: "lua", entry: "assembly/lua/allocator.ts", name: "lu
 const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine.debug" };
 
 /**
- * Arguments that install the packages. Deno cannot read Bun's lock file, but builds the same engine, because
- * package.json pins the compiler's version.
+ * Arguments that install the packages. Deno cannot read Bun's lock file. It still builds the same engine,
+ * because package.json pins the compiler's version.
  */
 const INSTALL =
   runtimeName === "Deno"
@@ -70,7 +70,10 @@ function build({ target, entry, name }: typeof release, hash: string): void {
   writeFileSync(stamp, hash);
 }
 
-/** The debug engine is first built on request, and kept up to date from then on. */
+/**
+ * True if the debug engine must be built: either `--debug` was given, or an earlier run built it and it must
+ * stay up to date.
+ */
 const wantsDebug = process.argv.includes("--debug") || existsSync(`${root}build/${debug.name}.wasm`);
 // A package installed from a registry contains compiled WebAssembly and no compiler. Only a checkout has the
 // lock file.

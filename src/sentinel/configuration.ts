@@ -22,7 +22,10 @@ export type SentinelLine = readonly string[];
 const GLOBAL_OPTIONS = [DENY_SCRIPTS, ...SENTINEL_OPTIONS];
 const ID = /^[0-9a-f]{40}$/i;
 
-/** Valkey's spellings. A rewrite uses the name that both Redis and Valkey read. */
+/**
+ * Maps Valkey's directive names to the equivalent Redis names. Rewriting the file uses the Redis names, which
+ * both servers accept.
+ */
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ["primary-reboot-down-after-period", "master-reboot-down-after-period"],
 ]);
@@ -186,7 +189,7 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
   const current = currentAddress(master);
   const defaults = defaultSettings(state, settings.quorum);
   const options = MASTER_OPTIONS.flatMap((option): SentinelLine[] => {
-    if (option.type === "renaming") return []; // written last, see below
+    if (option.type === "renaming") return []; // written last, from `settings.renamed`
     return settings[option.field] === defaults[option.field]
       ? []
       : [[option.name, name, String(settings[option.field])]];
@@ -196,8 +199,8 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
     ...options,
     ["config-epoch", name, String(configEpoch)],
     ["leader-epoch", name, String(voteEpoch)],
-    // After a promotion, the promoted replica is written as the master, and the old master takes its place as
-    // a replica.
+    // During a failover, once the promotion is confirmed, the promoted replica is written as the master, and
+    // the old master is written as a replica.
     ...Array.from(replicas.values(), ({ address }) => [
       "known-replica",
       name,

@@ -1,8 +1,10 @@
-// Manages a sentinel's connections to monitored instances and sends the periodic PING, INFO and hello
-// messages. A hello announces this sentinel and its view of the master's address.
+// Manages a sentinel's connections to the instances that it monitors (masters, replicas and other sentinels),
+// and sends the periodic PING, INFO and hello messages. A hello announces this sentinel and its view of the
+// master's address.
 //
 // Each master and replica has two connections: one for commands, and one subscribed to the hello channel.
-// Another sentinel has only a command connection, on which it receives hellos through PUBLISH.
+// Another sentinel has only a command connection, and hellos are sent to it as PUBLISH commands. The
+// connections to one instance are called its "link" (see link.ts).
 import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
@@ -82,8 +84,8 @@ function credentialsFor({ state }: StepContext, instance: Instance): readonly st
 }
 
 /**
- * Applies the master's `rename-command` mapping to a command name. The mapping is also used for its replicas
- * and sentinels.
+ * Applies the master's `rename-command` mapping to a command name. The same mapping applies to the master's
+ * replicas and sentinels.
  */
 function renamedCommand(instance: Instance, command: string): string {
   return masterOf(instance).settings.renamed.get(command.toLowerCase()) ?? command;
@@ -163,15 +165,15 @@ export function requestInfo(step: StepContext, instance: Server): void {
 }
 
 /**
- * Publishes a hello through an instance. The hello contains this sentinel's identity and its view of the
- * master.
+ * Publishes a hello on an instance's hello channel. The hello contains this sentinel's identity and its view
+ * of the master.
  */
 export function sendHello(step: StepContext, instance: Instance): void {
   const { state, nowMs } = step;
   const { settings, environment } = state;
   const ip = settings.announceIp || instance.link.localIp;
   if (ip === "" || instance.link.commands === undefined) {
-    instance.helloSentAtMs = 0; // send it as soon as the connection is established
+    instance.helloSentAtMs = 0; // send the hello as soon as the connection is established
     return;
   }
   const master = masterOf(instance);
@@ -191,8 +193,8 @@ export function sendHello(step: StepContext, instance: Instance): void {
 }
 
 /**
- * Sends hellos through the master and all its replicas and sentinels now, so that a new configuration spreads
- * without delay.
+ * Immediately publishes a hello on the master and on all its replicas and sentinels, so that a new
+ * configuration spreads without delay.
  */
 export function sendHellos(step: StepContext, master: Master): void {
   for (const instance of [master, ...master.replicas.values(), ...master.sentinels.values()])

@@ -1,6 +1,6 @@
 // Elects the sentinel that leads a failover. Each sentinel has one vote per epoch and master, and saves that
-// vote to disk before revealing it. A candidate needs votes from a majority of all known sentinels, and at
-// least the master's quorum, so an epoch has at most one leader.
+// vote to disk before sending it. A candidate needs votes from a majority of all known sentinels, so an epoch
+// has at most one leader. The number of votes must also reach the master's `quorum`.
 import { sendCommand } from "./connections.ts";
 import type { Master, Peer } from "./instance.ts";
 import { isConnected } from "./link.ts";
@@ -8,20 +8,23 @@ import { parseInteger } from "./number.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * Maximum random delay added to the failover backoff after voting for another sentinel, so that voters do not
- * all retry at once.
+ * After voting for another sentinel, this sentinel postpones its own failover attempt. This is the maximum
+ * random delay added to that wait, so that the voters do not all retry at once.
  */
 const DESYNC_MS = 1000;
-/** Shorter period for querying the other sentinels while a master is SDOWN but not yet ODOWN. */
+/**
+ * Shorter `ask-period` (the interval between queries to the other sentinels), used while a master is SDOWN
+ * but not yet ODOWN.
+ */
 const FAST_ASK_PERIOD_MS = 100;
 /** How long the shorter period applies after the master became SDOWN. */
 const FAST_ASK_WINDOW_MS = 2000;
-/** Another sentinel's reply expires after this many ask periods. */
+/** Another sentinel's reply expires after this many times the `ask-period`. */
 const REPLY_EXPIRY_PERIODS = 5;
 
 /**
- * Largest accepted epoch. Real failovers never reach it, and a bogus higher epoch would spread to all
- * sentinels.
+ * Largest accepted epoch. Real failovers never reach this value. Without a limit, a bogus huge epoch would
+ * spread to all sentinels.
  */
 const MAX_EPOCH = 1e14;
 
@@ -40,7 +43,7 @@ export interface Vote {
 
 /**
  * Votes for `candidate`, unless this sentinel has already voted in `epoch` or is in a later epoch. Returns
- * its latest vote.
+ * this sentinel's latest vote.
  */
 export function vote(step: StepContext, master: Master, epoch: number, candidate: string): Vote {
   const { state, nowMs } = step;
@@ -50,7 +53,7 @@ export function vote(step: StepContext, master: Master, epoch: number, candidate
     master.voteEpoch = epoch;
     step.save();
     step.emitEvent("warning", "+vote-for-leader", `${candidate} ${epoch}`, master);
-    // Delay our own failover attempt, to give the candidate time to complete its failover.
+    // Delay this sentinel's own failover attempt, to give the candidate time to complete the failover.
     if (candidate !== state.id) master.lastAttemptAtMs = nowMs + step.random() * DESYNC_MS;
   }
   return { leader: master.votedFor, epoch: master.voteEpoch };
@@ -69,13 +72,17 @@ export type Outcome =
   | "lost"
   /** The vote is split: no sentinel can win in this epoch. */
   | "split"
-  /** The failover of another master has started a newer epoch. Only votes in the current epoch count. */
+  /**
+   * The failover of another master has started a newer epoch. Only votes in the current epoch count, so the
+   * election must be repeated.
+   */
   | "overtaken"
   | "open";
 
 /**
- * Counts the votes of an election in which this sentinel is a candidate. If it has not voted yet, it votes
- * for the candidate with the most votes, or for itself if there are no votes.
+ * Counts the votes of an election in which this sentinel is a candidate. If this sentinel has not voted yet,
+ * it votes for the candidate with the most votes, or for itself if there are no votes. Returns "open" while
+ * the election is undecided.
  */
 export function countVotes(step: StepContext, master: Master, epoch: number): Outcome {
   const { state } = step;

@@ -1,4 +1,5 @@
-// The inputs (events) and outputs (effects) of the sentinel state machine.
+// The inputs (events) and outputs (effects) of the sentinel state machine (machine.ts). Handling one event is
+// called a step. A `ChannelId` identifies a connection, not a Pub/Sub channel.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type { LogLevel } from "../cluster/events.ts";
 import type { ChannelId } from "./link.ts";

@@ -1,6 +1,6 @@
 // Runs a Sentinel failover: elect a leader, promote a replica, reconfigure the other replicas to replicate
-// from it, and finally switch the master's address. Each phase starts as soon as the previous one is
-// confirmed.
+// from the promoted replica, and finally switch the master's address. Each phase starts as soon as the
+// previous phase is confirmed.
 import { sendCommand, requestInfo, sendHellos } from "./connections.ts";
 import { askPeers, canElect, countVotes } from "./election.ts";
 import type { Address, Master, Peer, Replica, Server } from "./instance.ts";
@@ -10,7 +10,10 @@ import type { Failover } from "./phase.ts";
 import { bestReplica } from "./promotion.ts";
 import type { StepContext } from "./step-context.ts";
 
-/** Delay per rank (see `rankOf`) before starting a failover. Staggering the candidates avoids split votes. */
+/**
+ * Before starting a failover, a sentinel waits this long for each reachable sentinel with a smaller ID.
+ * Staggering the candidates avoids split votes.
+ */
 const STAGGER_MS = 100;
 /** Maximum time that replica selection waits for the replicas to report their final offsets. */
 const OFFSETS_TIMEOUT_MS = 500;
@@ -29,8 +32,9 @@ export function startFailover(step: StepContext, master: Master, isForced: boole
 }
 
 /**
- * Starts a failover if the master is ODOWN. After an attempt, waits for twice the `failover-timeout`, unless
- * the sentinel that we voted for is down or the missing voters are back.
+ * Starts a failover if the master is ODOWN. Two attempts are normally at least twice the `failover-timeout`
+ * apart. That wait is skipped in two cases: the sentinel that this sentinel voted for is down, or the last
+ * election had too few reachable sentinels and enough of them are back.
  */
 export function startWhenDue(step: StepContext, master: Master): void {
   const { nowMs, state } = step;
@@ -54,7 +58,10 @@ function rankOf({ state }: StepContext, master: Master): number {
   return [...master.sentinels.values()].filter(({ name, isDown }) => !isDown && name < state.id).length;
 }
 
-/** Returns the sentinel that we voted for if it is down, which means that its failover will not complete. */
+/**
+ * Returns the sentinel that this sentinel voted for, if that sentinel is down and so cannot complete its
+ * failover. Otherwise returns undefined.
+ */
 function findLostLeader(
   { state }: StepContext,
   { votedFor = state.id, sentinels }: Master,
@@ -89,8 +96,8 @@ function elect(step: StepContext, master: Master, failover: In<"electing">): voi
     master.failover = { ...failover, epoch: state.currentEpoch, isRequestSent: false };
     return advanceFailover(step, master);
   }
-  // Our own vote counts only once it is on disk. Otherwise we could vote again in the same epoch after a
-  // crash.
+  // This sentinel's own vote counts only once it is on disk. Otherwise the sentinel could vote again in the
+  // same epoch after a crash.
   if (!state.isSaved) return;
   if (!isRequestSent) {
     master.failover = { ...failover, isRequestSent: true };
@@ -206,8 +213,8 @@ function reconfigure(
   }
   const hasTimedOut = nowMs - sinceMs > master.settings.failoverTimeoutMs;
   const hasPendingReplicas = others.some((replica) => replica.reconfiguration !== "done" && !replica.isDown);
-  // If the promoted replica is down too, finish now, so that it becomes the master and can be failed over in
-  // turn.
+  // If the promoted replica is down too, finish now. It is then recorded as the master, so that a new
+  // failover can replace it.
   if (hasPendingReplicas && !hasTimedOut && !promoted.isDown) return;
   if (hasTimedOut) step.emitInstanceEvent("warning", "+failover-end-for-timeout", master);
   step.emitInstanceEvent("warning", "+failover-end", master);
@@ -239,8 +246,8 @@ export function switchMaster(step: StepContext, master: Master, from: Address, t
 }
 
 /**
- * Abandons the election because our vote could not be saved. Remaining a candidate would only take votes from
- * other sentinels.
+ * Abandons the election because this sentinel's vote could not be saved. Remaining a candidate would only
+ * take votes from other sentinels.
  */
 export function withdraw(step: StepContext, master: Master): void {
   if (master.failover.phase === "electing") abort(step, master, "-failover-abort-not-elected");

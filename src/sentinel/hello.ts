@@ -62,8 +62,8 @@ export function handleHello(step: StepContext, text: string): void {
   if (isNewer(step, master, id, current, configEpoch)) {
     if (configEpoch > master.configEpoch) beginConfigEpoch(master, configEpoch);
     step.save();
-    // The newer configuration overrides any failover that we have in progress, even if it names the original
-    // master.
+    // The newer configuration overrides any failover that this sentinel has in progress, even if the
+    // configuration names the original master.
     const before = currentAddress(master);
     if (!state.isSame(before, current)) {
       step.emitInstanceEvent("warning", "+config-update-from", peer);
@@ -74,9 +74,12 @@ export function handleHello(step: StepContext, text: string): void {
 }
 
 /**
- * Returns true if the configuration in a hello supersedes ours. Equal epochs can conflict when two failovers
- * are forced on two sentinels at the same time; the higher sentinel ID then wins. The address from before the
- * failover never wins such a tie, because a sentinel that reports it has lost its failover state midway.
+ * Returns true if the configuration in a hello supersedes this sentinel's configuration. The higher epoch
+ * wins.
+ *
+ * Two configurations can have the same epoch if failovers are forced on two sentinels at the same time. The
+ * higher sentinel ID then wins. However, the master's address from before the failover never wins a tie. A
+ * sentinel that reports the old address with the new epoch has lost its state in the middle of the failover.
  */
 function isNewer(
   step: StepContext,
@@ -105,7 +108,7 @@ function addOrUpdatePeer(step: StepContext, master: Master, id: string, address:
   }
   const other = [...master.sentinels.values()].find((peer) => state.isSame(peer.address, address));
   if (other !== undefined) {
-    // A new sentinel has taken over a known sentinel's address. Remove the old one from all masters.
+    // A new sentinel has taken over a known sentinel's address. Remove the old sentinel from all masters.
     step.emitInstanceEvent("notice", "+sentinel-invalid-addr", other);
     for (const { sentinels } of state.masters.values()) {
       const same = sentinels.get(other.name);

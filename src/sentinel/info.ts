@@ -9,8 +9,8 @@ import { parseAddress } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * Number of hello periods to wait before correcting a server's role, in case a hello brings a newer
- * configuration.
+ * Number of hello periods to wait before correcting a server's role. In the meantime, a hello message from
+ * another sentinel may bring a newer configuration in which the role is right.
  */
 const HELLO_PERIODS = 4;
 /** A master's INFO reply counts as recent for this many INFO periods. */
@@ -95,9 +95,10 @@ function updateRole(step: StepContext, server: Server, role: Role): void {
 }
 
 /**
- * Breaks a replication cycle. If the master replicates from one of its own replicas and no replica is a
- * master, no replica can ever qualify for promotion, so the master is promoted again. In other cases, a
- * master that reports the replica role becomes SDOWN and is failed over.
+ * Breaks a replication cycle by sending SLAVEOF NO ONE to the monitored master. A cycle exists if the master
+ * replicates from one of its own replicas and none of the replicas is a master. A failover cannot fix this,
+ * because no replica would qualify for promotion. In other cases, a master that reports the replica role
+ * becomes SDOWN and is failed over.
  */
 function breakReplicationCycle(step: StepContext, master: Master): void {
   const { nowMs, state } = step;
@@ -113,8 +114,8 @@ function breakReplicationCycle(step: StepContext, master: Master): void {
 }
 
 /**
- * Handles a replica that reports the master role. Confirms the promotion if we requested it, and otherwise
- * converts the server back to a replica.
+ * Handles a replica that reports the master role. Confirms the promotion if this sentinel requested it.
+ * Otherwise converts the server back to a replica, after a waiting period and only if the master is healthy.
  */
 function handleMasterRole(step: StepContext, replica: Replica): void {
   if (isPromoted(replica)) return confirmPromotion(step, replica);

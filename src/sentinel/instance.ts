@@ -18,18 +18,19 @@ interface Monitored {
   readonly name: string;
   address: Address;
   /**
-   * A server's run ID, undefined until its first INFO reply. For a sentinel, its ID, which survives restarts.
+   * For a server, the run ID, which is undefined until the first INFO reply. For a sentinel, the sentinel ID,
+   * which survives restarts.
    */
   runId: string | undefined;
   link: Link;
   /**
-   * True if SDOWN: this sentinel has had no valid PING reply for `down-after-milliseconds` (see
-   * availability.ts).
+   * True if the instance is SDOWN (subjectively down). The usual cause is that it has sent no valid PING
+   * reply for `down-after-milliseconds` (see availability.ts).
    */
   isDown: boolean;
   /** Time at which the instance last became SDOWN, or 0 if it never has. */
   downSinceMs: number;
-  /** Time at which a hello was last published through this instance. */
+  /** Time at which this sentinel last published a hello message on this instance. */
   helloSentAtMs: number;
 }
 
@@ -40,7 +41,7 @@ interface MonitoredServer extends Monitored {
   info: string | undefined;
   reportedRole: Role;
   reportedRoleAtMs: number;
-  /** Address of the server's master, as last reported in the replica role. */
+  /** Host of the server's master, from the last INFO reply in which the server was a replica. */
   masterHost: string | undefined;
   masterPort: number;
   /** Time at which the server became a replica or changed its master. */
@@ -70,18 +71,18 @@ export interface Master extends MonitoredServer {
   /** True if ODOWN: at least `quorum` sentinels consider the master down. */
   isObjectivelyDown: boolean;
   objectivelyDownSinceMs: number;
-  /** ID of the sentinel that this sentinel last voted for, and the epoch of that vote. */
+  /** ID of the sentinel that this sentinel last voted for in `voteEpoch`. */
   votedFor: string | undefined;
   voteEpoch: number;
   failover: Failover;
   /**
-   * Start of the failover backoff: the time of the last attempt, by this sentinel or by the one that it voted
-   * for. 0 if none.
+   * Time of the last failover attempt, by this sentinel or by the sentinel that it voted for. The wait before
+   * the next attempt starts at this time. 0 if there has been no attempt.
    */
   lastAttemptAtMs: number;
   /**
-   * True if the last attempt had too few reachable sentinels to elect a leader. The next attempt starts as
-   * soon as enough are back.
+   * True if the last failover attempt had too few reachable sentinels to elect a leader. The next attempt
+   * starts as soon as enough sentinels are reachable again.
    */
   awaitsVoters: boolean;
   /**
@@ -110,7 +111,7 @@ export interface Peer extends Monitored {
   readonly master: Master;
   /** True if this peer reported that the master is down. */
   reportsMasterDown: boolean;
-  /** ID of the sentinel that this peer voted for, and the epoch of that vote. */
+  /** ID of the sentinel that this peer voted for in `voteEpoch`. */
   votedFor: string | undefined;
   voteEpoch: number;
   /** Time of the last reply to IS-MASTER-DOWN-BY-ADDR. */
@@ -132,7 +133,10 @@ export interface MasterSettings {
   parallelSyncs: number;
   /** A restarted master becomes SDOWN if it does not reply PONG within this time. 0 disables this check. */
   rebootDownAfterMs: number;
-  /** Credentials for the master and its replicas, and script paths. An empty string means not set. */
+  /**
+   * Credentials for the master and its replicas. In this and the next three settings, an empty string means
+   * not set.
+   */
   user: string;
   password: string;
   notificationScript: string;

@@ -1,6 +1,7 @@
-// A link holds a sentinel's connections to one instance, with their pending replies and PING timestamps. The
-// link to another sentinel is shared by all masters that both monitor, so one PING per second suffices for
-// any number of masters.
+// A link holds a sentinel's connections to one instance (a master, a replica or another sentinel), with their
+// pending replies and PING timestamps. Another sentinel counts as a separate instance for each master that
+// both sentinels monitor. Those instances share one link, so one PING per second suffices for any number of
+// masters.
 import type { Instance, Peer } from "./instance.ts";
 
 /** Identifies a connection. The state machine allocates these IDs and never reuses them. */
@@ -15,19 +16,21 @@ export type PendingReply =
 
 export interface Link {
   /**
-   * The instances that use this link. There are several only for a sentinel that monitors several of our
-   * masters.
+   * The instances that use this link. A link to a master or replica has one owner. A link to another sentinel
+   * has one owner for each master that both sentinels monitor.
    */
   readonly owners: Set<Instance>;
   /** The command connection, either connecting or established. */
   commands: ChannelId | undefined;
-  /** The Pub/Sub connection for hellos. A link to another sentinel has none. */
+  /**
+   * The Pub/Sub connection that receives hello messages. A link to another sentinel has no such connection.
+   */
   hellos: ChannelId | undefined;
   /** Number of replies still expected on the hello connection, up to and including the reply to SUBSCRIBE. */
   helloRepliesDue: number;
   commandsSinceMs: number;
   hellosSinceMs: number;
-  /** Time of the last message on the hello connection, including our own hellos. */
+  /** Time of the last message on the hello connection, including this sentinel's own hellos. */
   lastHelloAtMs: number;
   /** Local IP address of the command connection. Empty until the connection is established. */
   localIp: string;
@@ -36,19 +39,20 @@ export interface Link {
   /** Time of the last connection attempt. */
   lastConnectAttemptAtMs: number;
   /**
-   * Time of the oldest PING without a valid reply, or 0 if there is none. Losing the connection does not
-   * reset it.
+   * Time of the oldest PING without a valid reply, or 0 if there is no such PING. Losing the connection does
+   * not reset this time.
    */
   pingPendingSinceMs: number;
   /** Time of the last PING sent. */
   pingSentAtMs: number;
-  /** Time of the last PING reply of any kind, and of the last valid one (PONG, LOADING or MASTERDOWN). */
+  /** Time of the last PING reply of any kind. */
   lastPingReplyAtMs: number;
   availableAtMs: number;
 }
 
 /**
- * Creates a link. It starts as if a PING were pending, so that an instance that never replies becomes SDOWN.
+ * Creates a link. The link starts as if a PING were pending, so that an instance that never replies becomes
+ * SDOWN.
  */
 export function createLink(nowMs: number): Link {
   return {

@@ -1,15 +1,15 @@
 // The sentinel state machine: it receives events and returns effects. It contains all monitoring, election
 // and failover logic, and has no access to sockets, clocks, disks or processes.
 //
-// How the server drives it:
+// How the server drives the state machine:
 // - Build the state from the configuration file (configuration.ts) and call `start` once. Then call `step`
 //   with a `tick` every 50 ms, and with other events as they occur. `nowMs` is Unix time in milliseconds.
 // - Execute the returned effects in order.
 // - Run commands from operators and other sentinels through `runRequest`, and execute the effects before
 //   replying.
 //
-// A gap of seconds between ticks enters TILT mode, which suspends failure detection and failovers for a
-// while.
+// If two ticks are more than `tilt-trigger` (2 s) apart, the sentinel enters TILT mode, which suspends
+// failure detection and failovers for `tilt-period` (30 s).
 import type { Random } from "../cluster/options.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { checkDown, checkObjectivelyDown } from "./availability.ts";

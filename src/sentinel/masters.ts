@@ -68,8 +68,8 @@ export function addReplica(
 }
 
 /**
- * Adds another sentinel, reusing its link if it also monitors another master. Returns undefined if it is
- * already known.
+ * Adds another sentinel to a master. If that sentinel is already known from another master, its connection
+ * (link) is shared. Returns undefined if the master already has this sentinel.
  */
 export function addPeer(
   state: SentinelState,
@@ -112,8 +112,8 @@ function removeReplicas(step: StepContext, { replicas }: Master): void {
 
 /**
  * Clears a master's discovered state, including any failover in progress, and keeps its settings. If a
- * replica has already been promoted, it becomes the master, because other sentinels may have learned of the
- * promotion.
+ * replica has already been promoted, that replica becomes the master, because other sentinels may have
+ * learned of the promotion.
  */
 export function resetMaster(step: StepContext, master: Master): void {
   for (const peer of master.sentinels.values()) removePeer(step, peer);

@@ -47,7 +47,7 @@ export type SentinelOption =
 
 /**
  * Global options, in the order of SENTINEL CONFIG GET. `deny-scripts-reconfig` is excluded because only the
- * file can set it.
+ * configuration file can set it.
  */
 export const SENTINEL_OPTIONS: readonly SentinelOption[] = [
   { name: "resolve-hostnames", type: "flag", field: "resolvesHostnames" },

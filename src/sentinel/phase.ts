@@ -12,8 +12,8 @@ export type Failover =
       readonly epoch: number;
       readonly isForced: boolean;
       /**
-       * True once votes have been requested from the other sentinels. This happens only after our own vote is
-       * on disk.
+       * True once votes have been requested from the other sentinels. This happens only after this sentinel's
+       * own vote is on disk.
        */
       readonly isRequestSent: boolean;
       readonly sinceMs: number;

@@ -1,11 +1,15 @@
-// Selects the replica to promote in a Sentinel failover. A replica is eligible if it is reachable and was
-// connected to the master recently enough. The lowest `replica-priority` wins, then the highest replication
-// offset.
+// Selects the replica to promote in a Sentinel failover. A replica is eligible if it is reachable, its
+// `replica-priority` is not 0, and it was connected to the master recently enough. A replica that already
+// reports the master role is preferred. After that, the lowest `replica-priority` wins, then the highest
+// replication offset.
 import type { Master, Replica } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import type { StepContext } from "./step-context.ts";
 
-/** Maximum age of an eligible replica's last PING and INFO replies, in PING and INFO periods. */
+/**
+ * Maximum age of an eligible replica's last PING reply, in PING periods. INFO_PERIODS is the same limit for
+ * INFO replies while the master is up.
+ */
 const PING_PERIODS = 5;
 const INFO_PERIODS = 3;
 /**
@@ -19,12 +23,13 @@ export function bestReplica(step: StepContext, master: Master): Replica | undefi
     .filter((replica) => isEligible(step, replica))
     .toSorted(
       (a, b) =>
-        // Prefer a replica that is already a master. Another sentinel may have promoted it and then failed,
-        // and it may have accepted writes.
+        // Prefer a replica that is already a master. Another sentinel may have promoted this replica before
+        // crashing, and the replica may have accepted writes since.
         Number(b.reportedRole === "master") - Number(a.reportedRole === "master") ||
         a.priority - b.priority ||
         b.offset - a.offset ||
-        // A replica that has never synchronized reports -1 seconds. Its offset may equal another's while it has no data.
+        // A negative `linkDownMs` means that the replica has never synchronized. Sort such a replica last: it
+        // has no data, even if its offset equals another replica's.
         Number(a.linkDownMs < 0) - Number(b.linkDownMs < 0) ||
         byRunId(a, b),
     )[0];

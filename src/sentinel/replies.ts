@@ -1,5 +1,6 @@
-// Matches each reply from a monitored instance with its request and handles it. Also receives messages on the
-// hello channel.
+// Handles what a sentinel receives from masters, replicas and other sentinels. Each reply is matched with the
+// oldest pending request on its connection. Hello messages, with which sentinels announce themselves, arrive
+// on a separate Pub/Sub connection.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { sendCommand, closeHelloConnection, HELLO_CHANNEL } from "./connections.ts";

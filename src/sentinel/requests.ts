@@ -23,7 +23,8 @@ export interface MasterView {
 
 /**
  * SENTINEL IS-MASTER-DOWN-BY-ADDR.
- * @param candidate ID of the sentinel that requests our vote, or undefined if no vote is requested
+ * @param candidate ID of the sentinel that requests this sentinel's vote, or undefined if no vote is
+ * requested
  */
 export function viewOfMaster(
   step: StepContext,
@@ -41,8 +42,8 @@ export function viewOfMaster(
 }
 
 /**
- * Removes the vote from the reply if saving it failed. After a restart, an unsaved vote could be cast again
- * for another candidate.
+ * Removes the vote from the reply if the vote could not be saved. After a restart, this sentinel would forget
+ * an unsaved vote and could vote for another candidate in the same epoch.
  */
 export function withoutUnsavedVote({ isSaved }: SentinelState, view: MasterView): MasterView {
   return isSaved ? view : { isDown: view.isDown, leader: undefined, epoch: 0 };

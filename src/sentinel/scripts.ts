@@ -1,6 +1,6 @@
-// The queue of a sentinel's notification and client reconfiguration scripts. At most 16 run at a time, oldest
-// first. A script that exits with code 1 or is killed by a signal is retried with exponential backoff. A
-// higher exit code is not retried.
+// The queue of a sentinel's notification and client reconfiguration scripts. At most 16 scripts run at a
+// time, oldest first. A script that exits with code 1 or is killed by a signal is retried with exponential
+// backoff. A script that exits with a higher code is not retried.
 const MAX_QUEUED = 256;
 const MAX_RUNNING = 16;
 const MAX_TRIES = 10;

@@ -9,7 +9,8 @@ import { DEFAULT_TIMINGS, type Timings } from "./timings.ts";
 
 export interface SentinelSettings {
   /**
-   * The address announced to other sentinels. An empty IP and port 0 mean the actual local address and port.
+   * The IP address announced to other sentinels, together with `announcePort`. An empty IP means the
+   * connection's local address, and port 0 means the listening port.
    */
   announceIp: string;
   announcePort: number;
@@ -36,7 +37,7 @@ export const DEFAULT_SETTINGS: SentinelSettings = {
 
 /**
  * The failover steps after which SENTINEL SIMULATE-FAILURE can crash the process, in the order of their bits
- * in INFO.
+ * in the INFO field `sentinel_simulate_failure_flags`.
  */
 export const CRASHES = ["crash-after-election", "crash-after-promotion"] as const;
 export type Crash = (typeof CRASHES)[number];
@@ -63,12 +64,13 @@ export class SentinelState {
   readonly crashes = new Set<Crash>();
   currentEpoch = 0;
   /**
-   * Time at which TILT mode began, or undefined outside it. TILT suspends failure detection and failovers
-   * after a clock jump or stall.
+   * Time at which TILT mode began, or undefined if the sentinel is not in TILT mode. TILT suspends failure
+   * detection and failovers after a clock jump or stall.
    */
   tiltSinceMs: number | undefined;
   /**
-   * True if the configuration file reflects the current state. Votes are not revealed while this is false.
+   * True if the configuration file reflects the current state. While this is false, the sentinel does not
+   * send its vote to other sentinels.
    */
   isSaved = true;
   /** The last resolved IP address of each hostname. */

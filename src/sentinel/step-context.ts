@@ -1,5 +1,6 @@
-// The context of one step of the sentinel state machine: the current time, the state, and the effects that
-// the step has produced.
+// The context of one step of the sentinel state machine. A step handles one event or request. The context
+// contains the current time, the sentinel's state, and the effects (I/O for the server to perform) that the
+// step has produced.
 import type { LogLevel } from "../cluster/events.ts";
 import type { Random } from "../cluster/options.ts";
 import type { SentinelEffect } from "./events.ts";
@@ -49,8 +50,8 @@ export class StepContext {
   }
 
   /**
-   * Emits a Sentinel event with the given text. A warning about an instance also queues its master's
-   * notification script.
+   * Emits a Sentinel event with the given text. A warning about an instance also queues the notification
+   * script of the instance's master.
    */
   emitEvent(level: LogLevel, name: string, text: string, instance?: Instance): void {
     this.addEffect({ type: "event", level, name, text });

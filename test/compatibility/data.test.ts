@@ -1,5 +1,7 @@
 // Checks that the data directories written by each earlier release still load completely. The expected
-// contents come from a redis-server that runs the same commands that wrote the data.
+// contents come from a redis-server that runs the same commands that wrote the data. Releases are named by
+// their commit hash. A "journal" is a companion file in which slotmesh stores the latest changes to an AOF or
+// to nodes.conf.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
@@ -123,7 +125,7 @@ describe("b2bb7648", () => {
     const commands = [...serverCommands(release), ...INCREMENT_COMMANDS, ...JOURNAL_COMMANDS];
     const expected = await contentsOf(await redisAfter(commands), release);
     const flags = { "cluster-enabled": "no", appendonly: "yes", appendfsync: "always", save: "" };
-    // The second start reads the files as the first one left them.
+    // Start twice: the second start must load the files that the first start left behind.
     for (let start = 1; start <= 2; start++) {
       const server = await startNode(scope, ["server"], flags, { dir });
       expect(await contentsOf(await server.connect(), release)).toEqual(expected);

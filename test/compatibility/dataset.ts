@@ -10,7 +10,7 @@ const YEAR_2100_MS = 4_102_444_800_000;
 const series = (count: number, make: (i: number) => Argument | Argument[]): Argument[] =>
   Array.from({ length: count }, (_, i) => make(i)).flat();
 
-/** Each type in each of its encodings. The key is the first argument. */
+/** Commands that create strings, lists, sets, hashes and sorted sets in each of their encodings. */
 const COLLECTIONS: readonly Command[] = [
   ["SET", "string", "héllo"],
   ["SET", "integer", -1_234_567],
@@ -73,7 +73,8 @@ export const INCREMENT_COMMANDS: readonly Command[] = [
 ];
 
 /**
- * Commands that ran last and were truncated from the incremental file, so they are only in the AOF's journal.
+ * Commands that ran last. They were cut off the AOF's incremental file, so they exist only in the journal, a
+ * companion file that contains the AOF's most recent writes.
  */
 export const JOURNAL_COMMANDS: readonly Command[] = [
   ["SET", "journaled", "kept"],

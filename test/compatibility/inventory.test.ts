@@ -16,7 +16,8 @@ describe.each([...RELEASES])("%s", (release) => {
       const [name = "", ...words] = line.split(" ");
       return { name, value: words.join(" ") };
     });
-    // `replicaof` takes two arguments or none. A title template is one argument with spaces.
+    // Skip `replicaof`, whose empty default is not valid in a configuration file. Quote empty values, and
+    // also `proc-title-template`, which is one argument that contains spaces.
     const config = directives
       .filter(({ name }) => !["replicaof", "slaveof"].includes(name))
       .map(({ name, value }) =>

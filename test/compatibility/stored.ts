@@ -1,5 +1,6 @@
-// Copies data directories into and out of the repository. Stored configuration files have placeholders for the directory
-// and the ports, so a test runs them on free ports and a node never contacts a port of the run that wrote them.
+// Copies the data directories of the compatibility tests into and out of the repository. Stored configuration
+// files have placeholders for the directory and the ports. A test fills in free ports, so that a node never
+// contacts the ports that were in use when the files were written.
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -9,7 +10,10 @@ import { namePorts } from "../support/ports.ts";
 import { tempDir } from "../support/temp.ts";
 import type { Release } from "./subject.ts";
 
-/** Larger files are stored compressed: the AOF's journal is a megabyte, nearly all zeros. */
+/**
+ * Files above this size are stored compressed. For example, an AOF's journal file is a megabyte of nearly all
+ * zeros.
+ */
 const COMPRESS_ABOVE_BYTES = 100_000;
 
 export const storedPath = (release: Release, name: string): string =>
@@ -26,8 +30,8 @@ function put(path: string, data: string | Uint8Array): void {
 }
 
 /**
- * Copies all files of `dir` except logs into the repository. @param ports the ports to replace with
- * placeholders
+ * Copies all files of `dir` except logs into the repository.
+ * @param ports the ports to replace with placeholders
  */
 export function store(release: Release, name: string, dir: string, ports: readonly number[] = []): void {
   for (const file of filesIn(dir).filter((each) => !each.endsWith(".log"))) {
@@ -42,7 +46,10 @@ export function store(release: Release, name: string, dir: string, ports: readon
   }
 }
 
-/** Copies a stored directory to a temporary one and returns its path. @param ports the values of the placeholders */
+/**
+ * Copies a stored directory to a temporary directory and returns the new path.
+ * @param ports the values of the port placeholders
+ */
 export function restore(scope: Scope, release: Release, name: string, ports: readonly number[] = []): string {
   const dir = tempDir(scope);
   const source = storedPath(release, name);

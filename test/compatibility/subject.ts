@@ -1,5 +1,5 @@
-// Helpers that start the slotmesh under test in the compatibility tests: this checkout by default, or the
-// built checkout that SLOTMESH_CHECKOUT names.
+// Helpers that start slotmesh for the compatibility tests. They run this checkout by default. To test another
+// checkout, build it and set the environment variable SLOTMESH_CHECKOUT to its path.
 import { copyFileSync, mkdirSync, symlinkSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import type { Scope } from "../support/cleanup.ts";

@@ -1,6 +1,6 @@
-// Builds the field-value pairs that SENTINEL MASTER, REPLICAS and SENTINELS return for an instance, and the
-// Sentinel section of INFO. Field names match Redis. An instance's timestamps are reported as elapsed
-// milliseconds.
+// Builds the field-value pairs that SENTINEL MASTER, REPLICAS and SENTINELS return for an instance (a master,
+// a replica or another sentinel). Also builds the Sentinel section of INFO. Field names match Redis. An
+// instance's timestamps are reported as elapsed milliseconds.
 import type { Field } from "../../resp/info-fields.ts";
 import { type Instance, formatHostPort, type Master, type Peer, type Server } from "../instance.ts";
 import { isConnected } from "../link.ts";

@@ -32,8 +32,9 @@ const SCRIPTS_DENIED = new ReplyError(
 export interface SentinelApi {
   readonly state: SentinelState;
   /**
-   * Runs `action` as one step of the state machine and executes its effects before returning. Afterwards,
-   * `state.isSaved` is true if the changes are on disk.
+   * Runs `action` in the sentinel's state machine, and executes the resulting effects (saving the
+   * configuration, sending requests) before returning. Afterwards, `state.isSaved` is true if the changes are
+   * on disk.
    */
   runRequest<Answer>(action: (step: StepContext) => Answer): Answer;
 }
