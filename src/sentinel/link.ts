@@ -28,7 +28,9 @@ export interface Link {
   hellos: ChannelId | undefined;
   /** Number of replies still expected on the hello connection, up to and including the reply to SUBSCRIBE. */
   helloRepliesDue: number;
+  /** Time at which the command connection was opened. */
   commandsSinceMs: number;
+  /** Time at which the hello connection was opened. */
   hellosSinceMs: number;
   /** Time of the last message on the hello connection, including this sentinel's own hellos. */
   lastHelloAtMs: number;
@@ -47,6 +49,7 @@ export interface Link {
   pingSentAtMs: number;
   /** Time of the last PING reply of any kind. */
   lastPingReplyAtMs: number;
+  /** Time of the last valid PING reply (PONG, LOADING or MASTERDOWN). */
   availableAtMs: number;
 }
 

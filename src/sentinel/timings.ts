@@ -3,13 +3,19 @@
 export interface Timings {
   infoPeriod: number;
   pingPeriod: number;
+  /** Interval for asking the other sentinels whether a master is down. */
   askPeriod: number;
+  /** Interval between hello messages. */
   publishPeriod: number;
   defaultDownAfter: number;
   defaultFailoverTimeout: number;
+  /** A longer delay between two timer ticks starts TILT mode, which suspends failure detection and failovers. */
   tiltTrigger: number;
+  /** Duration of TILT mode. */
   tiltPeriod: number;
+  /** Time that a replica has to start replicating from the promoted replica during a failover. */
   replicaReconfTimeout: number;
+  /** Minimum age of a connection before it is closed for being unresponsive. */
   minLinkReconnectPeriod: number;
   electionTimeout: number;
   scriptMaxRuntime: number;
