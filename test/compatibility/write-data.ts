@@ -1,4 +1,5 @@
-// Writes the stored data of a release by running that release. See "Compatibility tests" in docs/contributing.md.
+// Generates the data files that the compatibility tests load, by running an earlier release. See
+// "Compatibility tests" in docs/contributing.md.
 //   SLOTMESH_CHECKOUT=../slotmesh-b2bb7648 bun test/compatibility/write-data.ts b2bb7648
 import { ok } from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
@@ -14,8 +15,9 @@ import { consecutivePorts, type Release, RELEASES, START_MS, startNode, startSup
 
 const STANDALONE = { "cluster-enabled": "no" };
 /**
- * A boot ID that replaces the real one in the AOF's journal, so that every machine treats the journal as
- * written before a reboot.
+ * The AOF's journal is a companion file with the most recent writes, from which slotmesh recovers after a
+ * machine crash. It starts with the kernel's boot ID. This ID replaces the real one, so that every machine
+ * treats the journal as written before a reboot.
  */
 const OTHER_BOOT_ID = "00000000-0000-4000-8000-000000000000";
 
@@ -108,8 +110,8 @@ async function writeAof(release: Release): Promise<void> {
 }
 
 /**
- * Stores a nodes.conf whose last slot change is only in its journal. The journal contains a hash of the file,
- * so the ports are not replaced with placeholders.
+ * Stores a nodes.conf whose last slot change is only in its journal (a companion file with the latest
+ * content). The journal contains a hash of nodes.conf, so the ports cannot be replaced with placeholders.
  */
 async function writeNodesJournal(release: Release): Promise<void> {
   const server = await startNode(scope, ["server"], { save: "" });

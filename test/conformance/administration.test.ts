@@ -197,7 +197,7 @@ test.each([
 test("CLIENT PAUSE ALL ends after its timeout", () =>
   same(async (server) => {
     const client = await server.connect();
-    const since = performance.now(); // measured before the pause, because its reply may be read late
+    const since = performance.now(); // read the clock first: the reply to CLIENT PAUSE may be read late
     await client.ok("CLIENT", "PAUSE", "50");
     await client.ask("PING");
     return performance.now() - since >= 40;

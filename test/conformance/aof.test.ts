@@ -365,7 +365,10 @@ describe("startup with damaged or altered AOF files", () => {
     expect(filesOf({ dir } as Server)).toEqual(before);
   });
 
-  /** Has redis-server write an AOF with a base file and an incremental file. Returns the data directory. */
+  /**
+   * Starts a redis-server that writes an AOF with a base file and an incremental file. Returns the data
+   * directory.
+   */
   async function writeOnce(): Promise<string> {
     const dir = tempDir(scope);
     const server = await redis({}, dir);

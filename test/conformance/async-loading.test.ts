@@ -1,4 +1,5 @@
-// INFO `async_loading`: with `repl-diskless-load swapdb`, a replica serves its old data while the RDB of a full sync arrives.
+// Tests the INFO field `async_loading`. With `repl-diskless-load swapdb`, a replica serves its old data while
+// the RDB of a full sync arrives.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
@@ -23,7 +24,8 @@ test.each([
   const before = await info();
   expect(before.get("async_loading")).toBe("0");
 
-  // redis-server serves clients only between two reads of the RDB, so the master keeps sending AUX fields.
+  // redis-server serves clients only between two reads of the RDB. The fake master therefore keeps sending
+  // AUX fields as filler until the test completes the RDB.
   const aux = Buffer.from(`\xfa\x01x\x3f${"x".repeat(63)}`.repeat(1000), "latin1");
   const mark = "m".repeat(40);
   let isComplete = false;

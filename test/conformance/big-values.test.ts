@@ -98,8 +98,8 @@ for (const [name, make] of Object.entries(VALUES))
       await expectEqual("EXEC");
       const [expected, found] = [await redis.next(), await subject.next()];
       if (found !== expected) throw new Error("the replication streams differ");
-      // With a relative TTL, the expiry times differ between the servers, so compare the TTL approximately
-      // and mask the time.
+      // With a relative TTL, the expiry times differ between the servers. Compare the TTL approximately, and
+      // mask the expiry time in the replication stream.
       const relative = await expectEqual("RESTORE", "copy", 3_600_000, payload, "REPLACE");
       expect(relative).toBe("+OK\r\n");
       const ttls = await Promise.all([redis, subject].map(({ client }) => client.ask("PTTL", "copy")));

@@ -1,5 +1,5 @@
-// Generates random bitmap commands with all their options, on a few strings whose lengths are around word and
-// block boundaries.
+// Generates random bitmap commands with all their options, for bitmaps.test.ts. The commands use a few
+// strings whose lengths are near machine word sizes and BITOP's chunk size.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import { around, INTEGERS, integer } from "./harness/sizes.ts";

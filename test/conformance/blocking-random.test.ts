@@ -141,8 +141,8 @@ class Side {
   }
 
   /**
-   * Returns true if every request has been answered, except for exactly one request of each client that
-   * CLIENT LIST shows as blocked.
+   * Returns true if the server has handled all requests. Each client that CLIENT LIST shows as blocked must
+   * have exactly one unanswered request, and every other client must have none.
    */
   async #isSettled(): Promise<boolean> {
     const list = await this.writer.text("CLIENT", "LIST", "ID", ...this.ids.map(String));

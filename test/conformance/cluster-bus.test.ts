@@ -1,5 +1,6 @@
 // Runs slotmesh's cluster bus and cluster state machine in one cluster with real redis-server nodes. All
-// nodes must converge on the same view of the cluster.
+// nodes must converge on the same view of the cluster. The slotmesh nodes are bus-only (`BusNode`): they have
+// no keyspace and no replication.
 import { expect, test } from "bun:test";
 import { describeNodes } from "../../src/cluster/nodes-conf.ts";
 import { BusNode } from "../support/bus-node.ts";
@@ -15,7 +16,7 @@ async function cli(port: number, ...args: string[]): Promise<string> {
   return (await redisCli(["-p", port, ...args])).trimEnd();
 }
 
-/** The redis-server processes by port, for the tests that stop one. */
+/** The redis-server processes by port, for the tests that stop a process. */
 const servers = new Map<number, Server>();
 
 async function startRedisNode(): Promise<number> {
@@ -167,8 +168,8 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
     LIMIT_MS,
   );
   expect(await cli(left[0]!, "cluster", "nodes")).toContain(`${idOf(third)} 127.0.0.1:`);
-  // Three of the four votes are enough, so one Redis master may not have voted if it learned of the failure
-  // late. On a busy machine, more than one election may be needed.
+  // Three of the four votes are enough, so one of the two Redis masters may not have voted if it learned of
+  // the failure late. On a busy machine, several elections may be needed, so the vote count may exceed 1.
   const votes = await Promise.all(left.map((port) => cli(port, "cluster", "info")));
   expect(votes.join()).toMatch(/auth-ack_sent:[1-9]/);
   for (const port of left) await cli(port, "cluster", "forget", dying);

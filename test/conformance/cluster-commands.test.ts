@@ -1,6 +1,6 @@
-// Runs fixed scripts of CLUSTER subcommands against redis-server and slotmesh and compares the replies, first
-// on a single node and then on a master with a replica. The scripts cover the argument checks and the
-// commands that change the configuration, which the random streams in cluster.test.ts avoid.
+// Runs fixed lists of CLUSTER subcommands against redis-server and slotmesh and compares the replies, first
+// on a single node and then on a master with a replica. The lists cover the argument checks, and also the
+// commands that change the configuration, which the random requests in cluster.test.ts avoid.
 import { expect, test } from "bun:test";
 import { CommandLink } from "../../src/launch/command-link.ts";
 import { join } from "../../src/launch/join.ts";
@@ -15,7 +15,7 @@ import { comparableText } from "./harness/node-text.ts";
 const scope = fileScope();
 
 /**
- * Placeholder for the ID of the node that receives the request. The two-node scripts use `$MASTER` and
+ * Placeholder for the ID of the node that receives the request. The two-node tests use `$MASTER` and
  * `$REPLICA`.
  */
 const ME = "$ME";

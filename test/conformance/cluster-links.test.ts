@@ -82,7 +82,7 @@ test("the send buffer limit is checked after each message that a transaction pub
   const client = await sender.connect();
   peer.child.kill("SIGSTOP");
   await client.ok("MULTI");
-  for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more than the kernel buffers
+  for (let i = 0; i < 40; i++) await client.ask("PUBLISH", "channel", MESSAGE); // more data than the kernel's socket buffers can take
   await client.ask("EXEC");
   const closing = /Freeing cluster link \((\d+) bytes queued\)/;
   await eventually(() => closing.test(sender.child.output), 20_000, "the link was closed");

@@ -63,7 +63,8 @@ function draw(random: Random): string[] {
 
 /** Returns true for a request to which slotmesh intentionally replies differently. */
 function isDifferent(words: readonly string[]): boolean {
-  // slotmesh rejects an epoch so large that its peers would reject it. redis-server accepts it.
+  // slotmesh rejects a config epoch that is too large for other slotmesh nodes to accept. redis-server
+  // accepts this epoch.
   return words[0]!.toLowerCase() === "set-config-epoch" && words[1] === "9223372036854775807";
 }
 

@@ -1,5 +1,5 @@
-// Compares COMMAND with redis-server: the metadata of every row of the command table, and the keys that
-// COMMAND GETKEYS extracts.
+// Compares COMMAND with redis-server: the metadata of every command and subcommand in slotmesh's command
+// table, and the keys that COMMAND GETKEYS extracts.
 import { beforeAll, expect, test } from "bun:test";
 import type { Server } from "../../src/commands/context.ts";
 import { commandTable } from "../../src/commands/families.ts";
@@ -58,7 +58,8 @@ function run(table: CommandTable, args: TextArgs, reply: Reply): void {
 
 /**
  * Normalizes a reply: removes the summaries, and sorts the subcommands, which redis-server returns in hash
- * table order. RESP2 does not mark maps and sets, so commands with subcommands are compared only in RESP3.
+ * table order. Sorting relies on the map and set types, which RESP2 lacks, so commands with subcommands are
+ * compared only in RESP3.
  */
 function comparable(value: Value): Plain {
   if (value.kind === "map") {

@@ -1,5 +1,5 @@
 // Compares configuration handling with redis-server: the command line, configuration files, binary values,
-// CONFIG SET and CONFIG REWRITE. Both servers start with the same settings and must reply the same.
+// CONFIG SET and CONFIG REWRITE. Both servers start with the same settings and must send the same replies.
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -278,7 +278,7 @@ test("a setting that is changed and then changed back has no lasting effect", as
     await listener.reply("PSUBSCRIBE", "__key*");
     await set("notify-keyspace-events", "KEA", "");
     results.push(await client.ask("SET", "k", "v"));
-    await set("notify-keyspace-events", "KAn", "AK"); // CONFIG GET shows the same text for both, but they differ
+    await set("notify-keyspace-events", "KAn", "AK"); // CONFIG GET shows the same text for both values, but only "KAn" reports new keys
     results.push(await client.ask("SET", "new", "v"));
     results.push(await listener.read().then(({ raw: bytesRead }) => bytesRead.toString()));
     await set("replica-announce-ip", "10.0.0.9", "");

@@ -41,8 +41,8 @@ function connectionStep(random: Random, mode: Mode): Step {
 }
 
 /**
- * Applies `mangle`, except to CLIENT and HELLO: their replies need special comparators, which might not fit
- * an altered request.
+ * Occasionally corrupts a request with `mangle`. CLIENT and HELLO are left unchanged, because their replies
+ * need special comparators, which might not fit an altered request.
  */
 function mangleMost(random: Random, args: readonly Argument[]): readonly Argument[] {
   const words = args.slice(0, 2).map((arg) => String(arg).toUpperCase());

@@ -90,8 +90,8 @@ const PACKED_ENCODINGS = ["listpack", "intset", "quicklist"];
 
 async function restoreBothWays(): Promise<void> {
   const payload = await bytesOf(redis, "DUMP", "key");
-  // Take the expected encoding from a restored copy: a hash that once had a long value stays a hashtable, but
-  // is restored as a listpack.
+  // Take the expected encoding from a restored copy, not from the original. A hash that once had a long value
+  // stays a hashtable, but is restored as a listpack.
   expect(await textOf(redis, "RESTORE", "restored", 0, payload, "REPLACE")).toBe("+OK\r\n");
   const encoding = await textOf(redis, "OBJECT", "ENCODING", "restored");
   expect(await textOf(subject, "RESTORE", "key", 0, payload, "REPLACE")).toBe("+OK\r\n");

@@ -29,8 +29,8 @@ async function expectEqual(...request: Request): Promise<string> {
 }
 
 /**
- * Checks that both servers reply with nearly the same integer. For values that change with time, such as a
- * TTL.
+ * Checks that both servers reply with nearly the same integer. Use it for values that change with time, such
+ * as a TTL.
  */
 async function expectNear(...request: Request): Promise<void> {
   const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);

@@ -1,5 +1,5 @@
-// Tests the FAILOVER command, with which a master and its replica swap roles. Either of them, or both, can be
-// slotmesh; the other is redis-server.
+// Tests the FAILOVER command, with which a master and its replica swap roles. Each test runs with two
+// slotmesh servers, or with one slotmesh server and one redis-server in either role.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";

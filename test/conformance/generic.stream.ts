@@ -1,4 +1,6 @@
-// Generates random commands that work on keys of any type: lookup, SCAN, renaming, copying and expiry.
+// Generates random commands that work on keys of any type (lookup, SCAN, renaming, copying and expiry), for
+// generic.test.ts. Each test step is either one request or a "probe": a function that sends several requests
+// and summarizes the replies as text, which must be equal on both servers.
 import { eventually } from "../support/eventually.ts";
 import type { Client } from "../support/client.ts";
 import type { Random } from "../support/random.ts";

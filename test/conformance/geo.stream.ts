@@ -1,5 +1,6 @@
-// Generates random geospatial commands with all their options. The members are few: some are close together,
-// some share a position, some are spread over the globe, and some are at the coordinate limits.
+// Generates random geospatial commands with all their options, for geo.test.ts. The commands use a few
+// hundred members. Some members are close together, some share a position, some are spread over the globe,
+// and some are at the coordinate limits.
 import type { Random } from "../support/random.ts";
 import type { Argument } from "../support/resp.ts";
 import type { Compare, Mode, Step } from "./harness/step.ts";

@@ -67,7 +67,7 @@ test("random patterns match the same keys as in Redis", async () => {
         const { value } = replies[i * 3 + 2]!;
         const theirs = value.kind === "array" && value.items.length === 1;
         const glob = new Glob(pattern);
-        // KEYS * returns every key, even the empty one, without calling the matcher.
+        // KEYS * returns every key, even the empty string, without calling the matcher.
         const ours = glob.matchesAll || glob.matches(text);
         if (ours !== theirs) {
           throw new Error(

@@ -1,5 +1,7 @@
 // Generates random hash commands with all their options, on a few keys and fields. The listpack limits are
-// set low, so that hashes are often converted to hash tables.
+// set low, so that hashes are often converted to hash tables. Each test step is either one request or a
+// "probe": a function that sends several requests and summarizes the replies as text, which must be equal on
+// redis-server and slotmesh.
 import type { Client } from "../support/client.ts";
 import type { Random } from "../support/random.ts";
 import { type Argument, plain } from "../support/resp.ts";
@@ -46,7 +48,10 @@ const content = (random: Random): Argument =>
 const pairs = (random: Random): Argument[] =>
   Array.from({ length: random.between(1, 6) }, () => [field(random), content(random)]).flat();
 
-/** Returns fields and values whose number is around one of the `hash-max-listpack-entries` limits in use. */
+/**
+ * Returns field-value pairs. The number of pairs is near one of the `hash-max-listpack-entries` limits that
+ * the test sets.
+ */
 const manyPairs = (random: Random): Argument[] =>
   Array.from({ length: random.pick([7, 8, 9, 15, 16, 17, 127, 128, 129]) }, (_, i) => [
     `f${i}`,
@@ -54,8 +59,8 @@ const manyPairs = (random: Random): Argument[] =>
   ]).flat();
 
 /**
- * Returns a probe that reads a whole hash. For a listpack, the order of the fields is compared too; for a
- * hash table, only the reply types.
+ * Returns a probe that reads a whole hash. For a listpack, the replies are compared exactly, including the
+ * order of the fields. For a hash table, only the reply types are compared.
  */
 function wholeHash(random: Random): Probe {
   const name = key(random);
@@ -142,8 +147,8 @@ function oddScan(random: Random): Draw {
 }
 
 /**
- * Counts for HRANDFIELD. There is no valid large negative count, because the reply would have that many
- * elements.
+ * Counts for HRANDFIELD. Large negative counts are omitted unless they are invalid, because the reply would
+ * have that many elements.
  */
 const COUNTS = [
   "0", "1", "2", "3", "5", "12", "100", "-1", "-2", "-7", "-40", "9223372036854775807", "4611686018427387903",

@@ -1,5 +1,6 @@
-// A group of connections to one server that records every byte each connection receives. Used to test output
-// that arrives asynchronously: replies to blocking commands, Pub/Sub messages and invalidations.
+// A group of connections to one server that records every byte each connection receives. The recording is
+// called the transcript. Tests use it for output that arrives asynchronously: replies to blocking commands,
+// Pub/Sub messages and invalidations.
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
@@ -196,7 +197,7 @@ export class ClientGroup {
         );
         text = text.replaceAll(`redir=${id} `, `redir=<${other}> `);
       }
-      // Reduce CLIENT INFO to the fields that tracking affects.
+      // Reduce a CLIENT INFO reply to the fields that CLIENT TRACKING affects.
       const line = /[$=]\d+\\r\\n(?:txt:)?id=\d+ .*?( flags=\S+) .*?( redir=\S+) resp=\d\\n/g;
       text = text.replace(line, "$1$2");
       for (const [pattern, by] of this.#masks) text = text.replace(pattern, by);

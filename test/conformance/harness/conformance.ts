@@ -1,6 +1,7 @@
-// Declares conformance tests, which send the same stream of seeded random requests to redis-server and to
-// slotmesh and compare the replies. Each stream runs in standalone and in cluster mode, with RESP2 and with
-// RESP3.
+// Declares conformance tests, which send the same sequence of seeded random test steps (see step.ts) to
+// redis-server and to slotmesh and compare the replies. By default, each test runs in standalone and in
+// cluster mode, with RESP2 and with RESP3. Names in the code call such a sequence a "stream", which is
+// unrelated to Redis streams.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { within } from "../../support/eventually.ts";
@@ -13,10 +14,10 @@ import { chosenStream, keptSteps, saveStream, shrink } from "./saved-stream.ts";
 import { compareStream, report } from "./stream.ts";
 
 export interface ConformanceOptions {
-  /** Number of steps per stream. Default: 4000. SLOTMESH_STEPS overrides it. */
+  /** Number of steps per test. Default: 4000. SLOTMESH_STEPS overrides it. */
   readonly steps?: number;
   readonly modes?: readonly Mode[];
-  /** True to also compare the whole keyspace at the end of the stream. Default: true. */
+  /** True to also compare the whole keyspace after the last step. Default: true. */
   readonly state?: boolean;
 }
 
@@ -29,12 +30,15 @@ export interface ServerPair {
   readonly ours: Server;
 }
 
-/** Engine addresses from this value on are negative when read as signed 32-bit integers. */
+/**
+ * Addresses in slotmesh's WebAssembly memory from this value on are negative when read as signed 32-bit
+ * integers. Standalone tests store their data above this address, to detect sign errors.
+ */
 const FIRST_NEGATIVE_ADDRESS = 2 ** 31;
 
 /**
  * Starts redis-server and the server under test with the same flags, in a `beforeAll` hook. In cluster mode,
- * each owns all slots.
+ * each server owns all slots.
  */
 export function useServerPair(mode: Mode): { readonly servers: ServerPair } {
   const scope = fileScope();
@@ -55,7 +59,7 @@ export function useServerPair(mode: Mode): { readonly servers: ServerPair } {
   };
 }
 
-/** Reserves `bytes` of slotmesh's engine memory, so that the test data is stored at higher addresses. */
+/** Reserves `bytes` of slotmesh's WebAssembly memory, so that the test data is stored at higher addresses. */
 async function reserve(server: Server, bytes: number): Promise<void> {
   const client = await server.connect();
   await client.ok("DEBUG", "RESERVE", bytes);
@@ -92,7 +96,8 @@ export function conformance(name: string, generate: Generator, options: Conforma
 }
 
 /**
- * Declares a test for each named list of requests. Use it for cases that the random streams rarely generate.
+ * Declares a test for each named list of requests. Use it for cases that the random generators rarely
+ * produce.
  */
 export function examples(requests: Readonly<Record<string, readonly (readonly Argument[])[]>>): void {
   const pair = useServerPair("alone");
@@ -104,12 +109,12 @@ export function examples(requests: Readonly<Record<string, readonly (readonly Ar
   }
 }
 
-/** Time limit for shrinking a failed stream to the steps that cause the failure. */
+/** Time limit for shrinking a failed sequence to the steps that cause the failure. */
 const SHRINK_TIMEOUT_MS = 15_000;
 
 /**
- * Shrinks a failed stream and saves it to a file. Returns the replay instructions to append to the failure
- * report.
+ * Shrinks a failed sequence of steps and saves it to a file. Returns the replay instructions to append to the
+ * failure report.
  */
 async function shrinkAndSave(
   { theirs, ours }: ServerPair,
@@ -161,8 +166,8 @@ const CRASH_MS = 500;
 const OUTPUT_TAIL_LENGTH = 2000;
 
 /**
- * Returns the exit code and the last output of a server that has exited, to explain a crash. Returns "" if it
- * is running.
+ * Returns the exit code and the last output of a server that has exited, to explain a crash. Returns "" if
+ * the server is still running.
  */
 async function crashOutput({ name, child }: Server): Promise<string> {
   if (!(await exitsSoon(child))) return "";

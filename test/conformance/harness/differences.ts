@@ -1,5 +1,5 @@
 // Lists the replies in which slotmesh intentionally differs from redis-server 7.0.15, each with its reason.
-// Any other difference in a random stream is a bug.
+// Any other difference that the random conformance tests find is a bug.
 import { plain, type Reply } from "../../support/resp.ts";
 import type { Mode, Request } from "./step.ts";
 

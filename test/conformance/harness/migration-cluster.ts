@@ -89,7 +89,7 @@ export class MigrationCluster {
     return this.ids.get(name)!;
   }
 
-  /** Returns the harness's own connection to a node. */
+  /** Returns the connection that this class uses to send commands to a node. */
   link(name: NodeName): Client {
     return this.links.get(name)!;
   }
@@ -199,8 +199,9 @@ export class MigrationCluster {
   }
 
   /**
-   * Returns a slot to `a` by starting and finishing an import. Finishing an import gives `a` the greatest
-   * config epoch and is broadcast immediately, so the claim wins on nodes that have recorded another owner.
+   * Gives a slot back to `a` by starting and finishing an import. Finishing an import gives `a` the greatest
+   * config epoch, and `a` broadcasts its claim immediately. The claim therefore wins on nodes that have
+   * recorded another owner.
    */
   async #reclaimSlot(slot: number): Promise<void> {
     await this.link("a").pipeline([

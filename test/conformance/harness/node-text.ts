@@ -4,8 +4,8 @@ import { namePorts } from "../../support/ports.ts";
 import { plain, printable, type Reply } from "../../support/resp.ts";
 
 /**
- * The ID and port of a node. Both are replaced by placeholders derived from a name that is the same in both
- * clusters.
+ * The ID and port of a node. Both are replaced by placeholders derived from the node's test name (such as
+ * `a`), which is the same in both clusters.
  */
 export interface NamedNode {
   /** Undefined for a standalone server. */
@@ -47,5 +47,5 @@ function nameNodes(text: string, nodes: Iterable<readonly [string, NamedNode]>):
     .replaceAll(/(send-buffer-[a-z]+\\r\\n):\d+/g, "$1:BYTES") // varies from moment to moment
     .replaceAll(/(\bevents\\r\\n)\$\d\\r\\nrw?/g, "$1EVENTS") // "w" appears only while output is pending
     .replaceAll(/(replication-offset(?:\\r\\n:|",))\d+/g, "$1OFFSET") // depends on the PINGs in the replication stream
-    .replaceAll(/cluster_stats_messages_[a-z_]+:\d+\\r\\n/g, ""); // counters that are zero are omitted
+    .replaceAll(/cluster_stats_messages_[a-z_]+:\d+\\r\\n/g, ""); // removed because CLUSTER INFO omits counters that are zero
 }

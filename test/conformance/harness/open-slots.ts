@@ -18,7 +18,8 @@ export interface OpenSlotOptions {
 }
 
 /**
- * Script fragments. `OPEN` starts migrating slot 3300 from `a` to `b`, and `CLOSE` assigns the slot to `b`.
+ * Fragments of a scenario script (see script-runner.ts for the syntax). `OPEN` starts migrating slot 3300
+ * from master `a` to master `b`, and `CLOSE` assigns the slot to `b`.
  */
 export const OPEN = `
   b- cluster setslot 3300 importing $A

@@ -1,5 +1,6 @@
-// Shrinks a failed random stream to the steps that cause the failure, and saves it to a file.
-// `SLOTMESH_STREAM=<name>` replays it.
+// Shrinks a failed sequence of random test steps (see step.ts) to the steps that cause the failure, and saves
+// the result to a file. `SLOTMESH_STREAM=<name>` replays the file. Names in the code call such a sequence a
+// "stream", which is unrelated to Redis streams.
 //
 // The file stores the seed and the indexes of the remaining steps, so it is valid only as long as the
 // generator produces the same steps. It also lists the requests as text, for readers and to detect a changed
@@ -25,7 +26,7 @@ export interface SavedStream {
   readonly requests: readonly string[];
 }
 
-/** Writes the stream to a file. Returns the name to pass in SLOTMESH_STREAM. */
+/** Writes the shrunk sequence to a file. Returns the name to pass in SLOTMESH_STREAM. */
 export function saveStream(
   test: string,
   seed: number,
@@ -40,7 +41,7 @@ export function saveStream(
   return name;
 }
 
-/** Loads the stream that SLOTMESH_STREAM names. Returns undefined if the variable is not set. */
+/** Loads the saved sequence that SLOTMESH_STREAM names. Returns undefined if the variable is not set. */
 export function chosenStream(): SavedStream | undefined {
   const name = process.env["SLOTMESH_STREAM"];
   if (name === undefined) return undefined;
@@ -50,8 +51,8 @@ export function chosenStream(): SavedStream | undefined {
 }
 
 /**
- * Selects a saved stream's steps from the regenerated `steps`. Throws if the generator now produces different
- * steps.
+ * Selects the steps of a saved sequence from the regenerated `steps`. Throws if the generator now produces
+ * different steps.
  */
 export function keptSteps({ kept, requests }: SavedStream, steps: readonly Step[]): readonly Step[] {
   return kept.map((index, i) => {
@@ -79,7 +80,7 @@ export async function shrink(
 ): Promise<readonly number[]> {
   let kept: readonly number[] = Array.from({ length: count }, (_, i) => i);
   for (let size = Math.ceil(count / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    // Start at the end, because the steps after the failing one can all be removed.
+    // Start at the end, because all steps after the failing step can be removed.
     for (let from = kept.length - size; from > -size && canContinue(); from -= size) {
       const fewer = [...kept.slice(0, Math.max(from, 0)), ...kept.slice(from + size)];
       if (await fails(fewer)) kept = fewer;

@@ -8,7 +8,7 @@ export function around(...thresholds: readonly number[]): number[] {
 }
 
 /**
- * String lengths at which redis-server or the engine changes a length prefix, a string encoding or an
+ * String lengths at which redis-server or slotmesh changes a length prefix, a string encoding or an
  * allocation size class.
  */
 export const TEXT_LENGTHS: readonly number[] = [
@@ -71,8 +71,8 @@ export function textWithin(bytes: number): number {
 export const LISTPACK_EMPTY = 7;
 
 /**
- * Pads `name` to a random length. Most keys stay short; some are around the lengths at which the layout of a
- * key's entry changes.
+ * Pads `name` to a random length. Most keys stay short. Some keys are near the lengths at which the memory
+ * layout of a stored key changes.
  */
 export function keyName(random: Random, name: string): string {
   const size = random.weighted([

@@ -1,5 +1,7 @@
-// The steps of a random test stream. A step is either a request, whose replies are compared, or a probe: a
-// function that sends several requests and summarizes the replies as text, which is then compared.
+// The steps of a random conformance test, which runs the same sequence of steps against redis-server
+// (`theirs`) and slotmesh (`ours`). A step is either a request, whose replies are compared, or a probe. A
+// probe is a function that sends several requests and summarizes the replies as text, and the two texts are
+// compared.
 import type { Client } from "../../support/client.ts";
 import type { Argument, Reply } from "../../support/resp.ts";
 import type { Random } from "../../support/random.ts";

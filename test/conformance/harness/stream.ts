@@ -1,5 +1,6 @@
-// Sends one stream of steps to redis-server (`theirs`) and to the server under test (`ours`), and collects
-// the differences.
+// Runs the same sequence of test steps against redis-server (`theirs`) and the server under test (`ours`),
+// and collects the differences. A step is a request, or a probe that sends several requests (see step.ts).
+// "Stream" in this file means such a sequence, not a Redis stream.
 import { Client } from "../../support/client.ts";
 import { type Argument, encodeRequest, printable, printRequest, type Reply } from "../../support/resp.ts";
 import { sameBytes } from "./compare.ts";
@@ -20,7 +21,7 @@ export interface Pair {
 
 /** Number of requests per pipeline. Pipelining also checks that replies keep their order. */
 const BATCH = 40;
-/** The stream stops after this many differences. */
+/** The comparison stops after this many differences. */
 const MAX_DIFFERENCES = 25;
 
 export async function compareStream(pair: Pair, steps: readonly Step[], mode: Mode): Promise<Difference[]> {
@@ -105,8 +106,8 @@ function describe(request: Request, theirs: Reply | undefined, ours: Reply | und
 }
 
 /**
- * Lists the last five requests that mention this request's first argument (usually its key). One of them is
- * often the real cause.
+ * Lists the last five requests that mention this request's first argument (usually its key). One of these
+ * requests is often the real cause of a difference.
  */
 function history(recent: readonly Request[], request: Request): string {
   const first = request.args[1];
@@ -120,7 +121,7 @@ function isSame(a: Argument, b: Argument): boolean {
 }
 
 /**
- * Formats the report of a failed stream: the number of differences per command, then the first differences in
+ * Formats the report of a failed test: the number of differences per command, then the first differences in
  * full.
  */
 export function report(differences: readonly Difference[]): string {

@@ -1,5 +1,6 @@
-// Sends raw bytes, which need not be valid RESP, and records the server's response and whether it closed the
-// connection.
+// Sends raw bytes, which need not be valid RESP, and records the server's response and whether the server
+// closed the connection. The input is normally followed by a final ECHO, whose reply marks the end of the
+// response.
 import { Client } from "../../support/client.ts";
 import { printable } from "../../support/resp.ts";
 
@@ -19,8 +20,8 @@ const SILENCE_MS = 10_000;
 export interface TranscribeOptions {
   /**
    * True if the input ends in the middle of a request, so that the final ECHO would become part of that
-   * request. The client then half-closes the connection instead, and records everything until the server
-   * closes it.
+   * request. The client then half-closes the connection instead of sending the ECHO, and records everything
+   * until the server closes the connection.
    */
   readonly openEnded?: boolean;
   /** Requests to send between the input and the final ECHO, if the server would otherwise reject the ECHO. */

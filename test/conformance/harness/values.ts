@@ -1,5 +1,5 @@
-// Generators of random command arguments. They use few keys, so that commands operate on each other's
-// results, and many boundary values.
+// Generators of random command arguments for the conformance tests. They produce many boundary values. They
+// use only a few keys, so that commands operate on each other's results.
 import type { Argument } from "../../support/resp.ts";
 import type { Random } from "../../support/random.ts";
 import { around, INTEGERS, lengthOf, textOf } from "./sizes.ts";
@@ -92,8 +92,8 @@ export function value(random: Random): Argument {
 }
 
 /**
- * Arguments that are wrong in most positions. None is a small positive number, which as a TTL would expire a
- * key during the stream.
+ * Arguments that are wrong in most positions. None is a small positive number, because as a TTL it would
+ * expire a key during the test.
  */
 const INVALID_ARGUMENTS: readonly Argument[] = [
   "", "0", "-1", "-0", "1e3", "9223372036854775807", "-9223372036854775808", "9223372036854775808", "nosuchoption",
@@ -126,7 +126,7 @@ export function mixCase(random: Random, text: string): string {
   ).join("");
 }
 
-/** Returns a TTL in seconds that is long enough not to expire while a stream runs. */
+/** Returns a TTL in seconds that is long enough not to expire while a test runs. */
 export function farSeconds(random: Random): number {
   return random.between(10_000, 1_000_000);
 }
