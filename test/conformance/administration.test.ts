@@ -173,7 +173,7 @@ test.each([
   [["SORT", "{t}none", "STORE", "{t}old"]],
   [["SUNIONSTORE", "{t}old", "{t}none"]],
   [["RESTORE", "{t}old", "1", "$DUMP", "REPLACE", "ABSTTL"]],
-])("an expired key that CLIENT PAUSE WRITE keeps from being deleted is removed by %p", (command) =>
+])("%p removes an expired key whose deletion CLIENT PAUSE WRITE has deferred", (command) =>
   same(async (server) => {
     const client = await server.connect();
     await client.ok("SET", "{t}new", "v");
@@ -259,7 +259,7 @@ test("a blocked command is added to the slow log when it is served, but not when
     return entries.map((entry: unknown[]) => entry[3]);
   }));
 
-test("setting requirepass affects new connections, but not existing ones", () =>
+test("setting requirepass affects new connections, but not existing connections", () =>
   same(async (server) => {
     const old = await server.connect();
     await old.ok("CONFIG", "SET", "requirepass", "sesame");

@@ -188,7 +188,7 @@ test("Redis and slotmesh masters vote for Redis and slotmesh replicas", async ()
   await eventually(() => second!.machine.state.ok && third!.machine.state.ok, LIMIT_MS);
 });
 
-test("Redis ignores the PING extension that offers compact frames, which is sent once per link", async () => {
+test("Redis ignores the PING extension with which slotmesh offers its compact packet format once per link", async () => {
   const port = await startRedisNode();
   const node = await startBus();
   node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
