@@ -1,9 +1,13 @@
-// Failure detection. A node marks a peer PFAIL on its own, when the peer is silent for the node timeout. It
-// marks the peer FAIL when a majority of the masters report the failure within a time window.
+// Failure detection. A node marks a peer PFAIL (possibly failing) when the peer has been silent for the node
+// timeout. The node changes PFAIL to FAIL when a majority of the masters have reported the same peer as
+// unreachable within a time window.
 //
-// This is not a true consensus, because each node collects the reports separately and over time. It only
-// makes it likely that most voters agree about the failure when a replica requests their votes. The safety of
-// a failover comes from votes and epochs.
+// FAIL is not a true consensus. Each node collects the reports separately and at different times, so two
+// nodes can disagree. FAIL only makes it likely that most masters will agree to vote when a replica starts an
+// election. The election's votes and epochs are what make a failover safe (see failover/election.ts).
+//
+// A "stall" is a period in which the local process did not run, for example because it was suspended. `step`
+// is the context of the event being handled (see step-context.ts).
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
 import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
 import {
@@ -26,8 +30,9 @@ import type { StepContext } from "./step-context.ts";
 const WINDOW_IN_TIMEOUTS = 2;
 
 /**
- * Time needed to read the messages that queued up during a process stall. For this long after a stall, a
- * replica ignores FAIL messages about its master. The replica still detects a real failure, slightly later.
+ * For this long after a stall, a replica ignores FAIL messages about its master. Such messages may have
+ * waited in a socket during the stall, and the master may have recovered since. If the master really is down,
+ * the replica finds that out through its own PINGs, slightly later.
  */
 const STALE_MESSAGES_MS = 1000;
 
@@ -36,8 +41,8 @@ function windowMs(step: StepContext): number {
 }
 
 /**
- * Returns the number of masters needed to agree on a failure or to keep serving: a majority of the masters
- * that own slots.
+ * Returns the size of a majority of the masters that own slots. This many masters must report a node before
+ * it is marked FAIL. A node must also reach this many masters to keep serving clients.
  */
 export function quorum(step: StepContext): number {
   return Math.floor(step.state.size / 2) + 1;
@@ -80,11 +85,13 @@ export function suspectIfSilent(step: StepContext, node: ClusterNode): void {
 }
 
 /**
- * Called when a node's port refuses a connection, which means that the node's process has exited. With
- * cluster-fast-fail, marks the node PFAIL immediately if both conditions hold:
- * 1. The node has sent data since the local process started. Otherwise the node may still be starting.
- * 2. The node has a replica with data that can replace it. Otherwise a quick restart is the best outcome, and
- *    FAIL would prolong the outage.
+ * Called when a peer's bus port refuses a connection, which means that the peer's process is not running.
+ * With cluster-fast-fail, marks the peer PFAIL without waiting for the node timeout, if both conditions hold:
+ * 1. The peer has sent data since the local process started. A peer that has sent nothing may still be
+ *    starting up.
+ * 2. The peer has a healthy replica that has data and may replace it. Without such a replica, only a restart
+ *    of the peer ends the outage. FAIL would then make the outage longer, because a master stays FAIL for the
+ *    whole time window even if it restarts at once.
  */
 export function suspectIfDead(step: StepContext, node: ClusterNode): void {
   const { state } = step;
@@ -102,12 +109,16 @@ function suspect(step: StepContext, node: ClusterNode): void {
   markFailedOnQuorum(step, node);
 }
 
-/** Changes PFAIL to FAIL if enough masters report the failure, and arranges the FAIL broadcast. */
+/**
+ * Changes PFAIL to FAIL if enough masters report the failure. Then broadcasts a FAIL message, now or after a
+ * short delay (see gossip/fail-broadcast.ts).
+ */
 export function markFailedOnQuorum(step: StepContext, node: ClusterNode): void {
   const { state } = step;
   if (!isSuspected(node) || hasFailed(node)) return;
   const needed = quorum(step) - (isMaster(state.myself) ? 1 : 0);
-  // This runs for every report and counting is O(n), so check the map's size first.
+  // `countFailureReports` scans all reports to drop the expired ones, and this code runs for every new
+  // report. Skip the scan if there are too few reports even with the expired ones included.
   if ((node.reports?.size ?? 0) < needed || countFailureReports(step, node) < needed) return;
   step.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
   markFailed(step, node);
@@ -119,10 +130,11 @@ export function handleFail(step: StepContext, sender: ClusterNode, failing: Node
   cancelDelayedFail(step, sender, failing);
   const node = step.state.nodes.get(failing);
   if (node === undefined || node === step.state.myself || hasFailed(node)) return;
-  // Ignore a replica's FAIL about its own master if that master was seen recently. The replica may have
-  // stalled or be cut off.
+  // The sender is a replica that reports its own master as failed. Ignore the message if this node has seen
+  // that master alive recently, because the replica itself may be the node that stalled or lost its network.
   if (sender.masterId === failing && wasSeenRecently(step, node)) return;
-  // After a stall, a replica reads old messages. Its master may have recovered long ago.
+  // If this node is a replica that has just resumed from a stall, a FAIL message about its master may be old.
+  // The master may have recovered since, so ignore the message.
   const mayBeStale = step.nowMs - step.state.resumedAtMs < STALE_MESSAGES_MS;
   if (mayBeStale && step.state.masterOf(step.state.myself) === node) return;
   step.log("notice", `FAIL message received from ${sender.id} about ${failing}`);
@@ -130,8 +142,9 @@ export function handleFail(step: StepContext, sender: ClusterNode, failing: Node
 }
 
 /**
- * Returns true if the node was seen alive recently, directly or through gossip. A live node replies at least
- * every half node timeout, and the extra quarter allows for latency.
+ * Returns true if the node was seen alive, directly or through gossip, within the last three quarters of the
+ * node timeout. A live node is seen at least once every half node timeout. The remaining quarter allows for
+ * network latency.
  */
 function wasSeenRecently(
   { nowMs, state }: StepContext,
@@ -163,9 +176,10 @@ export function clearFailureIfNeeded(step: StepContext, node: ClusterNode): void
 }
 
 /**
- * Returns true if a reachable node's FAIL flag may be cleared:
- * 1. Immediately for replicas and masters without slots, which are never failed over.
- * 2. Only after the window for a master with slots, because an election for its slots may be in progress.
+ * Returns true if the FAIL flag of a node that is reachable again may be cleared.
+ * 1. A replica, or a master without slots, is cleared immediately, because no failover can be replacing it.
+ * 2. A master with slots is cleared only after it has been FAIL for the whole time window, because one of its
+ *    replicas may be in the middle of an election.
  */
 function mayClearFailure(step: StepContext, node: ClusterNode): boolean {
   if (isReplica(node) || node.slotCount === 0) return true;

@@ -21,9 +21,13 @@ import { emptyBitmap } from "./bus/slot-bitmap.ts";
  */
 export interface PreferredCandidate {
   readonly id: NodeId;
-  /** When this node first voted for a replica of that master. */
+  /** When the local node first voted for a replica of that master. */
   readonly sinceMs: number;
-  /** The best-ranked other replica that was denied a vote although it ranks above this candidate. */
+  /**
+   * Another replica of that master, which was denied a vote although it is a better candidate (it has a
+   * greater offset, or the same offset and a smaller id). It becomes the preferred candidate if replica `id`
+   * asks again without having won.
+   */
   readonly nextCandidate?: NodeId;
 }
 
@@ -70,20 +74,20 @@ export interface ClusterNode {
   /** When the local node last voted for a replica of this master. */
   votedAtMs: number;
   /**
-   * When a replica of this master was last denied a vote because the local node had recently voted for one of
-   * the local node's own replicas.
+   * When the local node last denied a vote to a replica of this master while the local node's own replica was
+   * taking over (see `shouldDeferOwnReplica` in failover/election.ts).
    */
   candidateDeferredAtMs: number;
   /** The replica of this master that the local node voted for. */
   votedFor: PreferredCandidate | undefined;
   /**
-   * Atomic migrations of slots away from this node, for which the local node has voted (see
-   * requests/reservations.ts).
+   * The votes that the local node has given to other masters that want to take slots from this node in an
+   * atomic slot migration (see requests/reservations.ts).
    */
   pendingTransfers: readonly PendingTransfer[];
   /**
-   * The last epoch in which the node, as a failover candidate, declared that it has every acknowledged write
-   * (cluster-write-acks).
+   * With cluster-write-acks: the last epoch in which the node, as a failover candidate, declared that it has
+   * every write that its master confirmed to clients.
    */
   inSyncEpoch: number;
   replicationOffset: number;
@@ -114,7 +118,10 @@ export interface ClusterNode {
 
 export interface PendingTransfer {
   readonly id: NodeId;
-  /** The epoch that the migration's target node (`id`) has reserved for the transfer. */
+  /**
+   * The epoch that the local node voted for. The migration's target (`id`) will use it as its configEpoch
+   * when it takes the slots.
+   */
   readonly epoch: number;
   readonly votedAtMs: number;
 }

@@ -7,12 +7,15 @@
 //   vars currentEpoch 6 lastVoteEpoch 0 [leaving id=0-99,205;id=…]
 //
 // slotmesh adds optional variables, which redis-server ignores:
-// - `leaving`: slots that another node may be taking in an atomic migration (see
-//   requests/ownership-transfer.ts).
-// - `disowned`: slots whose known owner no longer claims them. Without this list, a restarted node would
-//   defend the former owner's claim.
-// - `given`: slots that have left this node's shard (see stale-keys.ts).
-// - `rivals`: the candidates for which this node is fenced and acknowledges no writes (see
+// - `leaving`: slots that this node is handing over at the end of an atomic slot migration. The target may
+//   already have taken them (see requests/ownership-transfer.ts).
+// - `disowned`: slots whose recorded owner no longer claims them. Without this list, a restarted node would
+//   reject a new owner whose configEpoch is lower than the recorded owner's.
+// - `given`: slots that have moved from this node's shard to another shard (see stale-keys.ts). The code
+//   calls
+//   them `departed`.
+// - `rivals`: other replicas that may be replacing this shard's master, with cluster-write-acks. This node is
+//   "fenced": it acknowledges no writes until their elections have ended (see
 //   failover/write-acks/fencing.ts).
 // - `successor-<id> 1`: the replica that has taken some of the master's slots (see failover/successor.ts).
 //   The id is part of the name because earlier releases skip an unknown variable only if its value is a
@@ -174,11 +177,11 @@ export interface NodesConf {
   readonly nodes: readonly SavedNode[];
   readonly currentEpoch: number;
   readonly lastVoteEpoch: number;
-  /** This node's slots that may be in an ownership transfer, each with its target. */
+  /** This node's slots that an atomic slot migration was handing over, each with its target. */
   readonly leaving: ReadonlyMap<number, NodeId>;
   readonly disowned?: readonly SlotRange[];
   readonly departed?: readonly SlotRange[];
-  /** The candidates for which this replica was fenced (see failover/write-acks/fencing.ts). */
+  /** The `rivals` variable: other replicas whose elections must end before this node acknowledges writes. */
   readonly competingCandidates?: readonly NodeId[];
   readonly successor?: NodeId;
 }

@@ -80,13 +80,14 @@ export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
   /**
-   * Returns true if the AOF is enabled. A written key may then reach the disk before a change to nodes.conf
-   * that was saved without fsync.
+   * Returns true if the AOF is enabled. A power failure can then keep a newly written key but lose an earlier
+   * change to nodes.conf that was saved without fsync.
    */
   isDurable?(): boolean;
   /**
-   * Returns a master's current replication offset. Replicas compare it with the master's slot claims, so the
-   * value from the last tick is too old.
+   * Returns a master's replication offset at this moment. A heartbeat reports the offset together with the
+   * master's slots, and replicas assume that both were read at the same time. The offset from the last
+   * periodic update would be too old.
    */
   replicationOffset?(): number;
   /**

@@ -5,8 +5,8 @@ import type { BusMessage } from "./bus/message.ts";
 import type { ClusterState } from "./state.ts";
 
 /**
- * Maximum distance by which a received epoch may exceed currentEpoch. A failover or an epoch collision adds
- * only 1, so a jump above this limit cannot be genuine. Accepting such jumps could exhaust the range of
+ * Maximum distance by which a received epoch may exceed currentEpoch. In normal operation, epochs grow by 1
+ * at a time, so a jump above this limit cannot be genuine. Accepting such jumps could exhaust the range of
  * epochs.
  */
 export const MAX_EPOCH_JUMP = 2 ** 32;

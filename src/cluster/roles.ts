@@ -10,11 +10,11 @@ import { isBeingReplaced, successorOf } from "./failover/successor.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * Makes this node a replica of `master`, and drops this node's slots and open migrations. The announcement of
- * the new role is delayed so that the claim of the slots' new owner reaches the peers first. Otherwise a peer
- * would see the slots as unassigned and reply CLUSTERDOWN to its clients.
- * @param isPromotedReplica true if `master` has replaced this node or this node's master, so the local data
- * is an earlier state of the data of `master`
+ * Makes this node a replica of `master`, and drops this node's slots and open migrations. The new role is
+ * announced after a delay, so that the peers first learn who now owns this node's former slots. Otherwise a
+ * peer would see the slots as unassigned and reply CLUSTERDOWN to its clients.
+ * @param isPromotedReplica true if `master` has replaced this node or this node's master in a failover. This
+ * node then has an earlier version of the same data set.
  */
 export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromotedReplica = false): void {
   const { state } = step;
@@ -38,9 +38,12 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   forEachSlot(master.slots, (slot) => void state.slots.unmarkDeparted(slot));
   markMovedSlotsUnverified(step);
   markDeparted(step, formerSlots);
-  // Data that came from an unrelated master must not qualify this replica for a failover before its first
-  // sync. With cluster-write-acks, the local data is also unrelated if its list of in-sync replicas excludes
-  // the promoted replica. That list shows that the old master kept writing after it was replaced.
+  // Decide whether the local data is an earlier version of the new master's data. If it is not, reset the
+  // replication status, so that this replica cannot start a failover before its first sync.
+  //
+  // With cluster-write-acks, the old master's list of in-sync replicas gives one more check. If the list no
+  // longer includes the promoted replica, the old master kept writing after it was replaced, and the two data
+  // sets have diverged.
   const sharesHistory =
     isPromotedReplica && state.replication.acked?.inSyncReplicas.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
@@ -93,8 +96,9 @@ export function replicateFromGrandmaster(step: StepContext, isPromotedReplica = 
   const successor = isBeingReplaced(state) ? successorOf(state) : undefined;
   const grandmaster = successor ?? state.masterOf(master);
   if (grandmaster === undefined || grandmaster === state.myself || !isMaster(grandmaster)) return;
-  // In this case the master's replica role came from an outdated packet. The master has in fact just replaced
-  // the failed grandmaster, and will announce that again.
+  // A failed grandmaster without slots has just been replaced, by this node's master. The packet that showed
+  // this node's master as a replica was therefore outdated. Wait for the master to announce its real role
+  // again.
   if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
   step.log(
     "notice",

@@ -91,8 +91,8 @@ function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undef
 }
 
 /**
- * Routes a request for a slot that is being migrated. The ownership transfer that ends an atomic migration
- * postpones every request. In a key-by-key migration:
+ * Routes a request for a slot that is being migrated. While an atomic slot migration is handing the slot over
+ * to its target, every request is postponed. In a key-by-key migration (SETSLOT and MIGRATE):
  * 1. MIGRATE always runs locally.
  * 2. The source serves the request if all keys are present. It replies ASK if no key is present, and TRYAGAIN
  *    if only some keys are.

@@ -1,5 +1,15 @@
-// Slot ownership and migration state. One array maps each of the 16384 slots to its owner's ordinal, a small
-// integer that identifies the node. Each node's slot bitmap is kept consistent with that array.
+// Records which node owns each of the 16384 slots, and which slots are being migrated.
+//
+// Ownership is stored twice, and this file keeps the two forms consistent. One array maps each slot to its
+// owner's ordinal, a small integer that identifies the node. Each node also has a bitmap of its own slots.
+//
+// The table also marks slots in these states:
+// - disowned: the slot's recorded owner has stopped announcing the slot, and no other node has claimed it
+//   yet.
+// - leaving: this node owns the slot and is handing it over to another node.
+// - departed: the slot used to belong to this node's shard (its master and replicas) and has moved to another
+//   shard. Keys of the slot that remain on this node are stale.
+// - unverified: the slot is departed, and this node may still have stale keys in it.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { FLAG_MYSELF, type NodeId, type SlotBitmap } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";
@@ -33,11 +43,12 @@ export function shareSlots(node: ClusterNode): SlotBitmap {
 }
 
 /**
- * Replaces the node's bitmap with an equal, immutable bitmap from a packet, so that later comparisons can be
- * made by reference.
+ * Replaces the node's bitmap with `same`, an equal and immutable bitmap from a received packet. If the next
+ * packet refers to the same bitmap object, comparing the references is then enough to see that nothing has
+ * changed.
  */
 export function adoptSlots(node: ClusterNode, same: SlotBitmap): void {
-  if (same.byteOffset !== 0) return; // a view would keep the whole packet in memory
+  if (same.byteOffset !== 0) return; // `same` is a view into the packet, so keeping it would keep the whole packet in memory
   node.slots = same;
   node.areSlotsShared = true;
 }
@@ -47,7 +58,10 @@ export class SlotTable {
   readonly #byOrdinal: (ClusterNode | undefined)[] = [];
   readonly #free: number[] = [];
   #assigned = 0;
-  /** Incremented on every change of ownership, and never rolled back. */
+  /**
+   * Source of each node's `slotsVersion`. Incremented on every change of ownership. A checkpoint does not
+   * restore it, so a version number is never used twice.
+   */
   #version = 0;
   /** Slots whose known owner no longer claims them. */
   readonly #disowned = emptyBitmap();
@@ -56,27 +70,32 @@ export class SlotTable {
   /** Slots in the IMPORTING state, each with its source. */
   readonly importing = new Map<number, NodeId>();
   /**
-   * This node's slots that are frozen for an ownership transfer, each with its target. They are not served
-   * (see requests/ownership-transfer.ts).
+   * This node's slots that it is handing over at the end of an atomic slot migration, each with its target.
+   * Requests for these slots wait until the handover has succeeded or failed (see
+   * requests/ownership-transfer.ts).
    */
   readonly leaving = new SlotMap<NodeId>();
 
   /**
-   * Slots that have left this node's shard, and into which no key has been imported since. Any keys in these
-   * slots, such as keys loaded from an older RDB or AOF file, are stale (see stale-keys.ts).
+   * Slots that have moved from this node's shard to another shard. Any keys in these slots are stale, for
+   * example keys loaded from an older RDB or AOF file (see stale-keys.ts). A slot is removed from the set
+   * when this shard owns the slot again or starts to import it.
    */
   readonly departed = new SlotSet();
   /**
-   * The `departed` slots that may have stale keys in memory. On a replica, the value is a replication offset
-   * at which the master had already lost the slot.
+   * The `departed` slots that may still have stale keys in memory.
+   *
+   * On a replica, the value is a replication offset at which the master no longer owned the slot. Once the
+   * replica has reached that offset, the slot is removed from this map. The value is Infinity until the
+   * master has reported such an offset. A master does not use the value.
    */
   readonly unverified = new Map<number, number>();
   /**
-   * Replica: slots into which the replication stream has imported keys. A slot is removed once the master is
-   * seen to own it.
+   * Used on a replica: the slots that its master is importing, recognized by imported keys in the replication
+   * stream. A slot is removed once a heartbeat shows that the master owns it.
    */
   readonly replicatedImports = new SlotSet();
-  /** Replica: the replication offset of the last imported key. */
+  /** Used on a replica: the replication offset at which it applied the last imported key. */
   lastImportOffset = 0;
 
   /** Number of slots that have an owner. */
@@ -148,10 +167,12 @@ export class SlotTable {
   }
 
   /**
-   * Records that the slot's owner no longer claims the slot. The slot stays assigned until another node
-   * claims it, because a wrong owner only costs a redirection, while an unassigned slot takes the cluster
-   * down. Any claim now wins the slot, whatever its epoch. This node no longer rejects such claims with
-   * UPDATE messages or denied votes.
+   * Records that the slot's owner no longer claims the slot. From now on, any node that claims the slot gets
+   * it, whatever that node's configEpoch is. This node does not answer such a claim with an UPDATE message,
+   * and does not deny a vote because of it.
+   *
+   * Until then, the slot stays assigned to the old owner. A wrong owner only costs clients an extra
+   * redirection, whereas an unassigned slot would take the cluster down.
    */
   disown(slot: number): void {
     addSlot(this.#disowned, slot);
@@ -177,14 +198,14 @@ export class SlotTable {
     removeSlot(this.#disowned, slot);
   }
 
-  /** Clears the disowned mark of the claimed slots that are assigned to `owner`. */
+  /** Clears the disowned mark of every slot that is both assigned to `owner` and included in `claimed`. */
   confirmAll(owner: ClusterNode, claimed: SlotBitmap): void {
     removeShared(this.#disowned, owner.slots, claimed);
   }
 
   /**
-   * Stops treating the slot's keys as stale.
-   * @returns true if the slot was marked as departed
+   * Removes the slot from `departed` and `unverified`, so that its keys are no longer treated as stale.
+   * @returns true if the slot was in `departed`
    */
   unmarkDeparted(slot: number): boolean {
     if (!this.departed.delete(slot)) return false;

@@ -1,11 +1,12 @@
 // Solo mode: a node that has never met another node and owns no slot serves every key. Solo mode ends when
-// the node joins a cluster. The node then "settles" the slots that contain keys, so that no key is lost:
+// the node joins a cluster. The node then "settles" the slots that contain keys, so that no key is lost. To
+// "claim" a slot is to announce ownership of it.
 //
 // 1. If the node knows no other node, it claims those slots.
 // 2. Otherwise it first waits for the other nodes' claims. It then claims the slots that are still
 //    unassigned. A slot that another node owns is set to importing.
-// 3. Two nodes may have joined with keys in the same slot. So if another node's claim takes a claimed slot
-//    within a minute, the keys are kept and the slot is set to importing.
+// 3. Two nodes may have joined with keys in the same slot, and both claim it. If this node loses such a slot
+//    within a minute, it keeps the keys and sets the slot to importing.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isMaster } from "./node.ts";
 import { openImport } from "./stale-keys.ts";
@@ -46,7 +47,7 @@ export function endSolo(step: StepContext): void {
 }
 
 /**
- * Called at the end of every step. Settles the slots that contain keys once the wait for other nodes' claims
+ * Called after every cluster event. Settles the slots that contain keys once the wait for other nodes' claims
  * is over.
  */
 export function settleWhenDue(step: StepContext): void {
@@ -64,8 +65,8 @@ export function settleWhenDue(step: StepContext): void {
 
 /**
  * Handles the slots that contain keys but that this node does not own. An unassigned slot is claimed. A slot
- * with another owner is set to importing from that owner. Stale keys from an older RDB or AOF file are left
- * to stale-keys.ts.
+ * with another owner is set to importing from that owner. The exception is a slot in `slots.unverified`: it
+ * has moved to another shard, so its keys are old copies that stale-keys.ts deletes.
  */
 export function settleSlotsWithKeys(step: StepContext): void {
   const { state, keyspace } = step;

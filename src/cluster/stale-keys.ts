@@ -4,16 +4,21 @@
 //
 // Not every key in another shard's slot is stale. The key may be the only copy: it may come from an import in
 // progress, from a migration that was closed too early, or from the time before the node joined a cluster. So
-// a key is deleted only if its slot is marked in `slots.departed`. The mark means that this node saw the slot
-// leave its shard, and has seen no key imported into the slot since. Marked slots that may still contain
-// stale keys are also in `slots.unverified`.
+// this node tracks two sets of slots:
 //
-// - A master clears the mark when it starts to import the slot.
-// - A replica is not notified of its master's imports. It clears the mark when it applies an imported key. It
-//   also clears the mark if keys remain after it has caught up with a master that no longer claims the slot.
-//   Until the replica has caught up, the slot is unverified, and a promotion deletes the slot's keys.
-// - A restarted master deletes the keys only once another master claims the slot, because nodes.conf may be
-//   older than the data.
+// - A slot is "departed" (`slots.departed`) if this node saw the slot leave its shard, and has seen no key
+//   imported into the slot since. Only keys in departed slots are deleted.
+// - A departed slot is also "unverified" (`slots.unverified`) while it may still contain stale keys.
+//
+// A master clears the departed mark when it starts to import the slot. After a restart, a master deletes the
+// keys of an unverified slot only once another master claims the slot, because nodes.conf may be older than
+// the data.
+//
+// A replica is not notified of its master's imports, so it clears the departed mark when it applies an
+// imported key. On a replica, a departed slot stays unverified until the replica has reached an offset at
+// which the master no longer owned the slot. If keys remain after that, the master has kept them on purpose,
+// and the replica clears the departed mark. If the replica is promoted while the slot is unverified, it
+// deletes the slot's keys.
 import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
 import { hasSlot } from "./bus/slot-bitmap.ts";
 import { hasNeverSynced } from "./failover/manual-failover.ts";
@@ -55,8 +60,9 @@ export function openImport(step: StepContext, slot: number, source: NodeId): voi
   const { slots } = step.state;
   slots.importing.set(slot, source);
   if (!slots.unmarkDeparted(slot)) return;
-  // With the AOF enabled, fsync first: if the departed mark survived a power failure, newly imported keys
-  // would be deleted as stale.
+  // With the AOF enabled, fsync nodes.conf before any key is imported. Otherwise a power failure could keep
+  // both the imported keys and the old departed mark, and the keys would be deleted as stale after the
+  // restart.
   if (step.keyspace.isDurable?.() === true) step.saveNow();
   else step.saveWithoutFsync();
 }
@@ -97,8 +103,9 @@ function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBi
 }
 
 function compareWithMaster({ state: { slots } }: StepContext, { offset, slots: claimed }: Header): void {
-  // Keep the lowest offset at which the master did not claim the slot. A master that has restarted may never
-  // again reach an offset that it reported before.
+  // Record the offset that this replica must reach for each slot that the master no longer claims. Keep the
+  // lowest such offset: a master that restarts can fall back to a lower offset, and this replica might then
+  // never reach the higher one.
   for (const [slot, neededOffset] of slots.unverified)
     if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
   if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;

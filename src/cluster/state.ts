@@ -1,6 +1,19 @@
 // This node's view of the cluster: nodes, slots, links, epochs and failover state. The methods here only keep
 // these parts consistent with each other. The protocol decisions are made in the other modules of this
 // folder.
+//
+// Terms used in this file:
+// - A "step" is the handling of one event. A "tick" is the timer event that occurs every 100 ms. An "effect"
+//   is
+//   an action that a step asks the server to perform.
+// - A node's "claim" is the set of slots that it announces as its own. If two nodes claim a slot, the greater
+//   configEpoch wins.
+// - A "candidate" is a replica that tries to replace its master. Its "siblings" are that master's other
+//   replicas.
+// - With cluster-write-acks, a master confirms a write to the client only after enough replicas have
+//   acknowledged the write.
+// - An "atomic slot migration" moves a set of slots from a source master to a target master in one step. The
+//   target first "reserves" a new epoch for its claim, by a vote of the masters.
 import {
   FLAG_HANDSHAKE,
   FLAG_MASTER,
@@ -57,13 +70,16 @@ export interface Link {
   /** This node's IP address on the link. */
   readonly localIp: string;
   /**
-   * True once the new node at the other end has been sent the large initial gossip section (see
+   * True once this link has carried the long list of known nodes that a newly joined peer receives (see
    * gossip/heartbeats.ts).
    */
   isWelcomed?: true;
   /** Inbound link: the id of a sender that was unknown when its packet arrived. */
   unknownSenderId?: NodeId;
-  /** True if both ends are slotmesh nodes, so that either end can use the link as its outbound link. */
+  /**
+   * True if both ends are slotmesh nodes. The two nodes can then share this one connection for both
+   * directions, instead of opening one connection each.
+   */
   isShareable?: true;
   /**
    * The peer's Pub/Sub subscriptions, and the subscriptions that this node has advertised to the peer (see
@@ -120,8 +136,9 @@ export interface AckedWrites {
  */
 export interface Fence {
   /**
-   * The candidates, each with the token of its unanswered status request, if any. Never modified in place,
-   * because a step may be rolled back (see checkpoint.ts).
+   * The candidates for which this replica is fenced. If a candidate is waiting for this replica's offset, the
+   * value is the token that the reply must echo. The map is never modified in place, because a step may be
+   * rolled back (see checkpoint.ts).
    */
   readonly candidates: ReadonlyMap<NodeId, string | undefined>;
   /**
@@ -135,7 +152,7 @@ export interface Fence {
 export type Election =
   /** No election. `reason`, if set, is why this replica cannot start one. */
   | { readonly phase: "idle"; readonly reason?: string }
-  /** Waiting so that better-ranked replicas go first. */
+  /** Waiting so that other candidates, such as siblings with more data, can request votes first. */
   | {
       readonly phase: "delayed";
       readonly sinceMs: number;
@@ -220,8 +237,8 @@ export class ClusterState {
   /** cluster_state: false = fail. */
   ok = false;
   /**
-   * True if this node reaches a majority of the masters, and has done so for long enough to learn of any
-   * changes (see health.ts). Its view of the cluster and its data are then up to date.
+   * True if this node can reach a majority of the masters, and has been able to for long enough to learn of
+   * any failover or slot change (see health.ts). Its view of the cluster and its data are then up to date.
    */
   isCurrent = false;
   /** Number of masters that own at least one slot. */
@@ -233,11 +250,14 @@ export class ClusterState {
    * changes because it cannot act on them. Later heartbeats report these changes again.
    */
   isLoading = false;
-  /** When this process last resumed after a stall longer than the node timeout, or finished a long load. */
+  /**
+   * When this process last resumed after being suspended or blocked for longer than the node timeout, or when
+   * it finished a long load of its data.
+   */
   resumedAtMs = -Infinity;
   /**
-   * When solo mode ended; undefined once this node has claimed, or set to importing, the slots that contain
-   * keys (see solo.ts).
+   * When solo mode ended. Reset to undefined once this node has dealt with the keys that it stored in solo
+   * mode, by claiming their slots or setting those slots to importing (see solo.ts).
    */
   unsettledSinceMs: number | undefined;
   /**
@@ -256,15 +276,15 @@ export class ClusterState {
    */
   readonly lostSlots = new Map<number, number>();
   /**
-   * Ticks left in the period after this master was replaced by a replica. In this period, its keys in lost
-   * slots are treated as outdated.
+   * Countdown in ticks that starts when a replica replaces this master. While it is above 0, this node treats
+   * its keys in slots that it has lost as outdated.
    */
   replacedTicks = 0;
   /** Set while this node knows that its shard's master is being replaced (see failover/successor.ts). */
   shardChange: ShardChange | undefined;
   /**
-   * Epochs reserved for an atomic slot migration, to take slots or to take them back (see
-   * requests/reservations.ts).
+   * The epochs that this node has requested for atomic slot migrations. A target uses such an epoch to take
+   * slots. A source uses one to take slots back from a failed target (see requests/reservations.ts).
    */
   readonly reservations = new Map<number, Reservation>();
   /**
@@ -273,8 +293,8 @@ export class ClusterState {
    */
   transferEpoch = Infinity;
   /**
-   * Local Pub/Sub subscriptions are numbered in sequence. These are the number of the latest subscription,
-   * and the number of the latest subscription that all publishing peers know about.
+   * Local Pub/Sub subscriptions are numbered in sequence. `lastSubscription` is the number of the latest one.
+   * `knownSubscription` is the number of the latest one that all publishing peers know about.
    */
   lastSubscription = 0;
   knownSubscription = 0;
@@ -344,9 +364,10 @@ export class ClusterState {
   }
 
   /**
-   * Returns true if this node must omit one of its own slots from its claims. A migration target may be
-   * taking the slot with a reserved epoch. Once this node's configEpoch has reached that epoch, a claim by
-   * this node would wrongly beat the target's claim.
+   * Returns true if this node must leave one of its own slots out of its claim. This happens while a
+   * migration target may be taking the slot. For example, the target has reserved epoch 7, and this node's
+   * configEpoch has meanwhile risen to 8. If this node still claimed the slot, its claim would wrongly beat
+   * the target's claim.
    */
   isUnclaimed(slot: number): boolean {
     return this.slots.leaving.has(slot) && this.myself.configEpoch >= this.transferEpoch;
@@ -371,8 +392,9 @@ export class ClusterState {
   }
 
   /**
-   * Returns true if the node may be a replica of this shard: it replicates this node, an unknown master, or a
-   * master without slots (which this node may have replaced).
+   * Returns true if the node may be a replica of this node. That is the case if the node is known to
+   * replicate this node or an unknown master. It is also the case if the node's master has no slots, because
+   * this node may have replaced that master.
    */
   isPossibleCandidate(node: ClusterNode): boolean {
     if (!isReplica(node)) return false;
@@ -398,7 +420,7 @@ export class ClusterState {
    */
   setMasterRole(node: ClusterNode): boolean {
     if (isMaster(node)) return false;
-    node.votedAtMs = 0; // the vote concerned slots that it owned earlier
+    node.votedAtMs = 0; // the recorded vote was about an earlier period in which the node was a master
     node.votedFor = undefined;
     if (node !== this.myself && node.masterId !== null) addFlags(node, FLAG_MIGRATE_TO);
     node.masterId = null;
@@ -415,8 +437,8 @@ export class ClusterState {
     node.masterId = intern(masterId);
     const master = this.nodes.get(masterId);
     if (master !== undefined) addFlags(master, FLAG_MIGRATE_TO);
-    // If slots are migrating to `node`, make its new master their target. ASK then sends clients to the keys
-    // that have already moved.
+    // If this node is migrating slots to `node`, make the new master of `node` the target. ASK redirections
+    // then still lead to the keys that have already moved. If the new master is this node, end the migration.
     const { migrating } = this.slots;
     for (const [slot, id] of migrating) {
       if (id !== node.id || master === undefined) continue;

@@ -1,7 +1,10 @@
-// Connects the cluster state machine to the network. The bus turns link activity into events and passes each
-// event to the state machine. Handling one event is called a step, and produces a list of effects (actions
-// such as "send this message"). The bus executes the effects in order. Effects that concern the rest of the
-// node (replication, keyspace, clients) are passed to `BusHandlers`.
+// Connects the cluster state machine, which implements the cluster protocol without doing any I/O, to the
+// network. A link is one cluster bus connection, and a frame is one encoded message.
+//
+// The bus turns link activity into events and passes each event to the state machine. Handling one event is
+// called a step, and produces a list of effects (actions such as "send this message"). The bus executes the
+// effects in order. Effects that concern the rest of the node (replication, keyspace, clients) are passed to
+// `BusHandlers`.
 import type { ClusterEffect, ClusterEvent } from "../events.ts";
 import { isInterestMessage } from "./compact/frame.ts";
 import { FRAME_LIMIT, type FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "./frames.ts";
@@ -122,8 +125,8 @@ export class ClusterBus {
   }
 
   /**
-   * Runs one tick. Call it every TICK_MS.
-   * @param facts the current replication status, unless the caller sends it as a separate event
+   * Runs the state machine's periodic work. Call this method every TICK_MS.
+   * @param facts the current replication status; omit it if the caller reports the status in a separate event
    */
   tick(facts?: ReplicationFacts): void {
     this.#closeOverfull();
@@ -270,7 +273,7 @@ export class ClusterBus {
   #connect(id: LinkId, ip: string, port: number): void {
     const node = this.machine.state.links.get(id)?.node;
     if (this.transport.isFull && node !== undefined && isInHandshake(node))
-      return this.feed({ type: "unlinked", link: id }); // no connection is available, and the handshake will be retried
+      return this.feed({ type: "unlinked", link: id }); // no more connections can be opened now; the handshake will be retried
     this.#connecting.add(id);
     this.transport.connect(ip, port, (connection, isRefused) => this.#connected(id, connection, isRefused));
   }
@@ -298,9 +301,11 @@ export class ClusterBus {
 
   /**
    * Sends a message. Pub/Sub messages are batched until the end of the event-loop iteration, so that a whole
-   * pipeline of PUBLISH commands is written to each link at once. All other messages are flushed immediately,
-   * before the client gets the reply to the command that caused them. Otherwise a node could confirm a slot
-   * change to the client and crash before any peer had been notified.
+   * pipeline of PUBLISH commands is written to each link at once.
+   *
+   * All other messages are flushed immediately. A message that a client's command caused is thus sent before
+   * the reply to that command. Otherwise a node could confirm a slot change to the client and crash before
+   * any peer had been notified.
    */
   #send(id: LinkId, message: BusMessage): void {
     const link = this.#links.get(id);

@@ -1,6 +1,6 @@
-// Splits the byte stream of a cluster bus link into frames and decodes them. Memory is allocated only for
-// bytes that have arrived, never for a frame's declared length. The maximum frame size depends on whether the
-// peer is a known node.
+// Splits the byte stream of a cluster bus connection into frames, one per message, and decodes them. Memory
+// is allocated only for bytes that have arrived, never for a frame's declared length. The maximum frame size
+// depends on whether the peer is a known node.
 import { decodeFrame, type Malformed } from "./codec.ts";
 import { COMPACT_FRAME_LIMIT, COMPACT_HEAD_BYTES, COMPACT_MARK, readUint } from "./compact/frame.ts";
 import type { CompactReader } from "./compact/reader.ts";
@@ -24,8 +24,8 @@ export class FrameDecoder {
   /** Maximum frame size in bytes. A longer frame is malformed. */
   frameLimit = FRAME_LIMIT;
   /**
-   * The decoder for slotmesh's compact frames (see compact/frame.ts). Set once the peer is allowed to send
-   * them.
+   * The decoder for compact frames, the smaller format that only slotmesh nodes use (see compact/frame.ts).
+   * Set once the peer is allowed to send that format.
    */
   compact: CompactReader | undefined;
   readonly #pending = new PendingBytes();

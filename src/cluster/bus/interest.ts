@@ -1,7 +1,11 @@
-// Builds and queries a compact summary of a node's Pub/Sub subscriptions, called the node's *interest*. Peers
-// use the summary to decide which messages to forward to the node. The summary consists of a Bloom filter of
-// channels and a list of pattern prefixes. A false positive only costs an unneeded message, but a false
-// negative would lose a message and must never occur.
+// Builds and queries a small summary of a node's Pub/Sub subscriptions, called the node's *interest*. A peer
+// forwards a published message to the node only if the message's channel matches the summary.
+//
+// The summary has two parts. Channel subscriptions are stored in a Bloom filter. Each pattern subscription is
+// stored as its literal prefix, which is the text before the first wildcard: `news.*` is stored as `news.`.
+//
+// The summary may match a channel that has no subscriber, which only costs an unneeded message. It must match
+// every channel that has a subscriber, because otherwise a message would be lost.
 import { Buffer } from "node:buffer";
 
 const [SMALLEST_TABLE, LARGEST_TABLE] = [64, 65_536];
@@ -15,18 +19,29 @@ const EVERYTHING = new Uint8Array(0);
 const WILDCARDS = new Set(Buffer.from("*?[\\"));
 
 export interface Interest {
-  /** Bloom filter in which each channel sets two bits. Its length in bytes is a power of two. */
+  /**
+   * Bloom filter of the subscribed channels. Each channel sets two bits. The filter's length in bytes is a
+   * power of two.
+   */
   readonly table: Uint8Array;
   /**
-   * The literal prefix of each pattern. A channel that starts with none of these prefixes matches no pattern.
+   * The literal prefixes of the subscribed patterns. A channel can match a pattern only if its name starts
+   * with one of these prefixes. With more than MAX_PREFIXES prefixes, the list is replaced by one empty
+   * prefix, which matches every channel.
    */
   readonly prefixes: readonly Uint8Array[];
 }
 
-/** Identifies one subscription: a channel's hash or a pattern's literal prefix. */
+/**
+ * A subscription as the summary stores it. A number is the hash of a channel name (`channelKey`). A byte
+ * string is the literal prefix of a pattern (`patternKey`).
+ */
 export type SubscriptionKey = number | Uint8Array;
 
-/** Returns a channel's hash. A shard channel and a regular channel of the same name hash differently. */
+/**
+ * Returns the hash of a channel name. The hash of a shard channel (SSUBSCRIBE) starts from a different seed,
+ * so that it differs from the hash of a regular channel with the same name.
+ */
 export function channelKey(channel: Uint8Array, isSharded: boolean): number {
   let hash = isSharded ? 0x811c9dc5 : 0x01000193; // FNV-1a
   for (const byte of channel) hash = Math.imul(hash ^ byte, 0x01000193);
@@ -40,8 +55,8 @@ export function patternKey(pattern: Uint8Array): Uint8Array {
 
 /**
  * Builds the summary of a set of subscriptions.
- * @param channelCount how many of the keys are channel hashes
- * @returns undefined if there are too many channels
+ * @param channelCount the number of channel hashes in `keys`, which determines the size of the Bloom filter
+ * @returns undefined if there are more than MAX_CHANNELS channels
  */
 export function buildInterest(channelCount: number, keys: Iterable<SubscriptionKey>): Interest | undefined {
   if (channelCount > MAX_CHANNELS) return undefined;
@@ -75,8 +90,11 @@ function setBits(table: Uint8Array, hash: number): void {
 }
 
 /**
- * Returns true if the summary may include the key. A channel hash is tested against the Bloom filter. A byte
- * string, such as a channel's name, is tested against the pattern prefixes.
+ * Returns true if the summary matches `key`, which is one of the following:
+ * - A number, the hash of a channel name. It matches if both of its bits are set in the Bloom filter.
+ * - A byte string, either a channel name or a pattern's literal prefix. It matches if it starts with one of
+ *   the
+ *   summary's prefixes.
  */
 export function covers({ table, prefixes }: Interest, key: SubscriptionKey): boolean {
   if (typeof key === "number")

@@ -75,9 +75,9 @@ export const EXTENSION_HOSTNAME = 0;
 export const EXTENSION_FORGOTTEN = 2;
 export const FORGOTTEN = { id: 8, forSec: 48, bytes: 56 } as const;
 /**
- * A slotmesh-specific extension without a payload. It announces that the sender can read compact frames (see
- * compact/frame.ts). The type code is far above the codes that Redis and Valkey use, and both skip unknown
- * extensions.
+ * A slotmesh-specific extension without a payload. It announces that the sender can also read slotmesh's own,
+ * smaller packet format (see compact/frame.ts). The type code is far above the codes that Redis and Valkey
+ * use, and both skip unknown extensions.
  */
 export const EXTENSION_COMPACT = 0x736d;
 /** Maximum hostname length that Redis accepts, excluding the terminating NUL. */

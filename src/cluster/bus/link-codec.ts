@@ -1,8 +1,10 @@
-// Negotiates the format of a cluster bus link: Redis's format or slotmesh's compact frames (see
-// compact/frame.ts). Every link starts in Redis's format. The node that opened the link offers compact frames
-// in an extension of its first heartbeat; redis-server ignores this extension. A peer that supports compact
-// frames accepts by replying in that format. Each new link negotiates again, so a node never sends a format
-// that its peer cannot read.
+// Negotiates the message format of a cluster bus connection (a link). The choices are Redis's format and
+// compact frames, a smaller format that only slotmesh nodes support (see compact/frame.ts).
+//
+// Every link starts in Redis's format. The node that opened the link offers compact frames in an extension of
+// its first heartbeat; redis-server ignores this extension. A peer that supports compact frames accepts by
+// replying in that format. Each new link negotiates again, so a node never sends a format that its peer
+// cannot read.
 import { encodeMessage, type Malformed } from "./codec.ts";
 import { isInterestMessage } from "./compact/frame.ts";
 import { Profiles } from "./compact/profiles.ts";

@@ -1,13 +1,17 @@
-// Cluster bus message types, independent of any encoding. The state machine uses only these types, and the
-// codecs convert them to and from bytes. Messages are shared between receivers and must not be modified.
+// Types of the messages that nodes exchange on the cluster bus, independent of any encoding. The cluster's
+// protocol logic (the state machine, ../machine.ts) uses only these types. The codecs in this folder convert
+// them to and from bytes. One message object may be passed to several receivers, so it must not be modified.
+//
+// A "heartbeat" is a PING, PONG or MEET message. Its "gossip" section describes some of the other nodes that
+// the sender knows.
 import type { Interest, SubscriptionKey } from "./interest.ts";
 
 /** 40 lower-case hex digits. */
 export type NodeId = string;
 
 /**
- * Identifies a bus connection. Outbound ids are positive and assigned by the state machine. Inbound ids are
- * negative and assigned by the bus.
+ * Identifies a link, which is one cluster bus connection. A link that this node opened has a positive id,
+ * assigned by the state machine. A link that a peer opened has a negative id, assigned by bus.ts.
  */
 export type LinkId = number;
 
@@ -20,22 +24,29 @@ export const FLAG_REPLICA = 2;
 export const FLAG_PFAIL = 4;
 export const FLAG_FAIL = 8;
 export const FLAG_MYSELF = 16;
-/** The node is known by address only: its real id comes with its first PONG. */
+/** The node is known only by its address and has a placeholder id. Its first PONG supplies the real id. */
 export const FLAG_HANDSHAKE = 32;
-/** A different node replies at this node's last known address. Cleared when a new address is learned. */
+/**
+ * The node's address is unknown, because a node with a different id replied at the last known address.
+ * Cleared when a new address is learned.
+ */
 export const FLAG_NOADDR = 64;
 /**
- * The node has not yet shown that it knows the local node, so each new link to it starts with MEET instead of
- * PING.
+ * The flagged node may not know the local node yet. The local node therefore starts each new link to it with
+ * MEET instead of PING.
  */
 export const FLAG_MEET = 128;
 /**
- * Marks a master that has, or once had, replicas. Only such a master can be the target of replica migration.
+ * Marks a master that has, or once had, replicas. If such a master has no working replica left, a spare
+ * replica of another master may switch to it (replica migration).
  */
 export const FLAG_MIGRATE_TO = 256;
 export const FLAG_NOFAILOVER = 512;
 
-/** The sender's state, included in every message. A replica sends its master's slots and configEpoch. */
+/**
+ * The sender's state, included in every message. If the sender is a replica, `slots` and `configEpoch` are
+ * those of its master.
+ */
 export interface Header {
   readonly sender: NodeId;
   readonly master: NodeId | null;
@@ -55,9 +66,15 @@ export interface Header {
   readonly busPort: number;
   readonly flags: number;
   readonly clusterOk: boolean;
-  /** True if the master has paused writes for a manual failover, so `offset` is final. */
+  /**
+   * True if the sender is a master that has paused writes for a manual failover. `offset` then no longer
+   * grows, and the replica can catch up with it.
+   */
   readonly paused: boolean;
-  /** True if voters should vote although the master has not failed (manual failover). */
+  /**
+   * Set in the vote request of a manual failover. Asks the masters to vote for the sender although its master
+   * has not failed.
+   */
   readonly forceAck: boolean;
 }
 
@@ -72,31 +89,46 @@ export interface GossipEntry {
   readonly flags: number;
 }
 
-/** A node removed by CLUSTER FORGET, with its remaining time on the blacklist. */
+/**
+ * A node that was removed by CLUSTER FORGET. For the next `forSec` seconds, gossip about the node must not
+ * add it again.
+ */
 export interface Forgotten {
   readonly id: NodeId;
   readonly forSec: number;
 }
 
 /**
- * The extensions that follow a heartbeat's gossip section. An absent hostname means that the sender has none.
+ * Optional fields that follow a heartbeat's gossip section. If `hostname` is absent, the sender has no
+ * hostname.
  */
 export interface Extensions {
   readonly hostname?: string;
   /** Nodes removed by CLUSTER FORGET. Supported since Redis 7.2; older versions skip this extension. */
   readonly forgotten?: readonly Forgotten[];
-  /** True if the sender can read slotmesh's compact frames (see compact/frame.ts) on this link. */
+  /**
+   * True if the sender can read compact frames on this link. Compact frames are a smaller encoding of these
+   * messages, which only slotmesh nodes support (see compact/frame.ts).
+   */
   readonly readsCompact?: true;
 }
 
-/** Messages with which slotmesh nodes exchange their Pub/Sub subscriptions (see pubsub.ts). */
+/**
+ * Messages with which a slotmesh node learns which Pub/Sub channels a peer's clients have subscribed to. The
+ * node then forwards only matching messages to that peer (see pubsub.ts). An `Interest` is a summary of one
+ * node's subscriptions.
+ */
 export type InterestBody =
-  /** Requests the peer's subscriptions. `askedAtMs` is the requester's time, and the reply echoes it. */
+  /**
+   * Asks the peer for its summary. `askedAtMs` is the time of the request on the requester's clock. The
+   * `interestReply` repeats that value.
+   */
   | { readonly type: "interestRequest"; readonly askedAtMs: number }
   | { readonly type: "interestReply"; readonly askedAtMs: number; readonly interest: Interest }
   /**
-   * Adds one subscription to the summary in the sender's last `interestReply`. The receiver echoes `number`
-   * in an `interestAck`.
+   * Reports a subscription that was made after the sender's last `interestReply`. The receiver adds `key` to
+   * its copy of the summary. It then replies with an `interestAck` that repeats `number`, the subscription's
+   * sequence number.
    */
   | { readonly type: "interestAdded"; readonly number: number; readonly key: SubscriptionKey }
   | { readonly type: "interestAck"; readonly number: number };
@@ -124,8 +156,8 @@ export type Body =
       readonly payload: Uint8Array;
     }
   /**
-   * A message type that this version does not know. Such a message shows that the link is alive and is
-   * otherwise ignored.
+   * A message of a type that this version does not know. The receiver takes it as a sign that the link is
+   * alive, and ignores its contents.
    */
   | { readonly type: "unknown"; readonly code: number };
 

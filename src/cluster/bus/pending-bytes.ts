@@ -34,8 +34,8 @@ export class PendingBytes {
   }
 
   /**
-   * Copies the unread bytes out of the caller's chunk, because the chunk may be a view into a much larger
-   * buffer. Call this method before waiting for more data.
+   * Copies the unread bytes out of the caller's chunk. The chunk may be a view into a much larger buffer,
+   * which would otherwise stay in memory. Call this method before waiting for more data.
    */
   keep(): void {
     if (!this.#isOwn && this.length > 0) this.#reserve(0);

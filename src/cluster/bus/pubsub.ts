@@ -24,8 +24,9 @@ const LEASE_MS = 1000;
 /** While publishing continues, the lease is renewed at this interval, before it expires. */
 const RENEW_MS = LEASE_MS / 2;
 /**
- * Lease duration on the subscriber's side, in ticks of 100 ms. The duration must exceed LEASE_MS even if the
- * first tick comes immediately.
+ * Lease duration on the subscriber's side, in ticks of 100 ms. The subscriber must not consider a lease
+ * expired while the publisher still uses it. The first tick may come immediately, so one tick less than this
+ * must still exceed LEASE_MS.
  */
 const LEASE_TICKS = 12;
 /**
@@ -71,7 +72,7 @@ export function publish(step: StepContext, { shard, channel, payload }: PubSubMe
   const { state } = step;
   const shardMaster = state.shardMasterOf(state.myself);
   const hash = channelKey(channel, shard);
-  const nowMs = step.clock.toWall(step.nowMs); // use wall-clock time, so that leases also expire during a process stall
+  const nowMs = step.clock.toWall(step.nowMs); // the state machine's clock stops while the process is suspended, but a lease must expire in real time
   let message: BusMessage | undefined;
   for (const node of state.peers()) {
     const link = node.linkUp ? state.links.get(node.link!) : undefined;

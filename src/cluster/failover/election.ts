@@ -3,13 +3,20 @@
 // epoch and saves its vote to disk before sending it. An epoch therefore has at most one winner, despite lost
 // messages, delays and restarts.
 //
-// There is one exception, which Redis shares. A master that was just replaced, and does not know it yet, can
-// vote in addition to its successor. If a partition then splits the other voters exactly in half, each half
-// has a majority. The two winners get distinct epochs when they reconnect (../claims.ts).
+// There is one exception, which Redis shares. Suppose that replica B has just replaced master A, and A does
+// not know it yet. A and B then both vote, although their shard should have one vote. If a network partition
+// splits the other voters exactly in half, with A on one side and B on the other, each side can elect a
+// winner in the same epoch. The two winners get distinct epochs when they reconnect (../claims.ts).
 //
-// A "sibling" is another replica of the same master. A replica's "rank" is its place in the order in which
-// siblings should run: a greater replication offset goes first. `step` is the context of the event being
-// handled (see ../step-context.ts).
+// Terms used in this file:
+// - A "sibling" is another replica of the same master.
+// - A replica's "rank" is its place in the order in which siblings should request votes. The replica with the
+//   greatest replication offset has the best rank and goes first.
+// - A node's "claim" is the set of slots that it announces as its own, together with its configEpoch. If two
+//   nodes claim a slot, the greater configEpoch wins.
+// - An "atomic slot migration" moves a set of slots from a source master to a target master in one step. The
+//   target needs a new epoch for its claim, and the masters vote on that epoch as they do in an election.
+// - `step` is the context of the event being handled (see ../step-context.ts).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
@@ -41,17 +48,18 @@ import type { StepContext } from "../step-context.ts";
 const FIXED_DELAY_MS = 500;
 const RANK_DELAY_MS = 1000;
 /**
- * Upper bound on the stagger interval: the delay that separates the vote requests of slotmesh candidates that
- * would otherwise start at the same time.
+ * The stagger interval is a short delay between the vote requests of slotmesh candidates that would otherwise
+ * start at the same time. It is the node timeout divided by STAGGER_TIMEOUT_DIVISOR, and at most
+ * STAGGER_MAX_MS.
  */
 const STAGGER_MAX_MS = 500;
 const STAGGER_TIMEOUT_DIVISOR = 30;
 /** Maximum random delay before retrying in a new epoch after a split vote. */
 const MAX_BACKOFF_MS = 300;
 /**
- * The target of an atomic slot migration needs the masters' votes for a new epoch before it takes the slots.
- * After such a vote, the voter denies failover votes to the source's replicas for at most this long. The
- * limit is shorter than the manual failover timeout, so a manual failover that is held up can still complete.
+ * After a master has voted for the target of an atomic slot migration, it denies failover votes to the
+ * replicas of the migration's source for at most this long. This time is shorter than the manual failover
+ * timeout, so that a manual failover can wait it out and still complete.
  */
 const TRANSFER_WINDOW_MS = 4000;
 const PROPAGATION_MS = 1000;
@@ -87,29 +95,34 @@ export function driveElection(step: StepContext): void {
       if (step.nowMs >= election.untilMs || manual) scheduleElection(step, master, manual);
       return;
     case "delayed": {
-      // The replicas of failed masters with smaller ids go first. If one of those masters has been replaced,
-      // restart the delay, so that the siblings that were waiting for it do not all request votes at once.
+      // This replica's delay includes a wait for each failed master with a smaller id (see
+      // `electionDelayMs`). When one of those masters has been replaced, the delay becomes shorter, so count
+      // it from now. Otherwise the shorter delay could already be over for several siblings, and they would
+      // all request votes at once.
       const isNext = mastersAhead(state, master) < election.mastersAhead;
       if (isNext) startDelay(step, master);
       return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
-      // Retry in a new epoch if the vote was split, or if the master's configEpoch has reached the election's
-      // epoch because the master imported slots meanwhile.
+      // Retry in a new epoch in either of two cases:
+      // - The master has imported slots meanwhile, and its configEpoch has reached the election's epoch. A
+      //   claim in
+      //   this epoch would no longer beat the master's claim.
+      // - The vote was split, and the retry that `handleElectionDenied` scheduled is due.
       if (master.configEpoch >= election.epoch || step.nowMs >= election.retryAtMs) {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (step.nowMs > election.endAtMs) {
         step.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
         state.election = { phase: "backoff", untilMs: election.endAtMs + retryDelayMs(step, master) };
       } else if (step.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
-      // Retry if another node has won this epoch or a later epoch has started. The masters that voted for
-      // that node can vote again in the next epoch.
+      // Retry in a new epoch if another node has won this epoch, or if a later epoch has started. The masters
+      // cannot vote in this epoch any more, but they can vote in a new one.
       else if (isTaken(state, election.epoch) || isPast(step, election.epoch)) {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (
         state.currentEpoch === election.epoch &&
         election.retryAtMs === Infinity && // this epoch can still be won
-        step.nowMs < election.endAtMs - ASK_EVERY_MS // leave time for the votes to arrive: a late vote is wasted, yet makes the voter deny the siblings
+        step.nowMs < election.endAtMs - ASK_EVERY_MS // do not ask just before the deadline: a late vote does not count, but the voter would still deny this replica's siblings afterwards
       ) {
         state.election = { ...election, askedAtMs: step.nowMs };
         askVoters(step, master, manual, election.votes);
@@ -121,10 +134,11 @@ export function driveElection(step: StepContext): void {
 }
 
 /**
- * Returns the delay before the next attempt after an election has expired. By then, the voters no longer
- * prefer the sibling that they voted for, and vote for the first candidate to ask. Simultaneous requests
- * would split the vote again, so the best-ranked candidate gets a head start and random jitter separates the
- * other candidates.
+ * Returns the delay before the next attempt after an election has expired. By then, each voter's preference
+ * for a candidate has expired too (see `preferredCandidate`), so the voter votes for the first candidate that
+ * asks. If all candidates asked at once, they would split the vote again. So a candidate that has no election
+ * delay retries within a quarter of the node timeout. The other candidates retry at a random time between 0.5
+ * and 1.5 node timeouts.
  */
 function retryDelayMs(step: StepContext, master: ClusterNode): number {
   const jitter = step.state.random();
@@ -155,8 +169,9 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  * Returns the reason why this replica must not start an election, or undefined if it may. The possible
  * reasons are:
  * 1. The replica cannot save a new epoch.
- * 2. The replica may lack acknowledged writes. This check is skipped if the replica has caught up in a manual
- *    failover.
+ * 2. cluster-write-acks is enabled, and the replica may lack writes that the master confirmed to clients.
+ *    This
+ *    check is skipped if the replica has caught up with its master in a manual failover.
  * 3. The replica is configured not to fail over (automatic failover only).
  * 4. The replica's data is too old: the link to the master was down for too long before the failure, or was
  *    never up (automatic failover only).
@@ -208,18 +223,21 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
 /**
  * Returns how long this replica waits so that other candidates go first. The delay is the sum of three parts:
  *
- * 1. The delay that redis-server would use, given the number of healthy siblings with a greater offset. A
- *    slotmesh sibling normally starts immediately, but it may be delayed, and overtaking it would lose
- *    writes. A replica that has never synced waits for every healthy sibling, because its own offset is
- *    meaningless. That offset may come from another replication history, or be 0, which is also the offset of
- *    a master that loaded its keys from disk.
+ * 1. If healthy siblings have a greater offset: FIXED_DELAY_MS, plus RANK_DELAY_MS for each of them, as in
+ *    redis-server. The sibling with the most data normally starts at once, but it may be held up. If this
+ *    replica won instead, the writes that only that sibling has would be lost.
  *
- * 2. One short stagger interval for each remaining sibling that might request votes at the same time. Such a
- *    sibling has a greater offset but is unreachable, or has the same offset and a smaller id, or has not
- *    reported its offset since the master went silent.
+ *    A replica that has never synced with this master waits for every healthy sibling, because its offset
+ *    cannot be compared with theirs. For example, the offset may come from a different master. Or the offset
+ *    is 0, and so is the offset of a sibling that has synced with a master that only loaded keys from disk.
  *
- * 3. One stagger interval for each other failed master with a smaller id. A voter has one vote per epoch, so
- *    two candidates in the same epoch would split the votes.
+ * 2. One stagger interval for each other sibling that might request votes at the same time. Such a sibling
+ *    has
+ *    a greater offset but is unreachable, or has the same offset and a smaller id, or has not reported its
+ *    offset since the master went silent.
+ *
+ * 3. One stagger interval for each other failed master with a smaller id. The replicas of that master need
+ *    votes too, and each voter has only one vote per epoch.
  */
 function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
   const { myself, options, replication } = state;
@@ -230,8 +248,8 @@ function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
     const isOffsetStale = node.replicationOffsetAtMs < master.pingSentAtMs;
-    // Count the sibling twice. This replica's meaningless offset may look greater, in which case the sibling
-    // also waits one RANK_DELAY_MS.
+    // This replica has no data, but its offset may look greater than the sibling's. The sibling then waits
+    // one RANK_DELAY_MS for this replica. Count the sibling twice, so that the sibling still goes first.
     if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
     else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
     else if (leadBytes > 0 || isOffsetStale || (leadBytes === 0 && node.id < myself.id)) staggerSteps++;
@@ -282,9 +300,11 @@ function requestVotes(step: StepContext, master: ClusterNode, manual: boolean): 
 export const isVoter = (node: ClusterNode): boolean => isMaster(node) && node.slotCount > 0;
 
 /**
- * Returns the number of votes that form a majority. The total includes promoted replicas that this node does
- * not yet know as masters. After a failover, this node may see the old master as a replica before it sees the
- * promoted replica's claim. If neither node were counted, a minority could win an election.
+ * Returns the number of votes that form a majority of the masters with slots.
+ *
+ * Just after a failover, this node may know that the old master has become a replica, but not yet that the
+ * promoted replica has become a master. `state.size` then counts neither node. Such shards are added to the
+ * total here, because otherwise a minority of the masters could win an election.
  */
 export function votesNeeded({ state }: StepContext): number {
   const unknownMasters =
@@ -293,8 +313,9 @@ export function votesNeeded({ state }: StepContext): number {
 }
 
 /**
- * Returns true if the node has the smallest id in a cycle of replicas that appear to replicate each other.
- * One node of such a cycle has in fact been promoted.
+ * Returns true if the node is in a cycle of replicas (for example, A replicates B and B replicates A) and has
+ * the smallest id in that cycle. Such a cycle exists only in an outdated view: one of its nodes has in fact
+ * been promoted. The test for the smallest id makes each cycle count once.
  */
 function leadsRing(state: ClusterState, first: ClusterNode): boolean {
   let node = state.masterOf(first);
@@ -325,9 +346,10 @@ function askVoters(
 }
 
 /**
- * Subtracts the duration of a process stall from the election's remaining time. The state machine's clock
- * skips stalls (../clock.ts), so the deadline would otherwise be extended. Votes sent during the stall may be
- * outdated, because the master may have recovered since.
+ * Moves the election's deadline forward by the duration of a stall, which is a period in which this process
+ * did not run. The state machine's clock stops during a stall (../clock.ts), so the election would otherwise
+ * last longer in real time. It could then count old votes, although the master may have recovered since they
+ * were sent.
  */
 export function ageElection({ state }: StepContext, stalledMs: number): void {
   const { election } = state;
@@ -358,15 +380,16 @@ export function handleElectionDenied(step: StepContext, sender: ClusterNode, epo
   const { election } = state;
   if (election.phase !== "voting" || election.epoch !== epoch) return;
   if (election.votes.has(sender.id)) return; // the denial answers a repeated request
-  // A second denial from the same voter means that a full retry interval has passed. Count the voters that
-  // still have not replied as denials.
+  // This voter has now denied the request twice, so the other voters have had a full retry interval to reply.
+  // Treat every voter that has not voted for this replica as a denial.
   if (election.denials.has(sender.id) && !hasRedisVoter(step))
     for (const { id } of votersOf(step)) if (!election.votes.has(id)) election.denials.add(id);
   election.denials.add(sender.id);
   const master = state.masterOf(state.myself);
   if (master === undefined || canStillWin(step, election.denials)) return;
-  // Apply the election delay again, so that the siblings retry in rank order. Otherwise the vote would stay
-  // split, because each voter keeps preferring the candidate that it voted for.
+  // If the master has failed, wait for the election delay again, so that the siblings retry in rank order. If
+  // they retried together, each voter would vote for the same sibling as before, and the vote would stay
+  // split. In a manual failover of a healthy master, a random delay is enough.
   const waitMs = hasFailed(master) ? electionDelayMs(step, master) : backoffMs(step);
   state.election = { ...election, retryAtMs: step.nowMs + waitMs };
 }
@@ -390,10 +413,10 @@ export function takeOver(step: StepContext, configEpoch: number): void {
   if (old === undefined) return;
   step.beginDurableChange();
   if (configEpoch > myself.configEpoch) myself.configEpoch = configEpoch;
-  // This node inherits the old master's vote, and the old master may already have voted in this epoch. Do not
-  // vote in it a second time.
+  // This node replaces the old master as a voter, and the old master may already have voted in this epoch.
+  // Mark the epoch as used, so that the shard does not vote in it twice.
   state.lastVoteEpoch = state.currentEpoch;
-  state.askedSiblingsAtMs = 0; // do not send `withdraw`: the siblings must not resume acknowledging the old master's writes
+  state.askedSiblingsAtMs = 0; // with cluster-write-acks, this prevents a later `withdraw` message, which would let the siblings acknowledge the old master's writes again
   const claimed = old.slots.slice();
   becomeMaster(step);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
@@ -415,7 +438,7 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
     recordDeferredCandidate(step, sender);
     return denyIfEpochSpent(step, sender, header);
   }
-  if (sender.link === undefined || !sender.linkUp) return; // do not use up this epoch's vote if it cannot be sent
+  if (sender.link === undefined || !sender.linkUp) return; // the vote cannot be sent, so keep it for another candidate
   step.beginDurableChange();
   const master = state.masterOf(sender);
   if (master !== undefined) {
@@ -448,7 +471,8 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   //    master's.
   if (header.currentEpoch <= master.configEpoch)
     return "its master's configEpoch has already reached this epoch";
-  // 7. With cluster-write-acks, the candidate must have every acknowledged write.
+  // 7. With cluster-write-acks, the candidate must have declared that it has every write that its master
+  //    confirmed to clients.
   if (state.options.writeAcks > 0 && sender.inSyncEpoch !== header.currentEpoch)
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   // 8. No other node may be taking slots from the master in an atomic migration.
@@ -477,10 +501,12 @@ function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): voi
 }
 
 /**
- * Returns true if this master should deny its own replica a vote, to prevent a livelock. If all masters fail
- * over manually at once, each master votes only for its own replica and no candidate wins. So a master that
- * has already voted for its replica gives priority to the replicas of masters with smaller ids, as long as
- * those replicas keep requesting votes.
+ * Returns true if this master should deny its own replica a vote, to prevent a livelock.
+ *
+ * After voting for its own replica, a master denies all other candidates for a while. If all masters fail
+ * over manually at once, each candidate therefore gets one vote and none wins. To break this tie, a master
+ * stops voting for its own replica while it is denying a candidate whose master has a smaller id. That
+ * candidate can then collect the votes.
  */
 function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
   const { id, votedAtMs } = state.myself;
@@ -509,10 +535,11 @@ function preferredCandidate(
 }
 
 /**
- * Returns the preferred candidate after a new vote request. If each voter kept preferring a different
- * sibling, no sibling would win. So the voter remembers, as `nextCandidate`, the best-ranked sibling that it
- * has denied and that outranks the preferred candidate. When the preferred candidate asks again without
- * having won, that sibling becomes the preferred candidate.
+ * Returns the updated preference after `candidate` has requested a vote. If the voters kept preferring
+ * different siblings, no sibling would win. So all voters gradually switch to the best-ranked sibling.
+ *
+ * For example, this voter has voted for A. Then B asks, and B has a better rank than A. The voter denies B
+ * but stores it as `nextCandidate`. If A asks again, A has not won, so B becomes the preferred candidate.
  */
 function updatePreference(
   step: StepContext,
@@ -545,10 +572,10 @@ export function recordPendingTransfer(
 }
 
 /**
- * Returns true if a migration target that this node voted for may still take the slots, or may have taken
- * them without this node knowing. A promoted replica of the source would then claim the same slots. Once this
- * node sees the target's configEpoch reach the epoch that was voted on, it also knows which slots the target
- * owns.
+ * Returns true if this node has voted for the target of an atomic slot migration and does not know the
+ * outcome yet. The target may own the slots by now, so a promoted replica of the source must not claim them
+ * too. The outcome is known once the target announces a configEpoch of at least `epoch`, because the same
+ * packet lists the target's slots. This node also stops waiting after `transferWindowMs`.
  */
 function isTransferPending(
   { state, nowMs }: StepContext,
@@ -559,15 +586,16 @@ function isTransferPending(
 }
 
 /**
- * Returns how long a vote for a slot transfer blocks elections in the source's shard if the outcome stays
- * unknown.
+ * Returns how long a voter denies failover votes to the replicas of a migration's source, if the voter does
+ * not learn the outcome of the migration.
  */
 const transferWindowMs = ({ options }: ClusterState): number =>
   Math.min(TRANSFER_WINDOW_MS, options.nodeTimeoutMs);
 
 /**
- * Returns how long a migration target may use the epoch that the masters voted for. The rest of
- * `transferWindowMs` is left for the target's new claim to reach the other nodes.
+ * Returns how long the target of an atomic slot migration may use the epoch that the masters voted for. This
+ * time is shorter than `transferWindowMs`, so that the target's claim can reach the voters before they vote
+ * for the source's replicas again.
  */
 export function reservationLifetimeMs(state: ClusterState): number {
   const wholeMs = transferWindowMs(state);
@@ -600,7 +628,8 @@ export function reasonNotToVote(
   // 2. One vote per epoch.
   if (state.lastVoteEpoch >= state.currentEpoch) return `already voted for epoch ${state.currentEpoch}`;
   if (state.saveError !== undefined) return `the vote cannot be saved (${state.saveError})`;
-  // 3. A master whose replica may have taken over leaves the voting to that replica.
+  // 3. If this master has just voted for its own replica, that replica may have replaced it and may be voting
+  //    in its place.
   if (!isForOwnReplica && hasVotedForOwnReplica(step)) return "my own replica is taking over";
   // 4. No claimed slot may have an owner with a greater configEpoch.
   let refusal: string | undefined;

@@ -1,5 +1,6 @@
-// Implements manual failover (CLUSTER FAILOVER). The master pauses writes until the replica has caught up, so
-// that no data is lost. The replica then holds a normal election, with a flag that makes the masters vote
+// Implements manual failover (CLUSTER FAILOVER). The replica sends an MFSTART message to its master. The
+// master pauses writes and reports its final replication offset. Once the replica has reached that offset, it
+// has all the data. The replica then holds a normal election, with a flag that makes the masters vote
 // although the replica's master has not failed.
 //
 // A comment that starts with "Master:" or "Replica:" names the role in which the function runs.
@@ -76,9 +77,9 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
 
 /**
  * Master: returns true if writes are paused and the replica may take over at the current offset. Returns
- * false while an atomic slot migration is transferring some of this master's slots (see
- * ../requests/ownership-transfer.ts). The promoted replica and the migration target would both claim those
- * slots.
+ * false while an atomic slot migration is handing over some of this master's slots (see
+ * ../requests/ownership-transfer.ts). Otherwise the promoted replica and the migration's target could both
+ * claim those slots.
  */
 export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
   return (
@@ -138,9 +139,10 @@ function expireManual(step: StepContext): void {
 }
 
 /**
- * Replica: subtracts the duration of a process stall from the failover's remaining time. The state machine's
- * clock skips stalls (../clock.ts), but the master kept running and may have resumed writes. Does nothing on
- * a master: a stalled master keeps writes paused, because it may have been replaced.
+ * Replica: subtracts the duration of a stall (a period in which this process did not run) from the failover's
+ * remaining time. The state machine's clock stops during a stall (../clock.ts), but the master kept running
+ * and may have resumed writes. Does nothing on a master: a master keeps writes paused after a stall, because
+ * it may have been replaced meanwhile.
  */
 export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;

@@ -41,8 +41,8 @@ export function moveToOrphan(step: StepContext): void {
 }
 
 /**
- * Returns true if this node is a replica and its master has another replica. No other node can migrate, so no
- * other node needs to search for orphaned masters.
+ * Returns true if this node is a replica and its master has another replica. Only such a node can migrate, so
+ * all other nodes skip the search for orphaned masters.
  */
 const hasSibling = (state: ClusterState): boolean =>
   isReplica(state.myself) && state.peers().some((node) => state.isReplicaInShard(node));

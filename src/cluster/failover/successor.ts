@@ -1,10 +1,12 @@
 // Chooses the master to replicate after this shard's master has lost its last slot.
 //
 // A master whose slots were all migrated away replicates the node that took the last slot, as in Redis. But a
-// master that was replaced while it was offline, and any replica that missed the failover, must rejoin their
-// own shard under its new master, the "successor". The successor may have migrated slots to other shards
-// since, and the slot claims arrive in any order. So the node that takes the last slot is not always the
-// successor.
+// master that was replaced while it was offline must rejoin its own shard, and so must any replica that
+// missed the failover. The shard's new master is called the "successor".
+//
+// The node that takes the last slot is not always the successor. For example, replica B replaces master A and
+// then migrates one slot to C in another shard. When A returns, it may learn of B's slots first and of C's
+// slot last. A must still replicate B.
 //
 // The Redis 7.0 bus carries no shard id, so the shard is identified by its "members": the old master's
 // replicas.
@@ -17,14 +19,14 @@ import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
 /**
- * A replaced master deletes the keys of its lost slots after about 2 s (../lost-slots.ts). Within this
- * shorter time, the master's data set is certain to be still complete.
+ * A replaced master deletes the keys of the slots that it has lost after about 2 s (../lost-slots.ts). For
+ * this shorter time after losing the first slots, the master is certain to still have all its keys.
  */
 const COMPLETE_DATA_MS = 1500;
 
 /**
- * What this node has learned about the replacement of its shard's master. Immutable, because a step may be
- * rolled back (../checkpoint.ts).
+ * What this node has learned about the replacement of its shard's master. The object is immutable, because
+ * the changes made while handling an event may be rolled back (../checkpoint.ts).
  */
 export interface ShardChange {
   readonly sinceMs: number;

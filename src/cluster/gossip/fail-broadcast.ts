@@ -30,15 +30,16 @@ export function broadcastFail(step: StepContext, node: ClusterNode): void {
   const steps = Math.ceil(Math.log2(rankFor(step, node.id) / IMMEDIATE_RANKS));
   if (steps <= 0) return step.broadcast(fail);
   step.state.delayedFails.set(node.id, step.nowMs + steps * WAIT_STEP_MS);
-  // Notify the failed node's replicas now, because another node's broadcast may not reach them. A replica
-  // that can still reach its master starts an election only after a FAIL message.
+  // Send FAIL to the failed node's replicas without delay, because another node's broadcast may not reach
+  // them. A replica that can still reach its master never suspects that master itself, so it needs a FAIL
+  // message to start an election.
   for (const { link, linkUp } of step.state.replicasOf(node))
     if (link !== undefined && linkUp) step.send(link, fail);
 }
 
 /**
  * Cancels the delayed broadcast because another node has sent FAIL. A FAIL from a replica of the failed node
- * does not count, since it may have gone to the voters only.
+ * does not count, because a replica also sends FAIL with its vote requests, and those go only to the masters.
  */
 export function cancelDelayedFail({ state }: StepContext, sender: ClusterNode, failed: NodeId): void {
   if (sender.masterId !== failed) state.delayedFails.delete(failed);

@@ -33,8 +33,9 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
     return OK;
   }
   if (request.type === "meet") return meet(step, request);
-  // These requests come from an atomic slot migration. They do not fail just because nodes.conf cannot be
-  // saved: the target's decision to take the slots or not is final either way.
+  // These requests come from an atomic slot migration (see ownership-transfer.ts). They are handled before
+  // the check for a save error below. The migration's target has taken the slots or not, whether or not this
+  // node can save nodes.conf, so this node must be able to act on that outcome.
   if (request.type === "giveSlots") return giveSlots(step, request);
   if (request.type === "reserveEpoch") return reserveEpoch(step, request.slots, request.from);
   if (request.type === "cancelReservations") return cancelReservations(step, request.slots, request.from);
@@ -100,8 +101,9 @@ function saveChange(step: StepContext): void {
 
 /**
  * Like `saveChange`, but without fsync. Used for slot changes, because a tool such as redis-cli may move
- * thousands of slots in a row. If the reply were slow, this node's heartbeat could reach the next node before
- * the tool's command does. The cluster converges again if a power failure loses the change.
+ * thousands of slots in a row. The tool sends each change to one node after another. If this node replied
+ * slowly, its heartbeat could report the change to the next node before the tool does. If a power failure
+ * loses the change, the nodes agree again through their heartbeats.
  */
 function saveSlotChange(step: StepContext): void {
   step.saveWithoutFsync();
@@ -144,8 +146,8 @@ function replicate(step: StepContext, id: string): Answer {
   endSolo(step);
   unfence(step);
   becomeReplicaOf(step, node);
-  // Announce the new role immediately. This node lost no slots, so no new owner's claim has to reach the
-  // peers first.
+  // Announce the new role immediately. `becomeReplicaOf` normally delays the announcement, so that the peers
+  // first learn who owns this node's former slots. Here this node had no slots.
   step.pending.announceLater = false;
   step.pending.announce = true;
   return OK;
@@ -289,7 +291,7 @@ function setSlot(step: StepContext, request: Request<"setSlot">): Answer {
       request satisfies never;
   }
   endSolo(step);
-  saveSlotChange(step); // a new epoch or role, if any, has already requested an fsync
+  saveSlotChange(step); // if the request also changed the epoch or the role, that change has already requested an fsync
   return OK;
 }
 
@@ -327,7 +329,9 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
   }
   if (keys === 0 || node !== myself) slots.migrating.delete(slot);
   slots.assign(slot, node);
-  // Keys remain in another node's slot. Set it to importing, as at a restart, so that the keys can be found.
+  // This node still has keys in a slot that now belongs to another node. Set the slot to importing, as a
+  // restart would, so that tools can find the keys. Skip a slot in `unverified`: its keys are old copies that
+  // will be deleted (see ../stale-keys.ts).
   if (node !== myself && keys > 0 && !slots.importing.has(slot) && !slots.unverified.has(slot))
     openImport(step, slot, id);
   if (wasOwned) markDeparted(step, [slot]);

@@ -1,10 +1,12 @@
 // The ownership transfer that ends an atomic slot migration. Once the target has all the keys, all the slots
-// change owner in one step:
+// change owner in one step. A node's "claim" is its announcement of the slots that it owns. If two nodes
+// claim a slot, the greater configEpoch wins.
 //
-// 1. The target reserves an epoch, for which a majority of the masters must vote (reservations.ts).
+// 1. The target reserves an epoch: it has a majority of the masters vote for a new epoch, so that no other
+//    node can use the same one (reservations.ts).
 // 2. The source freezes the slots: it postpones all requests for them (`freezeSlots`).
-// 3. The target takes the slots under the reserved epoch, saves nodes.conf and then announces its claim
-//    (`takeSlots`).
+// 3. The target takes the slots, with the reserved epoch as its configEpoch. It saves nodes.conf and then
+//    announces its claim (`takeSlots`).
 // 4. The source learns that the target has taken the slots (`giveSlots`), or that the target has not taken
 //    them and never will (`releaseSlots`).
 //
@@ -14,6 +16,8 @@
 // To take the slots back from a failed target, the source first has the masters vote for a greater epoch. A
 // target that took the slots without announcing its claim then loses them when it returns. If a replica has
 // replaced the target and owns the slots, the source does not take them back.
+//
+// A comment that starts with "Source:" or "Target:" names the node on which the function runs.
 import type { NodeId } from "../bus/message.ts";
 import { addSlot } from "../bus/slot-bitmap.ts";
 import { applyClaim } from "../claims.ts";
@@ -67,10 +71,11 @@ function checkCanFreeze(
 }
 
 /**
- * Source: stops serving the slots until the transfer's outcome is known. A request without an epoch comes
- * from a restarted source, or from its promoted replica, that does not know whether the target took the
- * slots. Such a request freezes the slots regardless of the target's state, and even before this node's view
- * of the cluster is up to date.
+ * Source: stops serving the slots until the transfer's outcome is known.
+ *
+ * The request has no epoch if this node found an unfinished transfer after a restart or a promotion. The
+ * target may already have taken the slots, so they must be frozen at once. The checks of the target's state,
+ * and of whether this node's view of the cluster is up to date, are then skipped.
  */
 export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"freezeSlots">): Answer {
   const { state } = step;
@@ -156,8 +161,9 @@ export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request
   const given = slots.filter((slot) => state.slots.leaving.get(slot) === id);
   if (node === undefined || given.length === 0) return OK; // the target's claim has already arrived over the bus
   if (epoch > maxAcceptedEpoch(state)) return refuse(INVALID_EPOCH);
-  // Add only the transferred slots to the target's known slots. The target announces its other slots itself,
-  // because it may be exporting some of them right now.
+  // Apply the transfer as if the target had sent a claim. Build that claim from the slots that the target is
+  // already known to own, plus the transferred slots. Any other change to the target's slots is left to its
+  // own heartbeats, because the target may be exporting slots right now.
   const claimed = state.slots.claimedBy(node);
   for (const slot of given) addSlot(claimed, slot);
   applyClaim(step, node, epoch, claimed, false);

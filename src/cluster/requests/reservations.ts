@@ -1,15 +1,19 @@
-// Reserves the epoch for an ownership transfer by a vote of the masters. An ownership transfer ends an atomic
-// slot migration: the target node takes the slots from the source node (see ownership-transfer.ts).
+// Reserves an epoch for an atomic slot migration. At the end of such a migration, the target node takes the
+// slots from the source node in one step (see ownership-transfer.ts). The target then "claims" them: it
+// announces these slots, and all its other slots, under a new configEpoch.
 //
-// The target claims the migrated slots, and all its other slots, under a new configEpoch. If a replica won an
-// election in the same epoch, both nodes could claim the same slots, and their ids would decide which node
-// loses its writes. So a majority of the masters must vote for the epoch. Each master has one vote per epoch,
-// shared between reservations and elections. The slots are served normally during the vote. A node that is
-// cut off from the majority gets no epoch and therefore no slots.
+// If a replica won an election in the same epoch, both nodes could claim the same slots. Their ids would then
+// decide which node loses the slots and its writes. So the target first "reserves" the epoch: a majority of
+// the masters must vote for it. Each master has one vote per epoch, shared between reservations and
+// elections. The slots are served normally during the vote. A node that is cut off from the majority gets no
+// epoch and therefore no slots.
 //
 // After voting, a master votes for no replica of the source, because that replica would claim the same slots
 // with a greater epoch. This restriction lasts for a short window, or until the master learns that the slots
-// have moved. The target must use its epoch well before the window ends, or cancel the reservation.
+// have moved. The target must use its epoch well before the window ends, or cancel the reservation. The time
+// in which it may use the epoch is the reservation's "lifetime".
+//
+// A source also reserves an epoch when it takes slots back from a target that has failed.
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.
@@ -144,9 +148,10 @@ function isElectionDue({ state, nowMs }: StepContext): boolean {
 }
 
 /**
- * Called for each election vote request. If the candidate's master has failed, cancels this node's pending
- * reservations to take slots back from that master. Otherwise this node and the candidate could split the
- * votes forever. The candidate has priority because it knows whether its master took the slots.
+ * Called for each election vote request. The candidate's master may be a failed migration target from which
+ * this node is trying to take slots back. If so, cancels the reservations for that purpose that are not
+ * granted yet. Otherwise this node and the candidate could split the votes forever. The candidate has
+ * priority because it knows whether its master took the slots.
  */
 export function yieldToCandidate(step: StepContext, sender: ClusterNode): void {
   const master = step.state.masterOf(sender);

@@ -1,13 +1,14 @@
-// Constants and helpers for compact frames, the smaller cluster bus format that slotmesh nodes use between
-// themselves.
+// Constants and helpers for compact frames. A frame is one encoded cluster bus message. Compact frames are
+// smaller than the frames of Redis's format, and only slotmesh nodes use them.
 //
 // A compact frame is a MessagePack byte string (0xc6 and a 4-byte length) that contains one array of
 // integers, strings and byte strings. Redis frames start with "R", so both formats can be mixed on one link.
 //
-// Most frames are heartbeats in which nothing about the sender has changed except perhaps its replication
-// offset. These *brief* heartbeats contain no array. They consist of one byte below 0x80 (the message type
-// and header bits), the offset if it changed (7 bytes), and the gossip section. Brief heartbeats are encoded
-// and decoded without the MessagePack library, which is several times faster.
+// Most frames are heartbeats (PING, PONG or MEET) in which nothing about the sender has changed except
+// perhaps its replication offset. These *brief* heartbeats contain no array. They consist of one byte below
+// 0x80 (the message type and header bits), the offset if it changed (7 bytes), and the gossip section. Brief
+// heartbeats are encoded and decoded by hand, because that is several times faster than the MessagePack
+// library.
 //
 // The library, msgpackr, can also decode maps, errors, regular expressions and its own "record" type, and it
 // generates code to decode records. A peer must not be able to trigger these features, so `isFlatArray`
@@ -39,7 +40,8 @@ export const COMPACT_FRAME_LIMIT = 1 << 20;
 
 // Header bits, which are the second element of a frame's array. The first three bits describe the sender's
 // state. Each NEW_ bit means that one part of the message header has changed since the previous frame, and
-// that this frame includes the new value.
+// that this frame includes the new value. The "profile" is the sender's id, master, address, flags and
+// hostname.
 export const CLUSTER_FAILS = 1;
 export const PAUSED = 2;
 export const FORCE_ACK = 4;

@@ -1,4 +1,5 @@
-// Encodes and decodes the gossip section of compact frames (see frame.ts), for one direction of one link.
+// Encodes and decodes the gossip section of compact frames, slotmesh's own cluster bus format (see frame.ts).
+// Each writer and each reader keeps state for one direction of one connection (a link).
 //
 // The sender assigns each node a small number. A node's profile (id, address and flags) is sent only the
 // first time and whenever it changes. Other gossip entries usually take three bytes: the node's number, and

@@ -1,6 +1,7 @@
-// A table of node profiles for the gossip in compact frames (see gossip.ts), shared by all links. A profile
-// is the part of a gossip entry that rarely changes: id, address and flags. Profile objects are immutable, so
-// a link detects a change by checking whether the current object is the one that it last sent.
+// A table of node profiles, shared by all of this node's cluster bus connections (links). A profile is the
+// part of a gossip entry that rarely changes: id, address and flags. slotmesh's compact bus format sends a
+// profile once per link, and afterwards refers to it by number (see gossip.ts). Profile objects are
+// immutable, so a link detects a change by checking whether the current object is the one that it last sent.
 import { Buffer } from "node:buffer";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { plainBytes } from "../../../resp/copies.ts";

@@ -1,5 +1,6 @@
-// Decodes compact cluster bus frames (see frame.ts) into messages, for one direction of one link. writer.ts
-// is the encoder.
+// Decodes compact frames, slotmesh's own cluster bus format (see frame.ts), into messages. writer.ts is the
+// encoder. A frame omits the header fields that are unchanged since the previous frame, so each connection
+// (link) has its own reader, which remembers those fields.
 import { Buffer } from "node:buffer";
 import { Unpackr } from "msgpackr/unpack";
 import type { Malformed } from "../codec.ts";

@@ -1,6 +1,6 @@
-// Encodes messages as compact cluster bus frames (see frame.ts), for one direction of one link. A link
-// delivers all bytes in order or closes, so each frame includes only the header fields that changed since the
-// previous frame.
+// Encodes messages as compact frames, slotmesh's own cluster bus format (see frame.ts). Each connection
+// (link) has its own writer. A link delivers all bytes in order or closes, so each frame includes only the
+// header fields that changed since the previous frame.
 import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
 import { plainBytes } from "../../../resp/copies.ts";
 import type { Interest } from "../interest.ts";
@@ -103,8 +103,9 @@ export class CompactWriter {
   }
 
   /**
-   * Encodes a brief heartbeat (see frame.ts). This form is used when nothing in the header has changed except
-   * the replication offset and the flags in `stateOf`.
+   * Encodes a heartbeat in the shortest form, which has no MessagePack array (see "brief" in frame.ts). This
+   * form is used when nothing in the header has changed except the replication offset and the flags in
+   * `stateOf`.
    */
   #writeBrief(header: Header, { type, gossip }: Heartbeat, changed: number): Uint8Array {
     scratch.end = COMPACT_HEAD_BYTES;

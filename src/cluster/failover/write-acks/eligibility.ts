@@ -1,24 +1,28 @@
-// Decides whether a replica may run for election when cluster-write-acks is enabled. With that setting, a
-// write is acknowledged only after `requiredAcks` of the master's in-sync replicas have it (see
-// replication/in-sync-replicas.ts). A candidate must have every acknowledged write, and the old master must
-// be unable to acknowledge more. A "sibling" is another replica of the same master.
+// Decides whether a replica may run for election when cluster-write-acks is enabled. With that setting, the
+// master keeps a list of "in-sync" replicas (see replication/in-sync-replicas.ts). It acknowledges a write to
+// the client only after `requiredAcks` of those replicas have confirmed the write. A candidate must have
+// every acknowledged write, and the old master must be unable to acknowledge more. A "sibling" is another
+// replica of the same master.
 //
 // 1. With R in-sync replicas, any group of R - requiredAcks + 1 of them includes a replica that has a given
-//    acknowledged write. The candidate asks its siblings for their status, which includes their offset. The
-//    candidate runs once it knows such a group, itself included, in which no replica has a greater offset
-//    than its own. A replica applies writes in order, so the candidate then has every acknowledged write.
+//    acknowledged write. For example, if 2 of 3 replicas have each write, then any 2 replicas together have
+//    all writes. The candidate asks its siblings for their status, which includes their offset. The candidate
+//    runs once it knows such a group, itself included, in which no replica has a greater offset than its own.
+//    A replica applies writes in order, so the candidate then has every acknowledged write.
 //
-// 2. The candidate and each sibling that replies are *fenced*: they stop sending acknowledgements to the old
-//    master, which may be alive and only cut off from the voters. Too few replicas are then left to
-//    acknowledge a write or a change of the in-sync set. A fence ends when the candidate withdraws
-//    (fencing.ts). A fence never times out, because the candidate may have won and been cut off before
-//    announcing the result.
+// 2. The candidate and each sibling that replies are *fenced*: they stop confirming writes to the old master,
+//    which may be alive and only cut off from the voters. Too few replicas are then left to confirm a write
+//    or
+//    a change of the in-sync list. A fence ends when the candidate *withdraws*, that is, gives up its
+//    election
+//    and notifies its siblings (fencing.ts). A fence never times out, because the candidate may have won and
+//    been cut off before announcing the result.
 //
 // 3. Fencing also applies to a manual failover, because the paused master resumes after a timeout.
 //
-// 4. A fence stays in force under the next master, because the candidate may still win later with the replies
-//    that it already has. A winner that has replied to other candidates therefore serves clients only after
-//    those candidates withdraw.
+// 4. A fence stays in force under the next master. For example, A has replied to candidate B, and then A wins
+//    an election itself. B could still use that reply to win a later election, and B would lack A's new
+//    writes. So A serves clients only after B has withdrawn.
 //
 // 5. A restarted replica has lost the data in its memory. It neither runs for election nor replies to
 //    candidates until its master lists it as in sync again.
@@ -62,8 +66,9 @@ export function missingWritesReason({ state }: StepContext): string | undefined 
 export function hasEveryWrite(step: StepContext): boolean {
   const { state, nowMs } = step;
   const { acked, offset } = state.replication;
-  // Without the list of in-sync replicas, no sibling can be asked. A master that is paused for a manual
-  // failover does not send the list.
+  // This replica has not received the list of in-sync replicas, so it does not know which siblings to ask. It
+  // cannot wait for the list either, because a master that is paused for a manual failover does not send it.
+  // Allow the election only if cluster-write-acks is off or there are no siblings.
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
   const { each, some, someCount } = requiredReplies(state, acked);
   const answerOf = (id: NodeId): ReplicaStatus | undefined => {
@@ -79,10 +84,12 @@ export function hasEveryWrite(step: StepContext): boolean {
   const hasOlderStream = (id: NodeId): boolean => {
     const status = answerOf(id);
     if (status === undefined || status.replId === acked.replId) return false;
-    // The sibling has a different replId. Its data is older if that replId belongs to an earlier epoch. The
-    // epochs can also be equal: a master that has not listed its in-sync replicas yet has accepted no writes,
-    // so only its replId has changed. Only that master can confirm this case, so equal epochs count only
-    // after the restarted master has compared its replicas (see recovery.ts).
+    // The sibling's offset belongs to a different replication id, so the two offsets cannot be compared.
+    // Compare the masters' configEpochs instead: data from an earlier epoch is older.
+    //
+    // The epochs are equal if a master changed its replication id without accepting a write in between. Only
+    // that master can confirm this. So equal epochs are accepted only if the restarted master has compared
+    // its replicas and chosen this one (see recovery.ts).
     return (
       status.epoch < acked.epoch ||
       (status.epoch === acked.epoch && replicasComparedByMaster(state) !== undefined)
@@ -163,7 +170,10 @@ export function handleOutcomeRequest(step: StepContext, sender: ClusterNode, mas
   sendToPeer(step, sender, "withdraw");
 }
 
-/** Discards the siblings' statuses and any vote in progress. Called after a withdrawal or a process stall. */
+/**
+ * Discards the siblings' statuses and any vote in progress. Called when this replica withdraws, and when the
+ * process resumes after being suspended or blocked.
+ */
 export function clearSiblingStatuses({ state, nowMs }: StepContext): void {
   if (state.replication.acked === undefined) return;
   state.siblingStatuses.clear();

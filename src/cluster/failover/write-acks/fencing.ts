@@ -1,7 +1,13 @@
-// Implements fencing for failover with cluster-write-acks. A replica that reports its offset to a failover
-// candidate becomes "fenced": it stops sending acknowledgements to its master. The replica stays fenced until
-// each such candidate has withdrawn, has become the master or has been removed with CLUSTER FORGET. The fence
-// is saved to nodes.conf before the offset is reported. eligibility.ts explains why elections need fencing.
+// Implements fencing for failover with cluster-write-acks. With that setting, a master confirms a write to
+// the client only after enough replicas have acknowledged the write.
+//
+// A "candidate" is a replica that tries to replace its master. It first asks the other replicas for their
+// offsets. A replica that reports its offset becomes "fenced": it stops sending acknowledgements to its
+// master. The master therefore cannot confirm new writes that the candidate lacks. The fence is saved to
+// nodes.conf before the offset is reported.
+//
+// The replica stays fenced until each such candidate has withdrawn (given up its election), has become the
+// master or has been removed with CLUSTER FORGET. eligibility.ts describes the whole protocol.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";

@@ -1,8 +1,11 @@
-// Cluster bus messages that only slotmesh nodes exchange. They serve two features: failover with
-// cluster-write-acks (a write is acknowledged only after enough replicas have it), and the epoch reservations
-// of atomic slot migration. They are sent as MODULE messages, which redis-server counts and ignores.
+// Cluster bus messages that only slotmesh nodes exchange. They are sent as MODULE messages, which
+// redis-server counts and ignores. They serve two features:
 //
-// A "candidate" is a replica that tries to replace its master.
+// - Failover with cluster-write-acks, where a write is acknowledged only after enough replicas have it. A
+//   "candidate" is a replica that tries to replace its master.
+// - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
+//   asks
+//   the masters to vote for that epoch, so that no election can use the same one.
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";

@@ -6,8 +6,8 @@
 //
 // 1. If any replica is still in sync, the master asks the in-sync replica with the most data to take over.
 //    Data from a later configEpoch counts as more data, whatever the offset. If all replicas have replied,
-//    the request lists the in-sync replicas. The chosen replica then has to fence only those replicas (see
-//    fencing.ts), so that they cannot win an election too.
+//    the request lists the in-sync replicas. Before its election, the chosen replica then needs replies only
+//    from the listed replicas (see eligibility.ts).
 // 2. If no replica is in sync, all replicas have restarted too. The master resumes with the data from its own
 //    disk.
 import type { NodeId } from "../../bus/message.ts";
@@ -59,9 +59,9 @@ export function answerMaster(step: StepContext, sender: ClusterNode, requestToke
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingFullSync === true) return;
   if (master === sender) return sendStatus(step, sender, requestToken, acked);
-  // The sender also asks the replicas of every master without slots, because the sender may have replaced
-  // such a master before it restarted. If this replica's master is simply a new, empty master, reply that
-  // this replica has no data from the sender.
+  // The sender is not this replica's master. It asks anyway if this replica's master has no slots, because
+  // the sender may have replaced that master before restarting. If that master is in fact just a new, empty
+  // master, reply that this replica has no data from the sender.
   const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
   if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced)
     sendStatus(step, sender, requestToken, undefined);
