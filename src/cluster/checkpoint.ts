@@ -1,6 +1,6 @@
-// Saves and restores the cluster state, for rollback. The state machine takes a checkpoint before a change
-// that other nodes will rely on, such as a vote. If nodes.conf cannot be saved, the checkpoint is restored as
-// if the change had never happened.
+// Saves and restores the cluster state, for rollback. The cluster state machine (machine.ts) takes a
+// checkpoint before a change that other nodes will rely on, such as a vote. If nodes.conf then cannot be
+// saved, the checkpoint is restored, as if the change had never happened.
 //
 // A "step" is the state machine's handling of one event or request. A step changes the state and returns
 // effects, such as messages to send.

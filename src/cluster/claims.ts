@@ -1,8 +1,10 @@
-// Applies the slots, epochs and roles that other nodes claim in heartbeats and UPDATE messages. Two rules
-// resolve conflicts: the claim with the greater configEpoch wins a slot, and no two masters keep the same
-// configEpoch.
+// Applies the slots, epochs and roles that other nodes announce in heartbeats and UPDATE messages. A master's
+// "claim" is the set of slots that it announces as its own, together with its configEpoch. That master is the
+// "claimant". Two rules resolve conflicts: the claim with the greater configEpoch wins a slot, and no two
+// masters keep the same configEpoch.
 //
-// The "claimant" is the master that claims the slots. `step` is the context of the event being handled (see
+// A master is "up to date" (`state.isCurrent`) if it has been in contact with a majority of the masters for
+// long enough to learn of any failover. `step` is the context of the event being handled (see
 // step-context.ts).
 import {
   FLAG_NOADDR,
@@ -55,9 +57,10 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
   if (state.isLoading) return;
-  // Update the configEpoch only here, together with the slots. Otherwise the sender would appear to own its
-  // former slots under its new epoch, and would beat their new owner. A replica's header carries its master's
-  // configEpoch, so the value is recorded only if the sender is a master.
+  // Update the sender's configEpoch here, together with its slots, and not in `applyHeader`. Otherwise the
+  // sender could appear to own slots that it has given away, under its new epoch, and the new owner's claim
+  // would lose. A replica's header carries its master's configEpoch, so the value is recorded only if the
+  // sender is a master.
   if (header.master === null && header.configEpoch > sender.configEpoch) {
     sender.configEpoch = header.configEpoch;
     step.saveSoon();
@@ -131,8 +134,9 @@ export function applyClaim(
     if (isImported && !replacesSource(step, slot, claimed)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
-    // A promoted replica wins a configEpoch tie with its old master. A tie arises if the old master took the
-    // same epoch without a vote and failed before announcing the epoch.
+    // A promoted replica wins against its old master even if their configEpochs are equal. They can be equal
+    // if the old master raised its configEpoch without a vote and failed before announcing that. The replica
+    // then wins its election with the same number.
     const winsTie = isPromotedReplica && owner === myShardMaster && owner?.configEpoch === configEpoch;
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
@@ -145,8 +149,9 @@ export function applyClaim(
     if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
   });
-  // Mark as "disowned" the slots that are assigned to the claimant but that it no longer claims. Any later
-  // claim wins such a slot. Ignore packets with an outdated configEpoch.
+  // Some slots that are assigned to the claimant may be missing from its claim. Mark them as "disowned", so
+  // that the next node to claim them gets them whatever its configEpoch. Skip this if the packet's
+  // configEpoch shows that the packet is outdated.
   if (configEpoch >= claimant.configEpoch)
     forEachSlotNotIn(claimant.slots, claimed, (slot) => {
       if (!slots.isDisowned(slot)) step.saveSoon();
@@ -154,8 +159,9 @@ export function applyClaim(
     });
   if (changed) {
     // If this shard has lost slots, write nodes.conf before continuing. Other changes can be saved later,
-    // because they can be learned again after a crash. Slots lost in an atomic migration need no immediate
-    // save either, because nodes.conf already lists them as `leaving`.
+    // because they can be learned again after a crash. Slots that this node was handing over in an atomic
+    // slot migration need no immediate save either. nodes.conf already lists them as `leaving`, so they are
+    // not served after a restart.
     if (lost.length > transferred.length) step.saveWithoutFsync();
     else step.saveSoon();
     step.markTopologyChanged();
@@ -178,14 +184,14 @@ interface Loss {
   readonly claimant: ClusterNode;
   /** True if the claimant was a replica in this shard. */
   readonly isPromotedReplica: boolean;
-  /** True if the claimant claims only the lost slots. */
+  /** True if the claimant claims no slots other than the ones in `lost`. */
   readonly isWholeClaim: boolean;
   /** True if the shard's master has no slots left. */
   readonly isLast: boolean;
   readonly lost: readonly number[];
   /**
-   * `transferred` lists the lost slots that this node was migrating atomically. `withKeys` lists the other
-   * lost slots in which this master still has keys.
+   * `transferred` lists the lost slots that this node was handing over in an atomic slot migration.
+   * `withKeys` lists the other lost slots in which this master still has keys.
    */
   readonly transferred: readonly number[];
   readonly withKeys: readonly number[];
@@ -199,8 +205,10 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   const { state } = step;
   const { myself } = state;
   const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, transferred, withKeys } = loss;
-  // A promoted replica has newer data for the slots that it takes, so this node's keys in those slots are
-  // outdated. This node still stays a master if it owns other slots that the replica never learned about.
+  // This master counts as replaced if the claimant was its replica, or if the claimant took all its remaining
+  // slots and owns no others. The claimant then has newer data, so this node's keys in the lost slots are
+  // outdated. A replaced master still stays a master if it owns other slots that the replica never learned
+  // about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
   const wasAway = isMaster(myself) ? !state.isCurrent : !state.replication.masterLinkUp;
@@ -229,13 +237,14 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
 }
 
 /**
- * Returns true if a claim may change the owner of a slot that this node is importing. Only CLUSTER SETSLOT
- * NODE ends an import, but the import's source may be replaced in two ways:
- * - by the source's promoted replica, which claims all of the source's slots
- * - by any claimant, once the source has stopped claiming the slot
+ * Returns true if a claim may change the owner of a slot that this node is importing. Normally such claims
+ * are ignored, and only CLUSTER SETSLOT NODE changes the owner. There are two exceptions, in which the
+ * claimant becomes the new source of the import:
+ * - The claimant claims all of the source's slots, so it is the source's promoted replica.
+ * - The slot has no owner, or its owner has stopped claiming it.
  *
- * redis-server 7.0 ignores all such claims, so it reports the cluster as down until an operator fixes the
- * slot.
+ * redis-server 7.0 ignores these claims too. If the source fails, it therefore reports the cluster as down
+ * until an operator fixes the slot.
  */
 function replacesSource({ state }: StepContext, slot: number, claimed: SlotBitmap): boolean {
   const owner = state.slots.owner(slot);
@@ -278,8 +287,9 @@ function handleLostKeys(
   kept: ReadonlySet<number>,
 ): void {
   for (const slot of kept) openImport(step, slot, claimant.id);
-  // Notify the replicas now. If a replica is promoted later, it keeps these keys only if it has received a
-  // heartbeat in which this master no longer claims the slot (see stale-keys.ts).
+  // Send a heartbeat to the replicas now, so that they learn that this master has kept the keys on purpose. A
+  // replica concludes this when keys remain in a slot that its master no longer claims. Without the
+  // heartbeat, the replica would delete the keys as stale if it were promoted (see stale-keys.ts).
   if (kept.size > 0) broadcastPong(step, step.state.replicasOf(step.state.myself));
   if (withKeys.length > 0) step.do({ type: "disownSlotKeys", slots: withKeys });
   noteLost(
@@ -327,9 +337,9 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
 }
 
 /**
- * Resolves a configEpoch collision between two masters: the master with the smaller id takes a new epoch. No
- * vote is needed, because neither claims the other's slots. The result is the same whichever master detects
- * the collision first.
+ * Resolves a collision, in which this master and the sender have the same configEpoch. The master with the
+ * smaller id takes a new epoch, so the result is the same whichever master detects the collision first. No
+ * vote is needed, because the new epoch is not used to take slots from another master.
  */
 function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpoch: number): void {
   const { state } = step;
@@ -350,9 +360,9 @@ function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpo
 }
 
 /**
- * Returns true if a replica may have replaced this master without its knowledge: the master has slots and
- * replicas, and is not up to date after being offline or cut off. Such a master must not take a new epoch,
- * because the epoch would outrank the promoted replica.
+ * Returns true if a replica may have replaced this master without this master knowing. That is possible if
+ * the master has slots and replicas, and is not up to date after being offline or cut off. Such a master must
+ * not take a new epoch, because its outdated claim would then beat the promoted replica's claim.
  */
 export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
   return (

@@ -1,7 +1,7 @@
 // The monotonic ("steady") clock of the cluster state machine. The clock follows the wall clock but never
-// runs backwards. It also skips long gaps between two calls to `advance`, which come from a clock adjustment
-// or a stalled process. Otherwise a peer could time out during a period in which this node was not reading
-// the peer's replies.
+// runs backwards. It also skips long gaps between two calls to `advance`. Such a gap means that the system
+// clock was adjusted, or that the process was stalled (suspended or blocked). If the clock counted a stall,
+// peers would time out only because this node was not reading their replies.
 
 /**
  * `advance` is normally called at least every 100 ms. A gap is skipped if it exceeds a threshold. The

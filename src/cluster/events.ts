@@ -1,6 +1,6 @@
 // Defines the inputs (events) and outputs (effects) of the cluster state machine. The state machine handles
 // one event per "step" and returns a list of effects, which the server executes in order. machine.ts has the
-// details.
+// details. A "link" is one cluster bus connection.
 import type { SubscriptionKey } from "./bus/interest.ts";
 import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
@@ -34,9 +34,9 @@ export type ClusterEvent =
   | { readonly type: "malformed"; readonly link: LinkId; readonly reason: string }
   | { readonly type: "configured"; readonly options: ClusterOptions }
   /**
-   * nodes.conf could not be saved. `ofStep` is true if the failed save was a `persist` effect with `sync`
-   * from the last step. In that case none of that step's other effects were executed, and the effects of this
-   * event are executed instead.
+   * nodes.conf could not be saved. `ofStep` is true if the last step had requested the save with a `persist`
+   * effect that has `sync` set. In that case the server has skipped all other effects of that step, and
+   * executes the effects of this event instead.
    */
   | { readonly type: "saveFailed"; readonly reason: string; readonly ofStep: boolean }
   /** nodes.conf was saved after an earlier failure. */
@@ -62,9 +62,12 @@ export type LogLevel = "debug" | "verbose" | "notice" | "warning";
 
 export type ClusterEffect =
   /**
-   * Write nodes.conf. With `sync`, the file must be on disk before any later effect runs (see `saveFailed`).
-   * With `brief` as well, it only has to survive a process crash, and must reach the disk within about a
-   * second. Without `sync`, the server may defer the write to its next tick.
+   * Write nodes.conf.
+   * - `sync` alone: the file must be on disk (fsync) before any later effect runs. See also `saveFailed`.
+   * - `sync` and `brief`: the file must be written before any later effect runs, so that it survives a
+   *   process
+   *   crash. The fsync may follow within about a second.
+   * - Without `sync`: the server may defer the write to its next tick.
    */
   | { readonly type: "persist"; readonly sync: boolean; readonly brief?: true }
   /** Send a message. It is dropped if the link has closed. */
@@ -76,7 +79,10 @@ export type ClusterEffect =
       readonly ip: string;
       readonly port: number;
     }
-  /** Close a link. With `isReplaced`, deliver the data already sent first. Incoming data may be discarded. */
+  /**
+   * Close a link. `isReplaced` means that another link to the same peer takes over, and that the data already
+   * sent must still be delivered. Incoming data may be discarded.
+   */
   | { readonly type: "disconnect"; readonly link: LinkId; readonly isReplaced?: true }
   /** Replicate from this master instead of the previous one. */
   | {
@@ -95,16 +101,17 @@ export type ClusterEffect =
   | { readonly type: "emptyKeyspace" }
   | { readonly type: "deleteSlotKeys"; readonly slots: readonly number[] }
   /**
-   * Another node now serves these slots. Their keys stay for now, but this node no longer sees changes to the
-   * keys, so it cannot keep client-side caches of the keys up to date.
+   * Another node now serves these slots. Their keys are not deleted yet. But this node will not see future
+   * changes to the keys, so it can no longer send invalidations to clients that have cached them (CLIENT
+   * TRACKING).
    */
   | { readonly type: "disownSlotKeys"; readonly slots: readonly number[] }
   /** Pause client writes and replication PINGs until `untilMs` or a `resumeWrites`. */
   | { readonly type: "pauseWrites"; readonly untilMs: number }
   | { readonly type: "resumeWrites" }
   /**
-   * Replica, with cluster-write-acks: stop (`on` is true) or resume sending acknowledgements to the master.
-   * The server must then send a `replication` event immediately.
+   * Used on a replica during a failover with cluster-write-acks. Stop (`on` is true) or resume acknowledging
+   * writes to the master. The server must then send a `replication` event immediately.
    */
   | { readonly type: "fenceAcks"; readonly on: boolean }
   /** Deliver a Pub/Sub message from another node to local subscribers. */
@@ -120,7 +127,10 @@ export type ClusterEffect =
    */
   | { readonly type: "subscriptionsKnown" }
   | { readonly type: "log"; readonly level: LogLevel; readonly text: string }
-  /** An epoch that an atomic slot migration was waiting for has been granted. */
+  /**
+   * The masters have voted for the new epoch that an atomic slot migration was waiting for (see
+   * requests/reservations.ts).
+   */
   | { readonly type: "epochReserved" }
   /** The routing of some slots has changed (see route.ts). Blocked clients must be checked again. */
   | { readonly type: "routesChanged" };

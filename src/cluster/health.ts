@@ -28,10 +28,10 @@ export class Health {
   }
 
   /**
-   * Called after a long load of the data set, or after the process stalled for longer than the node timeout
-   * (the process was stopped, or its machine was suspended). A master may have been replaced meanwhile, so it
-   * waits for its peers as after a restart. The master also reconnects all links, because the data buffered
-   * in them is outdated.
+   * Called after a long load of the data set, or after the process did not run for longer than the node
+   * timeout (it was stopped, or its machine was suspended). A master may have been replaced meanwhile, so it
+   * waits for its peers as after a restart. The master also reopens all its cluster bus connections, because
+   * replies that are buffered in them are outdated.
    */
   onResume(step: StepContext): void {
     const { state } = step;
@@ -83,8 +83,8 @@ export class Health {
 
   /**
    * Returns true while a restarted master must not serve, because another node may own its slots by now. The
-   * wait ends when every known node that has not failed has replied, because a new owner's reply would carry
-   * its claim. The wait also ends after RESTART_DELAY_MS.
+   * wait ends when every known node that has not failed has replied, because a new owner would list the slots
+   * in its reply. The wait also ends after RESTART_DELAY_MS.
    */
   #waitForPeers(step: StepContext): boolean {
     if (!this.#isWaitingForPeers) return false;

@@ -1,8 +1,10 @@
-// Opens, shares and replaces cluster bus links (TCP connections). A node has two links with a redis-server,
-// and each side sends its PINGs on the link that it opened. Two slotmesh nodes share one link, which is then
-// called "shareable". If both nodes have connected, the link opened by the node with the smaller id is kept.
-// The node with the greater id switches to that link when the first packet arrives on it. That node then
-// closes its own link, after the data already sent has been delivered.
+// Opens, shares and replaces cluster bus links (TCP connections). A link is "outbound" if this node opened
+// it, and "inbound" if the peer did. A node has two links with a redis-server, and each side sends its PINGs
+// on the link that it opened. Two slotmesh nodes share one link, which is then called "shareable".
+//
+// If two slotmesh nodes have both connected, the link opened by the node with the smaller id is kept. The
+// node with the greater id switches to that link when the first packet arrives on it. That node then closes
+// its own link, after the data already sent has been delivered.
 import { type BodyType, FLAG_MEET, type Header } from "./bus/message.ts";
 import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
@@ -64,17 +66,18 @@ export function onLinkLost(step: StepContext, id: number, isRefused = false): vo
     if (wasStable) step.openLink(node);
     if (isRefused) suspectIfDead(step, node);
   } else if (link.isShareable) {
-    // The peer closed its own link and switched to this node's link. Old packets from the closed link may
-    // have been read after newer packets, so request the peer's current state.
+    // The peer closed its own link and switched to this node's link. This node may have read an old packet
+    // from the closed link after a newer packet from the other link, and so have outdated information. Ping
+    // the peer to get its current state.
     ping(step, node);
   }
   if (node.inbound === id) node.inbound = undefined;
 }
 
 /**
- * Called for each packet from a known node. Records the link as the sender's inbound link, and closes an
- * older inbound link. An outbound link also serves as the inbound link if it is shareable or the sender pings
- * on it.
+ * Called for each packet from a known node. Sets `sender.inbound`, the link on which that node sends to this
+ * node, and closes an older inbound link. `sender.inbound` can also be an outbound link, if that link is
+ * shareable or the sender has sent a PING on it.
  */
 export function claimInbound(step: StepContext, link: Link, sender: ClusterNode, type: BodyType): void {
   if (!link.inbound && link.id === sender.link && (type === "ping" || link.isShareable)) {
@@ -84,11 +87,12 @@ export function claimInbound(step: StepContext, link: Link, sender: ClusterNode,
   if (!link.inbound || link.node === sender) return;
   if (link.node !== undefined && link.node.inbound === link.id) link.node.inbound = undefined;
   const { inbound } = sender;
-  // Close the previous inbound link only if the peer opened it (negative id). Keep a link that this node
-  // opened, because the packets on the new link may be older than the packets on that link.
+  // Close the link on which the peer has been sending so far, but only if the peer opened it (negative id).
+  // If this node opened it, the link is shared and may still be in use. The new link may be one that the peer
+  // has already abandoned, and whose packets arrived late.
   if (inbound !== undefined && inbound !== link.id && inbound < 0) step.dropInbound(sender);
-  // The peer has received this node's MEET, so new links start with PING. The peer's own handshake may still
-  // be in progress.
+  // The peer has connected, so it has received this node's MEET, and new links can start with PING. The
+  // peer's own handshake may still be in progress.
   dropFlags(sender, FLAG_MEET);
   link.node = sender;
   sender.inbound = link.id;
@@ -103,8 +107,8 @@ export function useInbound(step: StepContext, node: ClusterNode, link: Link): vo
   node.link = link.id;
   node.linkUp = true;
   node.linkCreatedAtMs = step.nowMs;
-  // Skip the PING if the peer has just sent a packet and is known from nodes.conf. A new peer is always
-  // pinged, because both sides need each other's gossip.
+  // Ping the peer on the new link. The PING is not needed if the peer is known from nodes.conf and has just
+  // sent a packet. A new peer is always pinged, because both sides need each other's gossip.
   const isRemembered = node.knownSinceMs === 0;
   const hasJustReceived = node.pingSentAtMs === 0 && link.lastReceivedAtMs === step.nowMs;
   if (!isRemembered || !hasJustReceived) ping(step, node);

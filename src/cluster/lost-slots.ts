@@ -1,5 +1,6 @@
-// Deletes, after a delay, the keys in slots that this node has lost to another node's claim. The keys must be
-// deleted: clients are redirected to the new owner, and the keys would be stale if the slot came back.
+// Deletes, after a delay, the keys in slots that another node has taken from this node by announcing
+// (claiming) them on the cluster bus. The keys must be deleted: clients are redirected to the new owner, and
+// the keys would be stale if the slot came back.
 //
 // The delay is for `redis-cli --cluster fix`. That tool first assigns a slot to one node. It then sets the
 // slot to importing on the other nodes, in order to fetch their keys. The new owner's claim may arrive over
@@ -9,17 +10,19 @@ import { isMaster } from "./node.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * The delay in ticks of 100 ms, comfortably longer than the time between the two steps of `redis-cli
- * --cluster fix`. Ticks do not advance while the process is stalled. This matters because a stalled node has
- * not yet read the commands sent during the stall.
+ * The delay in ticks of 100 ms. It is much longer than the time between the two steps of `redis-cli --cluster
+ * fix`. The delay is counted in ticks because no ticks occur while the process is suspended or blocked. After
+ * such a pause, the node thus still has time to read the tool's second command.
  */
 const KEEP_TICKS = 20;
 
 /**
- * Records that a promoted replica has taken slots from this master. This master must have been offline, even
- * if its clock shows no stall (as on a suspended machine). For the next KEEP_TICKS, this master also treats
- * its keys as outdated when any other node takes one of its slots, because that node may have migrated the
- * slot from the promoted replica.
+ * Records that a promoted replica has taken slots from this master. The failover shows that this master was
+ * offline, even if it did not notice (for example, because its machine was suspended).
+ *
+ * For the next KEEP_TICKS, this master treats its keys as outdated in every slot that it loses, whichever
+ * node takes the slot. The promoted replica may have changed the keys and then migrated the slot to that
+ * node.
  */
 export function noteReplaced({ state }: StepContext): void {
   state.replacedTicks = KEEP_TICKS;

@@ -1,19 +1,20 @@
-// The cluster state machine: events go in, effects come out. It implements gossip, failure detection and
-// failover, and uses no socket, clock or disk.
+// The cluster state machine. It implements gossip, failure detection and failover, and uses no socket, clock
+// or disk. The server passes in events and gets back "effects", which are actions for the server to execute
+// (see events.ts). Handling one event or request is a "step". A "link" is one cluster bus connection.
 //
-// Contract for the server that drives it:
-// - Startup: create it from nodes.conf (`parseNodesConf`; no nodes = a new node) and call `start` once. Then
-//   call `step` with a `tick` every 100 ms, and with every other event as it happens. `nowMs` is Unix time in
-//   milliseconds.
+// Contract for the server that drives the state machine:
+// - Startup: create the state machine from nodes.conf (`parseNodesConf`; no nodes = a new node) and call
+//   `start` once. Then call `step` with a `tick` every 100 ms, and with every other event as it happens.
+//   `nowMs` is Unix time in milliseconds.
 // - Loading: send `loaded` once the data set is in memory. If the node starts before that, send `loading`
 //   before `start`.
 // - Effects: execute all effects of a step, in order, before the next event.
 // - Saving: `persist` writes `formatNodesConf(machine.state)` and is always the first effect of its step.
 //   With `sync`, the file must be on disk (temporary file, fsync, rename) before the next effect runs. With
-//   `brief` as well, it only has to survive a process crash. Without `sync`, the save may be deferred to the
-//   next tick.
+//   both `sync` and `brief`, the file must be written first, but the fsync may follow later. Without `sync`,
+//   the save may be deferred to the next tick.
 // - Failed saves: send `saveFailed` immediately. If the `persist` had `sync`, discard the step's other
-//   effects, and reply to its request with `saveFailedError`. Retry periodically, and send `saved` on
+//   effects, and reply to the step's request with `saveFailedError`. Retry periodically, and send `saved` on
 //   success.
 // - Outbound links: `connect` gives a link id and the peer's bus address. Send `linked` when the link is up,
 //   and `unlinked` once when it fails or closes.
@@ -104,10 +105,12 @@ export function createMachine(
 
 /**
  * Delay, in ticks, before an announcement is repeated. An announcement is an unsolicited PONG that reports a
- * change of this node's state. It is repeated once, 100 to 200 ms later, to peers that use two connections,
- * because packets on different connections can be read in any order:
- * - An older PONG on the other connection may be read after the announcement, and undo it.
- * - The peer may not know this node until it reads that older PONG, and so ignore the announcement.
+ * change of this node's state.
+ *
+ * Some peers, such as redis-server, have two connections with this node. Such a peer may read the
+ * announcement on one connection before an older PONG on the other. The older PONG then undoes the
+ * announcement. Or the peer needs the older PONG to recognize this node, and so ignores the announcement.
+ * These peers therefore get the announcement once more, 100 to 200 ms later.
  */
 const REPEAT_TICKS = 2;
 
@@ -128,8 +131,8 @@ class Machine implements ClusterMachine {
   #ticks = 0;
   #healthPending = false;
   /**
-   * The effects of the last step and the means to roll it back, if that step requested a synchronous save.
-   * Used if the save fails.
+   * Set if the last step requested a synchronous save, and used if that save fails. `effects` are the step's
+   * effects, and `venture` rolls back the step's changes.
    */
   #unsaved:
     { readonly effects: readonly ClusterEffect[]; readonly venture: StepContext["rollback"] } | undefined;
@@ -140,7 +143,10 @@ class Machine implements ClusterMachine {
   #repeatAtTick = 0;
   /** Warnings already logged about rejected links. */
   readonly #loggedWarnings = new Set<string>();
-  /** True if nothing may be announced before `#repeatAtTick` (see `becomeReplicaOf`). */
+  /**
+   * True if nothing may be announced before `#repeatAtTick`. A master that becomes a replica waits like this,
+   * so that the peers first learn who now owns its slots (see `becomeReplicaOf`).
+   */
   #isAnnouncementDelayed = false;
 
   constructor(
@@ -267,7 +273,8 @@ class Machine implements ClusterMachine {
   #onReplication(facts: ReplicationFacts): void {
     const step = this.#step;
     const { state } = this;
-    // CLUSTER SLOTS omits replicas with offset 0, so announce immediately when that changes.
+    // CLUSTER SLOTS omits replicas with offset 0. So when this replica's offset changes from or to 0, notify
+    // the peers immediately.
     const hasData = facts.offset > 0;
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
@@ -308,9 +315,9 @@ class Machine implements ClusterMachine {
   }
 
   /**
-   * Handles `saveFailed`. If the failed save was the last step's synchronous save (`ofStep`), rolls back the
-   * changes that the step made after its checkpoint. The effects from before the checkpoint are emitted
-   * again, and the later effects are dropped.
+   * Handles `saveFailed`. If the failed save was the last step's synchronous save (`ofStep`), the server has
+   * executed none of that step's other effects. The changes that the step made after taking its checkpoint
+   * are rolled back, and their effects are dropped. The effects from before the checkpoint are emitted again.
    */
   #onSaveFailed(reason: string, ofStep: boolean): void {
     const step = this.#step;
@@ -356,8 +363,8 @@ class Machine implements ClusterMachine {
     if (this.#clock.stalledMs > this.state.options.nodeTimeoutMs) this.#health.onResume(step);
     if (this.#clock.stalledMs > 0) {
       clearSiblingStatuses(step);
-      this.state.reservations.clear(); // the clock does not count the stall, so the reservations may have expired unnoticed
-      this.state.delayedFails.clear(); // the failed nodes may have recovered during the stall
+      this.state.reservations.clear(); // the clock stopped while the process was not running, so epochs reserved for slot migrations may have expired unnoticed
+      this.state.delayedFails.clear(); // the failed nodes may have recovered while the process was not running
       ageElection(step, this.#clock.stalledMs);
       ageManual(step, this.#clock.stalledMs);
     }
@@ -385,8 +392,9 @@ class Machine implements ClusterMachine {
   }
 
   /**
-   * Sends pending announcements, and news about newly met nodes. An announcement includes the news, so this
-   * sends at most one PONG per peer.
+   * Sends a PONG to the peers if this node's state has changed (an announcement), or if they have not been
+   * notified of newly met nodes (news). An announcement also carries the news, so each peer gets at most one
+   * PONG.
    */
   #announce(): void {
     const step = this.#step;

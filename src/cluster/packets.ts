@@ -1,5 +1,6 @@
 // Dispatches incoming cluster bus packets by type, like Redis's clusterProcessPacket. The protocol decisions
-// are made in the modules that this file calls.
+// are made in the modules that this file calls. A "link" is one cluster bus connection, and is "outbound" if
+// this node opened it. A "heartbeat" is a PING, PONG or MEET.
 import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleAuthRequest, handleElectionDenied } from "./failover/election.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
@@ -61,8 +62,8 @@ function handleOwnPacket(step: StepContext, link: Link, body: Body): void {
 }
 
 /**
- * Returns the sender of a packet if it is a known node. On an outbound link, a sender other than the link's
- * node counts as unknown.
+ * Returns the sender of a packet if the sender is a known node. If this node opened the link to reach one
+ * node and a different node replies, the sender counts as unknown.
  */
 function senderOf(step: StepContext, link: Link, header: Header): ClusterNode | undefined {
   const node = step.state.nodes.get(header.sender);
@@ -171,7 +172,8 @@ function handleHeartbeat(
   const sender = link.inbound ? known : identify(step, link, known, header, body.type);
   if (sender === undefined) return;
   if (body.type === "ping") updateAddress(step, sender, link, header);
-  // On a shared link with no PING outstanding, the peer's own PING proves liveness as well as a PONG does.
+  // Two slotmesh nodes share one link for both directions. On such a link, the peer's own PING counts as a
+  // PONG, unless this node is waiting for the reply to a PING.
   const isAnswer = body.type === "pong" || (link.isShareable && sender.pingSentAtMs === 0);
   if (sender.link === link.id && isAnswer) {
     sender.pongReceivedAtMs = step.nowMs;
@@ -198,8 +200,8 @@ function replyToHeartbeat(
   learnOwnIp(step, link, type);
   if (sender === undefined && !admitPeer(step, link, header, type)) return;
   sendHeartbeat(step, link, "pong", sender);
-  // The PONG does not show the sender that this node knows it, because unknown peers get a PONG too. Send a
-  // PING as proof. Otherwise the sender repeats MEET on every new link.
+  // The sender of a MEET needs proof that this node knows it, and otherwise repeats MEET on every new link.
+  // The PONG is no proof, because unknown peers get a PONG too. So also send a PING.
   if (type === "meet" && sender !== undefined) ping(step, sender);
 }
 
@@ -217,8 +219,10 @@ function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void 
 /**
  * Identifies the sender of a heartbeat on an outbound link. Returns undefined if the heartbeat must be
  * ignored.
- * 1. During a handshake, the link's node gets its real id, or is removed if that id is already known.
- * 2. Otherwise, an unexpected id means that another node now has this address.
+ * 1. During a handshake, the link's node has a placeholder id. The node gets the sender's id, or is removed
+ *    as
+ *    a duplicate if that id is already known.
+ * 2. After the handshake, an unexpected id means that another node now has this address.
  */
 function identify(
   step: StepContext,

@@ -2,6 +2,9 @@
 // one event or request. The context contains the state, the current time and the list of effects: actions,
 // such as sending a packet, that the server executes after the step. Handlers flag follow-up work in
 // `pending`, and the state machine turns each flag into effects once, at the end of the step.
+//
+// A "tick" is the timer event that occurs every 100 ms. A "link" is one cluster bus connection. A
+// "checkpoint" is a copy of the state, to which the step is rolled back if nodes.conf cannot be saved.
 import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
@@ -67,8 +70,8 @@ export class StepContext {
   /** Set once the current step has taken a checkpoint. */
   rollback: Rollback | undefined;
   /**
-   * True during the first few ticks. Known nodes may be starting too (see links.ts), and this node has no
-   * fresh gossip about them.
+   * True during the first few ticks after startup. The other nodes may be starting at the same time (see
+   * links.ts), and this node's information about them comes only from nodes.conf.
    */
   isStarting = false;
   #lastLink: LinkId = 0;
@@ -204,8 +207,9 @@ export class StepContext {
   }
 
   /**
-   * Opens a link to a node that has an address and no link. Reuses the node's inbound link if it can be
-   * shared.
+   * Opens a link to a node that has an address and no link. Two slotmesh nodes can use one connection in both
+   * directions. So if the node is a slotmesh node and has already connected to this node, that connection is
+   * used.
    */
   openLink(node: ClusterNode): void {
     const { state, nowMs } = this;
@@ -247,7 +251,10 @@ export class StepContext {
     this.do({ type: "disconnect", link: inbound });
   }
 
-  /** Closes the link that a handshake kept open during its retries. */
+  /**
+   * Closes `node.earlierLink`. That is the link of an earlier handshake attempt, which stays open during
+   * retries in case the peer replies late.
+   */
   dropEarlierLink(node: ClusterNode): void {
     const { earlierLink: link } = node;
     node.earlierLink = undefined;

@@ -1,5 +1,6 @@
-// The cluster's periodic work, like Redis's clusterCron. Runs ten times per second: reconnects links, sends
-// PINGs and detects timeouts.
+// The cluster's periodic work, like Redis's clusterCron. Each run is called a tick, and there are ten per
+// second. A tick reconnects links (cluster bus connections), sends PINGs and detects timeouts. `step` is the
+// context of the event being handled (see step-context.ts).
 import { needsFreshOffset } from "./failover/election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
@@ -58,13 +59,16 @@ function checkPeers(step: StepContext, isSecondOver: boolean): void {
 }
 
 /**
- * Returns the earliest time at which a tick may have work for any peer; 0 = now. A peer that is connected,
- * has completed its join and has no queued gossip needs no work for half the node timeout. That time counts
- * from the outstanding PING to the peer, or else from the peer's last PONG.
+ * Returns the earliest time at which `checkPeers` may have work to do; 0 = now.
  *
- * `needsFreshOffset` needs no earlier time. It applies only after the PING to this replica's master has been
- * outstanding for half the timeout.
- * @param nowMs the current time, which is a lower bound for the send time of any future PING
+ * A node needs attention now if it is disconnected, is still joining the cluster, or has gossip queued for
+ * it. Any other node needs none for half the node timeout. That time counts from the outstanding PING to the
+ * node or, if no PING is outstanding, from the node's last PONG.
+ *
+ * This also covers the extra PINGs of `needsFreshOffset`, which start only when a PING to this replica's
+ * master has been outstanding for half the node timeout.
+ * @param nowMs the current time. A PING may be sent at any moment, so the result is at most half the node
+ * timeout after `nowMs`.
  */
 export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): number {
   let oldestMs = nowMs;
@@ -141,9 +145,11 @@ function checkNode(step: StepContext, node: ClusterNode): void {
 }
 
 /**
- * Checks a peer whose address now belongs to another node. The peer is marked PFAIL like any silent node,
- * unless the cluster includes a redis-server. A redis-server replica of the peer may have synced from the
- * node that took the address, so it must not be promoted.
+ * Checks a peer that has no address, because a different node now replies at its former address. The peer is
+ * marked PFAIL like any silent node, so that a replica can replace it.
+ *
+ * This is skipped if the cluster includes a redis-server. A redis-server replica of the peer may have synced
+ * with the different node at that address. It would then have the wrong data, and must not be promoted.
  */
 function checkAddressless(step: StepContext, node: ClusterNode): void {
   const { state, nowMs } = step;

@@ -35,8 +35,9 @@ import type { StepContext } from "../step-context.ts";
 /** Number of peers that this node notifies when it learns of a new node through gossip. */
 const NEWS_FANOUT = 8;
 /**
- * Time allowed for a CLUSTER FORGET to propagate. A node learned within this time after the FORGET is assumed
- * to come from outdated gossip.
+ * Time allowed for a CLUSTER FORGET to reach all nodes. If this node added the forgotten node within this
+ * time after the FORGET, it is assumed to have acted on outdated gossip. If it added the node later, the node
+ * is assumed to have joined again.
  */
 export const FORGET_PROPAGATION_MS = 2000;
 /** A gossiped timestamp may be this far ahead of the local clock. */
@@ -66,8 +67,9 @@ function updateKnownNode(
     markFailedOnQuorum(step, node);
     if (!hasFailed(entry)) confirmSuspicion(step, sender, node);
   } else if (isMaster(sender)) dropFailureReport(step, node, sender);
-  // Adopt the gossiped PONG time, which saves a PING, if the node has no failure reports and no PING is
-  // outstanding. Only the node's own reply can clear a local PFAIL or FAIL.
+  // If the sender received a PONG from `node` more recently than this node did, take over that time, so that
+  // this node can postpone its own PING. Do this only if no node suspects `node` and no PING is outstanding.
+  // Gossip never clears a local PFAIL or FAIL flag; only a reply from `node` itself does.
   const isTrusted = !reportsFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
   if (isTrusted && countFailureReports(step, node) === 0) {
     const pongAtMs = entry.pongReceivedAtSec * 1000;
@@ -121,8 +123,8 @@ function addGossipedNode(step: StepContext, sender: ClusterNode, entry: GossipEn
  * Applies a CLUSTER FORGET that was run on another node. The FORGET is ignored in these cases:
  * 1. The forgotten node is this node's master.
  * 2. The forgotten node has joined again since the FORGET.
- * 3. The forgotten node owns slots and has not failed. An operator's mistake would otherwise cost the cluster
- *    that node's data. The node on which FORGET was run later learns of the forgotten node again through
+ * 3. The forgotten node owns slots and has not failed. Such a FORGET is probably a mistake, and would remove
+ *    that node's data from the cluster. The node that ran the FORGET later adds the forgotten node again from
  *    gossip.
  */
 function applyForgotten(step: StepContext, { id, forSec }: Forgotten): void {

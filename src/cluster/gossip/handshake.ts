@@ -54,8 +54,9 @@ export function startMeet(step: StepContext, ip: string, port: number, busPort: 
 export function admitPeer(step: StepContext, link: Link, header: Header, type: "ping" | "meet"): boolean {
   const { state } = step;
   const address = senderAddress(link, header);
-  // `expectedPeers` contains ids and addresses. An address matches only once, and is then replaced by the
-  // peer's id.
+  // A PING starts a handshake only if its sender is in `expectedPeers`, by id or by address. An address is
+  // stored when this node's own MEET has timed out. The first PING from that address replaces the address
+  // with the sender's id.
   if (type === "meet" || state.expectedPeers.delete(addressKey(address))) expectPeer(step, header.sender);
   else if (!state.expectedPeers.has(header.sender)) return true;
   if (state.handshakeCount >= MAX_HANDSHAKES) return false;
@@ -126,7 +127,7 @@ export function completeHandshake(
   } else step.dropEarlierLink(node);
   state.endHandshake(node, header.sender, (header.flags & FLAG_REPLICA) === 0 ? FLAG_MASTER : FLAG_REPLICA);
   if (!isMaster(node) && header.master !== null) node.masterId = header.master;
-  node.knownSinceMs = nowMs + FORGET_PROPAGATION_MS; // met directly, so gossip about an earlier CLUSTER FORGET must not remove the node
+  node.knownSinceMs = nowMs + FORGET_PROPAGATION_MS; // this node has met the peer directly, so a CLUSTER FORGET from before the handshake must not remove the peer
   node.metAtMs = nowMs;
   node.isJoinPending = true;
   confirmJoin(node, link, type);
@@ -144,11 +145,11 @@ export function completeHandshake(
 }
 
 /**
- * Ends a pending join if a packet on `link` proves that the peer knows this node by id. Such a packet is one
- * that a peer never sends during its handshake:
+ * Ends a pending join if the packet that has just arrived on `link` proves that the peer knows this node by
+ * id. The following packets are proof, because a peer never sends them during its handshake:
  * - On a link that the peer opened: any packet after the first.
- * - On a link that this node opened: a PING, or any packet after the peer has offered to share the link (see
- *   ../links.ts).
+ * - On a link that this node opened: a PING, or any packet after the peer has offered to use the link in both
+ *   directions (see ../links.ts).
  */
 export function confirmJoin(peer: ClusterNode, link: Link, type: BodyType): void {
   const isProof = link.inbound ? (link.receivedCount ?? 0) > 1 : type === "ping" || link.isShareable === true;
@@ -159,7 +160,8 @@ export function confirmJoin(peer: ClusterNode, link: Link, type: BodyType): void
 
 /** Called at each tick for a peer whose join is pending: repeats MEET once per handshake timeout. */
 export function repeatMeet(step: StepContext, peer: ClusterNode): void {
-  // Only a reply on the current link shows that the address still belongs to this peer.
+  // Repeat MEET only if the peer has replied on the current link. Otherwise a different node may have taken
+  // the address, and the MEET would bring that node into the cluster.
   if (!peer.linkUp || peer.pongReceivedAtMs < peer.linkCreatedAtMs) return;
   if (step.nowMs - peer.metAtMs <= timeoutMs(step)) return;
   peer.metAtMs = step.nowMs;

@@ -61,10 +61,14 @@ export function ping(step: StepContext, node: ClusterNode, type: "ping" | "meet"
 }
 
 /**
- * Returns true if this heartbeat should carry `WELCOME_ENTRIES` gossip entries. An unknown peer gets the
- * large section in every heartbeat. A new node gets it once per link, which is recorded in `link.isWelcomed`.
- * Nodes loaded from nodes.conf are not new. A PING to a known node never carries the large section, because
- * the first PING on a link uses Redis's packet format, in which entries take more space.
+ * Returns true if this heartbeat should carry the large gossip section (`WELCOME_ENTRIES` entries) that
+ * introduces the cluster to a new node.
+ * - An unknown peer gets the large section in every heartbeat.
+ * - A node that has just become known gets it once per link, which is recorded in `link.isWelcomed`. A node
+ *   that was loaded from nodes.conf does not count as new.
+ * - A known node never gets it in a PING. The first PING on a link is in Redis's packet format, in which
+ *   gossip
+ *   entries are much larger than in slotmesh's own format.
  */
 function takeWelcome(step: StepContext, link: Link, type: string, to: ClusterNode | undefined): boolean {
   if (to === undefined) return true;
@@ -93,8 +97,8 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   const wanted = chosen.size + Math.min(all.length - 2, Math.max(usual, atLeast));
   if (usual > 0) choose(state.recentResponders);
   const start = Math.floor(state.random() * all.length);
-  // For a new node, scan the list from a random start. Otherwise sample at random, so that a node's position
-  // in the list does not matter.
+  // For the large section that introduces the cluster, take consecutive nodes from a random start. Otherwise
+  // pick each node at random, so that a node's position in the list does not matter.
   for (let i = 0; i < (atLeast > 0 ? all.length : wanted * 3) && chosen.size < wanted; i++) {
     const index = atLeast > 0 ? (start + i) % all.length : Math.floor(state.random() * all.length);
     const node = all[index];
@@ -119,7 +123,7 @@ export function recordResponder({ state }: StepContext, { id }: ClusterNode): vo
 }
 
 function isGossipable(node: ClusterNode): boolean {
-  if (hasNoAddress(node)) return isSuspectedOrFailed(node); // still needed as a failure report
+  if (hasNoAddress(node)) return isSuspectedOrFailed(node); // gossip about a failing node is a failure report, which is needed even without an address
   return !isInHandshake(node) && node.port !== 0 && node.ip !== "";
 }
 

@@ -29,7 +29,10 @@ export function dryRun(
   });
 }
 
-/** Adds the epoch reservation that `takeSlots` requires, as if the masters had voted for it. */
+/**
+ * `takeSlots` requires an epoch that a majority of the masters have voted for (see reservations.ts). Adds
+ * such an epoch to the copy's state, without a vote.
+ */
 function grant(
   { reservations }: Readonly<ClusterState>,
   { slots, source, epoch }: TakeSlots,

@@ -191,7 +191,10 @@ export interface LinkEntry {
   readonly createdAtMs: number;
 }
 
-/** Returns the links to and from known nodes. A shared link is listed once for each direction. */
+/**
+ * Returns the cluster bus connections to and from known nodes. A connection that is used in both directions
+ * is listed twice.
+ */
 export function listLinks(state: State): LinkEntry[] {
   const entries: LinkEntry[] = [];
   for (const node of state.nodes.values()) {

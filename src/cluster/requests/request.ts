@@ -34,19 +34,19 @@ export type ClusterRequest =
   | { readonly type: "setSlot"; readonly to: "unreadable"; readonly refusal: Refusal }
   | { readonly type: "failover"; readonly how: "normal" | "force" | "takeover" }
   /**
-   * Reserves an epoch to take `slots` from the node `from`. This request and the next five are internal to
-   * atomic slot migration (see ownership-transfer.ts).
+   * Asks the masters to vote for a new epoch, with which this node can take `slots` from the node `from`.
+   * This request and the next five are internal to atomic slot migration (see ownership-transfer.ts).
    */
   | { readonly type: "reserveEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
-  /** Cancels the reservations for these slots. */
+  /** Gives up the epochs that `reserveEpoch` requested for these slots. */
   | { readonly type: "cancelReservations"; readonly slots: readonly number[]; readonly from: NodeId }
   | {
       readonly type: "freezeSlots";
       readonly slots: readonly number[];
       readonly node: NodeId;
       /**
-       * The target's reserved epoch. Undefined if this node or its former master froze the slots earlier, and
-       * the target may have taken them.
+       * The epoch with which the target will take the slots. Undefined if the request resumes an unfinished
+       * transfer after a restart or a failover, in which case the target may already have taken the slots.
        */
       readonly epoch?: number;
     }
