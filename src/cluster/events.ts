@@ -65,8 +65,7 @@ export type ClusterEffect =
    * Write nodes.conf.
    * - `sync` alone: the file must be on disk (fsync) before any later effect runs. See also `saveFailed`.
    * - `sync` and `brief`: the file must be written before any later effect runs, so that it survives a
-   *   process
-   *   crash. The fsync may follow within about a second.
+   *   process crash. The fsync may follow within about a second.
    * - Without `sync`: the server may defer the write to its next tick.
    */
   | { readonly type: "persist"; readonly sync: boolean; readonly brief?: true }

@@ -12,8 +12,7 @@
 // - `disowned`: slots whose recorded owner no longer claims them. Without this list, a restarted node would
 //   reject a new owner whose configEpoch is lower than the recorded owner's.
 // - `given`: slots that have moved from this node's shard to another shard (see stale-keys.ts). The code
-//   calls
-//   them `departed`.
+//   calls them `departed`.
 // - `rivals`: other replicas that may be replacing this shard's master, with cluster-write-acks. This node is
 //   "fenced": it acknowledges no writes until their elections have ended (see
 //   failover/write-acks/fencing.ts).

@@ -220,8 +220,7 @@ function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void 
  * Identifies the sender of a heartbeat on an outbound link. Returns undefined if the heartbeat must be
  * ignored.
  * 1. During a handshake, the link's node has a placeholder id. The node gets the sender's id, or is removed
- *    as
- *    a duplicate if that id is already known.
+ *    as a duplicate if that id is already known.
  * 2. After the handshake, an unexpected id means that another node now has this address.
  */
 function identify(

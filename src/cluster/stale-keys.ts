@@ -33,7 +33,10 @@ import type { StepContext } from "./step-context.ts";
  */
 const UNKNOWN_OFFSET = Infinity;
 
-/** Records that these slots left this node's shard. Call it after the slot table and this node's role are updated. */
+/**
+ * Records that these slots left this node's shard. Call it after the slot table and this node's role are
+ * updated.
+ */
 export function markDeparted({ state }: StepContext, departed: Iterable<number>): void {
   const { myself, slots } = state;
   const shardMaster = state.shardMasterOf(myself);

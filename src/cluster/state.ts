@@ -4,8 +4,7 @@
 //
 // Terms used in this file:
 // - A "step" is the handling of one event. A "tick" is the timer event that occurs every 100 ms. An "effect"
-//   is
-//   an action that a step asks the server to perform.
+//   is an action that a step asks the server to perform.
 // - A node's "claim" is the set of slots that it announces as its own. If two nodes claim a slot, the greater
 //   configEpoch wins.
 // - A "candidate" is a replica that tries to replace its master. Its "siblings" are that master's other

@@ -93,8 +93,7 @@ function setBits(table: Uint8Array, hash: number): void {
  * Returns true if the summary matches `key`, which is one of the following:
  * - A number, the hash of a channel name. It matches if both of its bits are set in the Bloom filter.
  * - A byte string, either a channel name or a pattern's literal prefix. It matches if it starts with one of
- *   the
- *   summary's prefixes.
+ *   the summary's prefixes.
  */
 export function covers({ table, prefixes }: Interest, key: SubscriptionKey): boolean {
   if (typeof key === "number")

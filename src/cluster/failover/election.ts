@@ -106,8 +106,7 @@ export function driveElection(step: StepContext): void {
     case "voting":
       // Retry in a new epoch in either of two cases:
       // - The master has imported slots meanwhile, and its configEpoch has reached the election's epoch. A
-      //   claim in
-      //   this epoch would no longer beat the master's claim.
+      //   claim in this epoch would no longer beat the master's claim.
       // - The vote was split, and the retry that `handleElectionDenied` scheduled is due.
       if (master.configEpoch >= election.epoch || step.nowMs >= election.retryAtMs) {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
@@ -170,8 +169,7 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  * reasons are:
  * 1. The replica cannot save a new epoch.
  * 2. cluster-write-acks is enabled, and the replica may lack writes that the master confirmed to clients.
- *    This
- *    check is skipped if the replica has caught up with its master in a manual failover.
+ *    This check is skipped if the replica has caught up with its master in a manual failover.
  * 3. The replica is configured not to fail over (automatic failover only).
  * 4. The replica's data is too old: the link to the master was down for too long before the failure, or was
  *    never up (automatic failover only).
@@ -232,9 +230,8 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
  *    is 0, and so is the offset of a sibling that has synced with a master that only loaded keys from disk.
  *
  * 2. One stagger interval for each other sibling that might request votes at the same time. Such a sibling
- *    has
- *    a greater offset but is unreachable, or has the same offset and a smaller id, or has not reported its
- *    offset since the master went silent.
+ *    has a greater offset but is unreachable, or has the same offset and a smaller id, or has not reported
+ *    its offset since the master went silent.
  *
  * 3. One stagger interval for each other failed master with a smaller id. The replicas of that master need
  *    votes too, and each voter has only one vote per epoch.
@@ -346,7 +343,7 @@ function askVoters(
 }
 
 /**
- * Moves the election's deadline forward by the duration of a stall, which is a period in which this process
+ * Shortens the election's remaining time by the length of a stall, which is a period in which this process
  * did not run. The state machine's clock stops during a stall (../clock.ts), so the election would otherwise
  * last longer in real time. It could then count old votes, although the master may have recovered since they
  * were sent.

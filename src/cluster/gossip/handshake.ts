@@ -32,7 +32,10 @@ const MIN_TIMEOUT_MS = 1000;
  * together.
  */
 const FIRST_RETRY_MS = 500;
-/** Unknown peers cannot start a handshake while this many are in progress. Each costs a node entry and up to two connections. */
+/**
+ * Unknown peers cannot start a handshake while this many are in progress. Each costs a node entry and up to
+ * two connections.
+ */
 const MAX_HANDSHAKES = 128;
 /** Limit of `ClusterState.expectedPeers`. The oldest entry is dropped first. */
 const MAX_EXPECTED_PEERS = 1024;
@@ -82,8 +85,8 @@ function startHandshake(step: StepContext, address: NodeAddress, flags: number):
 }
 
 /**
- * Called at each tick for a node in handshake: expires the handshake, or retries it on a new link. The oldest link stays open
- * during retries, because a slow peer replies there first.
+ * Called at each tick for a node in handshake: expires the handshake, or retries it on a new link. The oldest
+ * link stays open during retries, because a slow peer replies there first.
  */
 export function checkHandshake(step: StepContext, node: ClusterNode): void {
   const { state, nowMs } = step;

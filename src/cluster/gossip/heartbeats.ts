@@ -67,8 +67,7 @@ export function ping(step: StepContext, node: ClusterNode, type: "ping" | "meet"
  * - A node that has just become known gets it once per link, which is recorded in `link.isWelcomed`. A node
  *   that was loaded from nodes.conf does not count as new.
  * - A known node never gets it in a PING. The first PING on a link is in Redis's packet format, in which
- *   gossip
- *   entries are much larger than in slotmesh's own format.
+ *   gossip entries are much larger than in slotmesh's own format.
  */
 function takeWelcome(step: StepContext, link: Link, type: string, to: ClusterNode | undefined): boolean {
   if (to === undefined) return true;

@@ -28,7 +28,10 @@ export interface SlotMove {
 
 const ID_LENGTH = 40;
 
-/** Valkey compares keywords as C strings, which end at the first NUL. valkey-cli 9.1 relies on that: it sends "SLOTSRANGE\0". */
+/**
+ * Valkey compares keywords as C strings, which end at the first NUL. valkey-cli 9.1 relies on that: it sends
+ * "SLOTSRANGE\0".
+ */
 const isKeyword = (arg: string | undefined, keyword: string): boolean =>
   arg?.split("\0", 1)[0]?.toLowerCase() === keyword;
 

@@ -12,11 +12,9 @@
 //
 // 2. The candidate and each sibling that replies are *fenced*: they stop confirming writes to the old master,
 //    which may be alive and only cut off from the voters. Too few replicas are then left to confirm a write
-//    or
-//    a change of the in-sync list. A fence ends when the candidate *withdraws*, that is, gives up its
-//    election
-//    and notifies its siblings (fencing.ts). A fence never times out, because the candidate may have won and
-//    been cut off before announcing the result.
+//    or a change of the in-sync list. A fence ends when the candidate *withdraws*, that is, gives up its
+//    election and notifies its siblings (fencing.ts). A fence never times out, because the candidate may have
+//    won and been cut off before announcing the result.
 //
 // 3. Fencing also applies to a manual failover, because the paused master resumes after a timeout.
 //

@@ -4,8 +4,7 @@
 // - Failover with cluster-write-acks, where a write is acknowledged only after enough replicas have it. A
 //   "candidate" is a replica that tries to replace its master.
 // - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
-//   asks
-//   the masters to vote for that epoch, so that no election can use the same one.
+//   asks the masters to vote for that epoch, so that no election can use the same one.
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
