@@ -34,7 +34,7 @@ async function cluster(scope: Scope): Promise<void> {
   const child = spawn(scope, [process.execPath, ...args], { group: true });
   const last = String(first + NODES - 1);
   const isTablePrinted = (): boolean =>
-    (child.output.match(/\breplica\b/g)?.length ?? 0) >= SHAPE.masters && child.output.includes(last);
+    (child.output.match(/\breplica\b(?! of)/g)?.length ?? 0) >= SHAPE.masters && child.output.includes(last);
   await eventually(isTablePrinted, TIMEOUT_MS, "the node table");
   const checked = await redisCli(["--cluster", "check", `127.0.0.1:${first}`]);
   if (!checked.includes("[OK] All 16384 slots covered."))

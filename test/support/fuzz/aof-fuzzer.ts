@@ -117,8 +117,7 @@ export class AofFuzzer implements Fuzzer {
     try {
       aof.reload();
     } catch (error) {
-      if (!(error instanceof StartError) || !LOAD_ERROR.test(error.message))
-        throw error;
+      if (!(error instanceof StartError) || !LOAD_ERROR.test(error.message)) throw error;
       for (const [name, content] of files)
         if (!readFileSync(join(this.#directory, name)).equals(content))
           throw new Error(`${name} was modified although the AOF was rejected`, { cause: error });
