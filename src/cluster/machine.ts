@@ -132,10 +132,10 @@ class Machine implements ClusterMachine {
   #healthPending = false;
   /**
    * Set if the last step requested a synchronous save, and used if that save fails. `effects` are the step's
-   * effects, and `venture` rolls back the step's changes.
+   * effects, and `rollback` undoes the step's changes.
    */
   #unsaved:
-    { readonly effects: readonly ClusterEffect[]; readonly venture: StepContext["rollback"] } | undefined;
+    { readonly effects: readonly ClusterEffect[]; readonly rollback: StepContext["rollback"] } | undefined;
   /**
    * The tick at which the last announcement is repeated, or a delayed announcement is first sent; 0 = none is
    * due.
@@ -323,8 +323,8 @@ class Machine implements ClusterMachine {
     const step = this.#step;
     const { state } = this;
     const last = ofStep ? this.#unsaved : undefined;
-    last?.venture?.undo();
-    step.effects.push(...(last?.effects.slice(0, last.venture?.effectsBefore) ?? []));
+    last?.rollback?.undo();
+    step.effects.push(...(last?.effects.slice(0, last.rollback?.effectsBefore) ?? []));
     step.saveSoon();
     if (state.saveError === undefined) {
       const consequence =
@@ -431,7 +431,7 @@ class Machine implements ClusterMachine {
     const { save } = pending;
     pending.save = "no";
     const sync = save === "sync" || save === "brief";
-    this.#unsaved = sync ? { effects, venture: rollback } : undefined;
+    this.#unsaved = sync ? { effects, rollback } : undefined;
     if (save === "no") return effects;
     return [
       save === "brief" ? { type: "persist", sync, brief: true } : { type: "persist", sync },

@@ -259,7 +259,7 @@ export class FunctionEngine {
     sandbox.useGlobals(globals);
     const { longRuns } = sandbox;
     const { checkProgress } = longRuns;
-    longRuns.checkProgress = () => (hasTimedOut() ? TIMEOUT : "goes on");
+    longRuns.checkProgress = () => (hasTimedOut() ? TIMEOUT : "continue");
     const failure = sandbox.run(reference, () => 0) ?? sandbox.finish(() => 0); // ignore the return value
     longRuns.checkProgress = checkProgress;
     if (failure === SUSPENDED) throw new Error("a function library was unexpectedly suspended while loading");

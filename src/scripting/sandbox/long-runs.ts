@@ -42,7 +42,7 @@ const ALLOWS_HOOK = 57;
 const HOOK_COUNT = 64;
 
 /** The server's decision about a running script. `{ error }` aborts the script with that message. */
-export type Verdict = "goes on" | "suspended" | { readonly error: string };
+export type Verdict = "continue" | "suspended" | { readonly error: string };
 
 /**
  * Lua source of `pcall`. `start` and `resume` return the results of the `pcall` if the thread finished, or
@@ -62,7 +62,7 @@ export class LongRuns {
    * Called periodically to decide what happens to the script. `canSuspend` is true if the script can be
    * suspended at this point.
    */
-  checkProgress: (canSuspend: boolean) => Verdict = () => "goes on";
+  checkProgress: (canSuspend: boolean) => Verdict = () => "continue";
   /** The active `pcall` threads. Each can be suspended together with its calling thread. */
   readonly #pcallThreads = new Set<Pointer>();
   /** Number of polls since the hook last ran. Undefined while no script code is running. */
@@ -123,7 +123,7 @@ export class LongRuns {
     const { api } = this.lua;
     this.#polls = 0;
     const verdict = this.lua.inServer(L, () => this.checkProgress(this.#canSuspend(L)));
-    if (verdict === "goes on") return;
+    if (verdict === "continue") return;
     if (verdict === "suspended") {
       api.lua_yield(L, 0);
       return;

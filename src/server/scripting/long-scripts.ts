@@ -56,14 +56,14 @@ export class LongScripts {
   checkProgress(canSuspend: boolean): Verdict {
     if (this.#isKilled) return KILLED;
     const now = nowMs();
-    if (now < this.#sliceEndMs) return "goes on";
+    if (now < this.#sliceEndMs) return "continue";
     if (canSuspend && this.#client?.transaction === undefined && this.#client?.isMaster === false)
       return "suspended";
     const deadlineAtMs =
       this.busy === undefined
         ? this.#startMs + 2 * this.#thresholdMs
         : this.#sliceEndMs + Math.max(2 * this.#thresholdMs, MIN_OVERRUN_MS);
-    return now > deadlineAtMs && !this.hasWritten() ? TOO_LONG : "goes on";
+    return now > deadlineAtMs && !this.hasWritten() ? TOO_LONG : "continue";
   }
 
   /**
