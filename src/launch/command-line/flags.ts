@@ -7,7 +7,7 @@ import { OperatorError } from "./operator-error.ts";
 import { type Command, type CommandName, commandEntries, COMMANDS } from "./commands.ts";
 
 export const usageError = (command: CommandName, reason: string): OperatorError =>
-  new OperatorError(`${reason}: see slotmesh ${command} --help`);
+  new OperatorError(`${reason} (see slotmesh ${command} --help)`);
 
 /** Returns a hint for an unknown flag: the subcommands that accept it, or else a flag with a similar name. */
 function hintFor(flag: string, own: readonly string[]): string {
