@@ -11,8 +11,8 @@
 //   replicas.
 // - With cluster-write-acks, a master confirms a write to the client only after enough replicas have
 //   acknowledged the write.
-// - An "atomic slot migration" moves a set of slots from a source master to a target master in one step. The
-//   target first "reserves" a new epoch for its claim, by a vote of the masters.
+// - An "atomic slot migration" copies the keys of some slots to a target master, and then transfers
+//   ownership of all those slots at once. The target first "reserves" a new epoch for its claim, by a vote of the masters.
 import {
   FLAG_HANDSHAKE,
   FLAG_MASTER,
@@ -76,8 +76,8 @@ export interface Link {
   /** Inbound link: the id of a sender that was unknown when its packet arrived. */
   unknownSenderId?: NodeId;
   /**
-   * True if both ends are slotmesh nodes. The two nodes can then share this one connection for both
-   * directions, instead of opening one connection each.
+   * True if the peer has offered slotmesh's compact packet format, which shows that it is a slotmesh node. The
+   * two nodes can then share this one connection for both directions, instead of opening one each.
    */
   isShareable?: true;
   /**
@@ -120,7 +120,7 @@ export interface AckedWrites {
   readonly replId: string;
   /** The configEpoch of the master that wrote this state to the stream. */
   readonly epoch: number;
-  /** Number of in-sync replicas that must have a write before it is acknowledged. */
+  /** Number of in-sync replicas that must have a write before the master confirms it to the client. */
   readonly requiredAcks: number;
   readonly inSyncReplicas: readonly NodeId[];
   /** True if this replica is in sync: it still has every write that it has acknowledged to its master. */
@@ -135,9 +135,9 @@ export interface AckedWrites {
  */
 export interface Fence {
   /**
-   * The candidates for which this replica is fenced. If a candidate is waiting for this replica's offset, the
-   * value is the token that the reply must echo. The map is never modified in place, because a step may be
-   * rolled back (see checkpoint.ts).
+   * A candidate asks this replica for its replication offset, and that request fences this replica. Maps each
+   * such candidate to its request's token, which the reply must echo, or to undefined if no reply is due. The
+   * map is never modified in place, because a step may be rolled back (see checkpoint.ts).
    */
   readonly candidates: ReadonlyMap<NodeId, string | undefined>;
   /**
@@ -202,8 +202,9 @@ export class ClusterState {
   readonly links = new Map<LinkId, Link>();
   readonly blacklist = new Map<NodeId, number>();
   /**
-   * Unknown peers whose PING restarts a handshake (see gossip/handshake.ts). Contains the ids of peers that
-   * sent a MEET, and the `addressKey` of each peer that did not answer this node's MEET in time.
+   * A PING from an unknown node normally starts no handshake. The nodes in this set are exceptions, so that a
+   * MEET whose handshake failed can still complete (see gossip/handshake.ts). A node that sent a MEET is stored
+   * by id. A node that did not answer this node's MEET in time is stored by `addressKey`.
    */
   readonly expectedPeers = new Set<string>();
   /**
@@ -255,7 +256,7 @@ export class ClusterState {
    */
   resumedAtMs = -Infinity;
   /**
-   * When solo mode ended. Reset to undefined once this node has dealt with the keys that it stored in solo
+   * Time at which solo mode ended. Reset to undefined once this node has dealt with the keys that it stored in solo
    * mode, by claiming their slots or setting those slots to importing (see solo.ts).
    */
   unsettledSinceMs: number | undefined;

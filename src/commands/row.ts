@@ -86,7 +86,7 @@ export interface KeySpec {
      * remaining arguments are keys.
      */
     | { readonly range: readonly [last: number, step: number, limit: number] }
-    /** The keys are counted by a `numkeys` argument. Both indexes are relative to `begin`. */
+    /** The keys are counted by a `numkeys` argument. `keynumIndex` and `firstKey` are relative to `begin`. */
     | { readonly keynum: readonly [keynumIndex: number, firstKey: number, step: number] }
     | "unknown";
   readonly notes?: string;
@@ -147,11 +147,11 @@ export interface Command {
   readonly whileSubscribed?: true;
   /** The command is allowed in the replication stream although it is not a write. */
   readonly allowedInReplicationStream?: true;
-  /** The command can be slow, so the server may prepare it incrementally before it runs. */
+  /** The server may do the slow part of the command in steps before running it, and serve other clients between
+   * the steps. RESTORE uses this to decode a large payload. */
   readonly isIncremental?: true;
   /**
-   * The command runs a script, which may write both declared and undeclared keys. The value specifies the
-   * first argument: source code, a SHA-1 digest or a function name.
+   * The command runs a script, which may write both declared and undeclared keys. The value says what the first argument contains: source code, a SHA-1 digest or a function name.
    */
   readonly runs?: "script" | "digest" | "function";
   /** The command is internal. COMMAND DOCS flags it as `syscmd`. */

@@ -352,7 +352,7 @@ export interface EmbeddedCluster {
    * and cached scripts, undoes `CONFIG SET` and injected faults, and clears statistics. Blocking commands time
    * out. Clients that use Pub/Sub, `MONITOR`, `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected.
    *
-   * Idle clients normally stay connected. In these cases `reset` restarts all nodes, which disconnects every
+   * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes, which disconnects every
    * client:
    * - A node has stopped, or a failover has occurred.
    * - Slots have moved, or nodes were added or removed.

@@ -8,8 +8,7 @@
 //
 // Phase 0 runs SCAN on one master after another, and covers the slots that have not moved since the start.
 // The cursor identifies a master by the master's lowest unmoved slot, and masters are scanned in the order of
-// those slots. If that slot moves away, the master comes later in the order and is scanned again from the
-// start. A master never moves to an earlier position, so no master is skipped.
+// those slots. If that slot moves away, the master comes later in the order and is scanned again from cursor 0. A master never moves to an earlier position, so no master is skipped.
 //
 // Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at the slot's
 // current owner.

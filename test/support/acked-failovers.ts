@@ -1,4 +1,4 @@
-// Tests write durability across failovers. Masters are repeatedly killed or partitioned under a self-checking
+// Helpers that test write durability across failovers. Masters are repeatedly killed or partitioned under a self-checking
 // workload. With `cluster-write-acks`, the promoted replica must have every acknowledged write, and a write
 // that was observed as lost must not reappear. Without that setting, the workload's report shows how many
 // writes were lost.

@@ -33,8 +33,8 @@ export function* migrateRandomly(
     yield random.between(0, 700);
     const source = random.pick(world.nodes);
     if (!source.isResponsive || !isMaster(source.machine.state.myself)) continue;
-    // Start no migration while a key-by-key migration is open, because a third node may have keys of the open
-    // slot.
+    // Do not start an atomic migration while a slot is MIGRATING or IMPORTING. Some keys of that slot may already
+    // be on the importing node, and an atomic migration transfers only the keys on the slot's owner.
     if (
       world.nodes.some(
         ({ machine: { state } }) => state.slots.migrating.size + state.slots.importing.size > 0,
