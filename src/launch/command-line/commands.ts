@@ -45,7 +45,10 @@ const NODE_FLAGS = {
 const CONNECTION_FLAGS = {
   port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
   host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
-  user: { value: "name", about: "ACL user to authenticate as (default: the default user)" },
+  user: {
+    value: "name",
+    about: "ACL user to authenticate as, on redis-server nodes (default: the default user)",
+  },
   pass: {
     value: "password",
     about: "password; prefer the REDISCLI_AUTH environment variable, which ps does not show",
@@ -61,7 +64,8 @@ const RESHARD_FLAGS = {
   },
   weight: {
     value: "node=weight",
-    about: "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default: 1)",
+    about:
+      "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default weight: 1)",
   },
   "dry-run": { about: "show the plan without changing anything" },
   yes: { about: "do not ask for confirmation; required in scripts" },
@@ -171,12 +175,12 @@ export const COMMANDS = {
   },
   chaos: {
     summary: "inject node and network faults into a running `slotmesh cluster`",
-    synopsis: "<fault> <arguments> | heal | --for <seconds>",
+    synopsis: "<fault> <port>... | heal | --for <seconds>",
     words: {
       kill: "kill the nodes on the given ports, like kill -9; they stay down until restarted: kill 8001 8002",
       stop: "shut nodes down gracefully, like SHUTDOWN; they stay down until restarted",
       restart:
-        "restart nodes; restarting a master empties its shard, unless you pass --keep-data or the cluster has a --dir",
+        "restart nodes; a restarted master and its replicas lose all keys, unless you pass --keep-data or the cluster has a --dir",
       pause: "pause nodes, like SIGSTOP: connections stay open, but nothing is answered",
       resume: "resume paused nodes",
       failover: "promote a replica to master without losing writes",

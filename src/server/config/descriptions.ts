@@ -105,7 +105,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "hash-max-listpack-entries": `maximum number of fields of a hash ${LISTPACK}`,
   "hash-max-listpack-value": `maximum size in bytes of a hash field or value ${LISTPACK}`,
   "hll-sparse-max-bytes": "maximum size in bytes of a HyperLogLog in the sparse encoding",
-  "list-compress-depth": "number of uncompressed nodes at each end of a list; 0 = no compression",
+  "list-compress-depth":
+    "number of uncompressed nodes at each end of a list; values below 3, including 0, act as 3",
   "list-max-listpack-size":
     "maximum number of elements per list node, or -1 to -5 for a size limit of 4 to 64 KiB",
   "set-max-intset-entries": "maximum number of members of a set in the compact intset encoding",
