@@ -194,8 +194,8 @@ function reconfigure(
   const isInProgress = ({ reconfiguration: at }: Replica): boolean =>
     at === "asked" || at === "synchronising";
   for (const replica of others) {
-    // Treat a replica that timed out as done. After the failover, INFO monitoring corrects its configuration
-    // (info.ts).
+    // Treat a replica that timed out as done. If its INFO still shows the wrong master after the failover,
+    // the sentinel sends SLAVEOF again (info.ts).
     if (
       replica.reconfiguration !== "asked" ||
       nowMs - replica.reconfigSentAtMs <= state.timings.replicaReconfTimeout

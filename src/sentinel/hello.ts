@@ -57,7 +57,8 @@ export function handleHello(step: StepContext, text: string): void {
   const peer = addOrUpdatePeer(step, master, id, address);
   peer.lastHelloAtMs = nowMs;
   if (epoch > state.currentEpoch) raiseEpoch(step, master, epoch);
-  // Resolve the master's hostname before comparing addresses. The next hello will repeat this configuration.
+  // The master's hostname must be resolved before addresses can be compared. Start the lookup and ignore the
+  // master's address for now: the sender repeats it in its next hello.
   if (state.ipOf(current) === "") return step.addEffect({ type: "resolve", host: current.host });
   if (isNewer(step, master, id, current, configEpoch)) {
     if (configEpoch > master.configEpoch) beginConfigEpoch(master, configEpoch);

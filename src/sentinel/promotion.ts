@@ -7,8 +7,8 @@ import { isConnected } from "./link.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
- * Maximum age of an eligible replica's last PING reply, in PING periods. INFO_PERIODS is the same limit for
- * INFO replies while the master is up.
+ * Maximum age of an eligible replica's last valid PING reply, in PING periods. While the master is up, the
+ * replica's last INFO reply may be at most INFO_PERIODS INFO periods old.
  */
 const PING_PERIODS = 5;
 const INFO_PERIODS = 3;

@@ -12,8 +12,8 @@ import { beforeNul, lineText, withoutTrailingBreaks } from "./line-text.ts";
 import { numberText } from "./number-text.ts";
 
 /**
- * Free Lua stack slots required before a nested value is converted. The conversion needs four. The fifth
- * stands for a slot that Redis occupies, so that the nesting limit is the same as in Redis.
+ * Free Lua stack slots required before a nested value is converted. The conversion needs four. Redis keeps
+ * one more value on the stack, so requiring a fifth slot gives the same nesting limit as in Redis.
  */
 const SLOTS_PER_VALUE = 5;
 /** With fewer values than this on the Lua stack, the stack limit cannot be reached and needs no check. */
