@@ -13,8 +13,9 @@ export function slotOfKey(key: string | Uint8Array): number {
 }
 
 /**
- * Returns the master that owns a slot, according to that master or one of its replicas. The master may be
- * stopped.
+ * Returns the master that owns a slot. Each running node is asked only about its own shard: a master about
+ * itself, and a replica about its master. The result may therefore be a stopped master whose replica is still
+ * running.
  */
 export function masterOfSlot(slot: number, nodes: readonly EmbeddedNode[]): ClusterNode | undefined {
   let found: ClusterNode | undefined;

@@ -59,8 +59,10 @@ export function bindCommand(wasm: Exports, command: EngineCommand): EngineRun {
 }
 
 /**
- * Stores the commands at consecutive indexes of the instance's function table.
- * @returns the first index, for `wasm.runCommand(first + index)`
+ * Stores the commands at consecutive indexes of the instance's WebAssembly function table. The caller can
+ * then run every command through the single export `runCommand`, which is faster than calling many different
+ * exports from one call site.
+ * @returns the table index of the first command: `wasm.runCommand(first + i)` runs `commands[i]`
  */
 export function registerCommands(wasm: Exports, commands: readonly (EngineCommand | undefined)[]): number {
   const first = wasm.table.grow(commands.length);

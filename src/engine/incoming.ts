@@ -83,9 +83,9 @@ export class IncomingValue {
   }
 
   /**
-   * Continues reading a large string whose encoding is entirely in linear memory. Returns false, and reads
-   * nothing, if the string is short.
-   * @param budgetBytes how many bytes of the string's content to process
+   * Copies or decompresses the next part of a large string value. Every call must pass the string's complete
+   * RDB encoding. Returns false, and reads nothing, if the string is short: use `read` in that case.
+   * @param budgetBytes approximate number of bytes of the string to produce in this call
    */
   readLong({ ptr, length }: Slice, budgetBytes: number): boolean {
     const outcome = this.memory.wasm.rdbFeedText(this.#value, ptr, length, budgetBytes);

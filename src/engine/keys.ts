@@ -69,7 +69,10 @@ export interface SetOptions {
   readonly plain?: boolean;
 }
 
-/** Returns the slot at which a SCAN cursor continues: its lowest 14 bits. */
+/**
+ * Returns the hash slot at which a SCAN cursor continues. SCAN goes through the keyspace slot by slot, and
+ * stores the slot in the lowest 14 bits of the cursor.
+ */
 export const slotAt = (cursor: bigint): number => Number(cursor & BigInt(abi.SLOT_COUNT - 1));
 
 export class Keys {
@@ -598,7 +601,10 @@ export class Keys {
     return { hits: this.memory.getF64(abi.STATE_HITS), misses: this.memory.getF64(abi.STATE_MISSES) };
   }
 
-  /** Adds keyspace hits for keys that were read outside a command's own lookup. */
+  /**
+   * Adds `count` to the `keyspace_hits` statistic. For example, SCAN with the TYPE option counts one hit for
+   * each key whose type it checks, as Redis does.
+   */
   noteHits(count: number): void {
     this.memory.setF64(abi.STATE_HITS, this.memory.getF64(abi.STATE_HITS) + count);
   }

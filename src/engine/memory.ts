@@ -198,8 +198,9 @@ export class Memory {
   }
 
   /**
-   * Returns a contiguous run of up to `limit` bytes of idle pages, or undefined if there are none. The pages
-   * no longer count as idle. The caller must release them to the operating system before the next engine
+   * Returns a contiguous range of idle pages, at most `limit` bytes long, or undefined if there are none. A
+   * page is idle if it is empty but has not been returned to the operating system. The returned pages no
+   * longer count as idle, so the caller must release them to the operating system before the next engine
    * call.
    */
   takeIdle(limit: number): Slice | undefined {
@@ -238,7 +239,11 @@ export class Memory {
     return this.wasm.takeMovedCount() >>> 0;
   }
 
-  /** Injects a fault (a FAULT_ constant), which throws a WebAssembly.RuntimeError. */
+  /**
+   * Crashes the engine on purpose, for DEBUG SEGFAULT and similar commands. Throws a
+   * WebAssembly.RuntimeError.
+   * @param kind a FAULT_ constant: an out-of-bounds read or an `unreachable` instruction
+   */
   fault(kind: number): never {
     this.wasm.fault(kind);
     throw new Error("the injected engine fault did not trap");

@@ -90,9 +90,10 @@ export class Rdb {
   }
 
   /**
-   * Fast path of RDB loading. Loads keys from the start of the slice, and stops at the first RDB record that
-   * the caller must handle itself. Does not throw and records no key events.
-   * @param liveFromMs keys that expire before this time are left for the caller to handle
+   * Fast path of RDB loading. Loads consecutive keys from the start of the slice. Stops at the first RDB
+   * record that it cannot load, such as a record that is not a key or is cut off by the end of the slice. The
+   * caller must parse that record itself. Does not throw and triggers no keyspace notifications.
+   * @param liveFromMs loading also stops at a key that expires before this time
    * @returns the number of bytes consumed and the number of keys loaded
    */
   loadKeys({ ptr, length }: Slice, database: number, liveFromMs: number): { taken: number; count: number } {

@@ -41,9 +41,10 @@ export class SlotWriter {
   }
 
   /**
-   * Writes a key out of order because the key is about to change.
+   * Writes a key now, before `step` reaches it. Call this method before a command modifies the key, so that
+   * the snapshot contains the old value.
    * @param out receives the key's RDB entry, unless the key has already been written
-   * @returns true if the key may be modified now; false if its value is large and must be written with
+   * @returns true if the key may be modified now; false if its value is large and must first be written with
    * `beginLargeValue`
    */
   writeKey(key: Bytes, out: GrowingBytes): boolean {

@@ -251,9 +251,9 @@ function openLog(path: string): number | "ignore" {
   try {
     const file = openSync(path, "a");
     if (fstatSync(file).isFile()) return file;
-    closeSync(file); // not a regular file: a process that reads /dev/stdout, for example, would wait until the daemon exits
+    closeSync(file); // The path is not a regular file. It could be a pipe such as /dev/stdout, whose reader would see no EOF until the daemon exits.
   } catch {
-    // The daemon gets the same error and reports it.
+    // The daemon opens the log file too, so it gets the same error and reports it.
   }
   return "ignore";
 }

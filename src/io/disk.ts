@@ -34,8 +34,8 @@ import { renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
 
 /**
- * Replaces the descriptor of a closed file. The old descriptor number may have been reused for another file,
- * whereas the system always rejects -1.
+ * The value to store in a file descriptor field after the file is closed. The old descriptor number may be
+ * reused for another file, whereas the system always rejects -1.
  */
 export const NO_FILE = -1;
 
@@ -205,8 +205,8 @@ export function makeTemporaryDirectory(prefix: string): string {
 }
 
 /**
- * Returns a persistent directory, private to the current user, in which this user's processes find each
- * other. Throws DiskError.
+ * Returns a directory that only the current user can access. All of the user's processes get the same path,
+ * so `slotmesh chaos` can find the control socket of `slotmesh cluster` there. Throws DiskError.
  */
 export function userDirectory(): string {
   const user = process.getuid?.() ?? 0;

@@ -238,8 +238,9 @@ class DelayedLink implements SocketReceiver, OutputBuffer {
   }
 
   /**
-   * Looks up the peer lazily. For an accepted connection, the peer can be identified only after it has
-   * registered its own end of the connection. That always happens before the peer sends any data.
+   * Returns the node at the other end of the connection, and caches the result. An accepted connection is
+   * matched by its ports to the DelayedLink of the connecting node. That link may not exist yet when this
+   * link is created, but it always exists before the connecting node sends data.
    */
   #findPeer(): NetworkNode | undefined {
     return (this.#peer ??= this.network.peerOf(this.owner, this.connection));

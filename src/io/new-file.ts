@@ -190,7 +190,7 @@ export class NewFile implements Resource {
     syncFileInBackground(file, (error) => {
       if (!isOwn) close(file, () => {});
       this.#isSyncing = false;
-      if (this.#isAbandoned) return this.#closeLater(); // outside `synced`, which is skipped after the node has crashed
+      if (this.#isAbandoned) return this.#closeLater(); // Close the file here and not in `synced`, because `synced` does not run once the node has crashed.
       synced(error);
     });
   }

@@ -180,8 +180,8 @@ export const writeBatch = new WriteBatch();
 
 /**
  * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use this
- * function for the steps of long-running work. With `soon` alone, the batch would be flushed only after the
- * step, so the step would delay the buffered replies.
+ * function for the steps of long-running work. With a plain `setImmediate`, the step could run before the
+ * batch is flushed, and would then delay the buffered replies.
  */
 export function afterReplies(step: () => void): void {
   soon(() => {

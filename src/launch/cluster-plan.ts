@@ -35,8 +35,8 @@ export interface ClusterPlan {
   /** Absolute path of the configuration file all nodes share, if there is one. */
   readonly file: string | undefined;
   /**
-   * Flags passed to every node's `slotmesh server`, except the port and directory. Each entry is one flag
-   * with its values, in ASCII.
+   * Flags passed to every node's `slotmesh server`, except the port and directory. Each entry is a single
+   * ASCII command-line argument that contains a flag and its values, such as `--cluster-enabled yes`.
    */
   readonly directives: readonly string[];
   readonly engine: EngineBuild;

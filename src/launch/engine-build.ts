@@ -1,6 +1,6 @@
-// Runs setup.ts on demand in a source checkout, when the engine (the WebAssembly module) has not been
-// compiled or the packages have not been installed. After the first build, setup.ts keeps the engine up to
-// date.
+// Runs src/setup.ts, the script that installs the packages and compiles the engine (the WebAssembly module)
+// in a source checkout. This module runs the script only if the packages or the engine are missing. It does
+// not detect an outdated engine: run the script again to rebuild the engine.
 import { type EngineBuild, MODULE_NAMES } from "../engine/binary.ts";
 import { checkout, moduleFile } from "../engine/wasm-files.ts";
 import { runInForeground, runToEnd } from "../io/children.ts";

@@ -53,7 +53,10 @@ export interface Formation {
    */
   untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void>;
   /**
-   * Waits until a member that has exited can safely be restarted.
+   * Waits until a member that has exited can safely be restarted. If the member was a master with replicas,
+   * one of the replicas must be promoted first. Otherwise the master would restart with old data or none, and
+   * its replicas would resync from it.
+   * @param others returns the addresses of the members that are still running
    * @returns undefined if the member may be restarted, or otherwise the reason why it must not be
    */
   untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined>;

@@ -90,9 +90,12 @@ const idsOf = (views: readonly NodeView[]): ReadonlySet<string> =>
   new Set(views.map(({ myself }) => myself.id));
 
 /**
- * Returns true if the node is a member of the cluster. A node that `slotmesh drain` has removed still lists
- * the other nodes, but the remaining members have forgotten it. It is not enough that some node lists this
- * node, because that node may itself have been removed earlier.
+ * Returns true if the node is a member of the cluster: another node lists it, and none of the nodes that it
+ * lists has forgotten it.
+ *
+ * The second condition detects a node that `slotmesh drain` has removed. Such a node keeps its old list of
+ * nodes. If A is removed and later B, then B still lists A only if it missed A's removal, but A always still
+ * lists B. The first condition alone would therefore count B as a member.
  */
 function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): boolean {
   if (views.length === 1) return true;

@@ -168,7 +168,7 @@ export class AppendFile implements Resource {
         this.syncedBytes = Math.max(this.syncedBytes, size);
         if (isMainFile) this.#mainSyncedBytes = Math.max(this.#mainSyncedBytes, size);
       }
-      if (this.#isClosed && !this.isSyncing) this.#closeLater(); // outside `notify`, which is skipped after the node has crashed
+      if (this.#isClosed && !this.isSyncing) this.#closeLater(); // Close the file here and not in `notify`, because `notify` does not run once the node has crashed.
       notify(error);
     };
   }

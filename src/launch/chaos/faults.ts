@@ -12,7 +12,10 @@ import { suggestion } from "../../server/config/nearest.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { describeData, type NodeData } from "./persistence.ts";
 
-/** The reply to the `shape` request: what `slotmesh chaos --for` needs to generate random faults. */
+/**
+ * The cluster's ports and `cluster-node-timeout`. `slotmesh chaos --for <seconds>` fetches them with a
+ * request named `shape`, and uses them to choose the targets and durations of random faults.
+ */
 export interface ClusterShape {
   readonly ports: readonly number[];
   readonly nodeTimeoutMs: number;
@@ -27,8 +30,9 @@ export interface Supervised {
   /** Starts a node that has exited. Resolves when the node responds or exits again. */
   start(node: RunningNode): Promise<void>;
   /**
-   * Waits until no failover is pending for a node that has exited. Returns undefined if the node may be
-   * restarted, or otherwise the reason why it must not be.
+   * Waits until a node that has exited can safely be restarted. If the node was a master with replicas, one
+   * of the replicas must be promoted first. Returns undefined if the node may be restarted, or otherwise the
+   * reason why it must not be.
    */
   untilReplaced(port: number): Promise<string | undefined>;
   /**

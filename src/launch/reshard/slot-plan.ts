@@ -74,9 +74,10 @@ function withoutOversizedSlots(masters: readonly Master[], loads: Float64Array):
 }
 
 /**
- * Returns the masters that take part in the plan, with their excess load. A master with the role "give" is
- * excluded if it is not above its share. After that, a master with the role "take" is excluded if it is above
- * its share. The shares are recomputed after each round of exclusions.
+ * Returns the masters that take part in the plan, with their excess load. A master's `role` can restrict it
+ * to only giving or only taking slots. A give-only master is excluded if it is not above its share. After
+ * that, a take-only master is excluded if it is above its share. The shares are recomputed after each round
+ * of exclusions.
  */
 function participantsOf(masters: readonly Master[], loads: Float64Array): Participant[] {
   const shares = sharesOf(masters, loads);
