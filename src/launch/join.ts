@@ -93,9 +93,9 @@ const idsOf = (views: readonly NodeView[]): ReadonlySet<string> =>
  * Returns true if the node is a member of the cluster: another node lists it, and none of the nodes that it
  * lists has forgotten it.
  *
- * The second condition detects a node that `slotmesh drain` has removed. Such a node keeps its old list of
- * nodes. If A is removed and later B, then B still lists A only if it missed A's removal, but A always still
- * lists B. The first condition alone would therefore count B as a member.
+ * The second condition detects a node that `slotmesh drain` has removed, because a removed node keeps its old
+ * list of nodes. For example, if A is removed and later B, then A still lists B. The first condition alone
+ * would count B as a member.
  */
 function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): boolean {
   if (views.length === 1) return true;
