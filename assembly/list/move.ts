@@ -133,8 +133,8 @@ function popFromFirst(keys: u32, count: i64, fromFront: bool): i32 {
 }
 
 /**
- * Pops from the list that `open` has just selected, whose key is argument number `key`. The command is
- * propagated as LPOP or RPOP on that key.
+ * Pops from the list at the key in argument number `key`. The caller must have passed that key's lookup
+ * result to `open`. The command is propagated as LPOP or RPOP on that key.
  */
 function popFromKey(slot: u32, key: u32, count: u32, fromFront: bool): i32 {
   const ptr = Args.ptr(key);

@@ -49,8 +49,9 @@ export function decompressNode(node: usize): bool {
 }
 
 /**
- * Returns a node's listpack for reading, or 0 if out of memory. The listpack stays valid while one other node
- * is read. Further reads may evict it from the cache.
+ * Returns a node's listpack for reading, or 0 if out of memory. For a compressed node, the result is a copy
+ * in the cache. The caller may read one more node and still use that copy. Reading further nodes may evict
+ * the copy.
  */
 export function readNode(node: usize): usize {
   if (!Node.isCompressed(node)) return Node.listpack(node);

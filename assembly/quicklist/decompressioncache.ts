@@ -11,8 +11,8 @@ const cache: usize = memory.data(32);
 let nextVictim: u32 = 0;
 
 /**
- * Returns a node's cached listpack, or 0 if the node is not cached. The listpack stays valid while one other
- * node is read. Further reads may evict it.
+ * Returns a node's cached listpack, or 0 if the node is not cached. The caller may read one more node and
+ * still use the returned listpack. Reading further nodes may evict the listpack.
  */
 export function cachedListpack(node: usize): usize {
   for (let i: u32 = 0; i < CACHE_SIZE; i++) {

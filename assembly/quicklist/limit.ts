@@ -41,8 +41,9 @@ export function canMerge(bytes: u32, otherBytes: u32, count: u32): bool {
 }
 
 /**
- * Returns true if a node of `bytes` bytes could contain an element of at least `large` bytes. Such an element
- * needs a node of its own.
+ * Returns true if a node of `bytes` bytes could contain an element of at least `large` bytes. `large` is the
+ * threshold that tests set with DEBUG QUICKLIST-PACKED-THRESHOLD. An element of that size needs a node of its
+ * own.
  */
 function isLarge(bytes: u32, large: u32): bool {
   return bytes > <u32>LISTPACK_EMPTY + large;

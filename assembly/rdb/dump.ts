@@ -143,7 +143,8 @@ function elementsOf(entry: usize): u32 {
 
 /**
  * Returns the bucket count of a hashtable value, or 0 for a list or for a value that is stored entirely in
- * its entry. For a stream, the result is another word of its header, which serves equally for comparison.
+ * its entry. A stream has no buckets, so the result is the header field at the same offset. That is harmless,
+ * because the result is only used to detect a change.
  */
 function bucketsOf(entry: usize): u32 {
   return isInlineValue(entry) || Entry.type(entry) == TYPE_LIST ? 0 : TableRecord.buckets(Entry.value(entry));

@@ -100,7 +100,10 @@ export const RDB_VALUE_OPEN = 0;
 export const RDB_VALUE_WHOLE = 1;
 /** The value is an empty collection, which cannot be stored. */
 export const RDB_VALUE_EMPTY = 2;
-/** The string is short enough for `rdbFeed`, so `rdbFeedText` did not load it. */
+/**
+ * The loader for long strings (`rdbFeedText`) did not load the string because the string is short. The caller
+ * must use the general loader (`rdbFeed`) instead.
+ */
 export const RDB_VALUE_SHORT = 3;
 
 // Results of writing a DUMP payload incrementally.
@@ -110,11 +113,13 @@ export const RDB_DUMP_WHOLE = 1;
 /** The key no longer exists, or its value has changed. */
 export const RDB_DUMP_GONE = 2;
 
-// Results of writing a slot incrementally.
+// Results of writing the keys of one hash slot to a snapshot, which takes several calls.
 export const RDB_SLOT_WHOLE = 0;
 /** More keys remain to be written. */
 export const RDB_SLOT_OPEN = 1;
-/** The step ended inside a value. The rest of that value must be the next output. */
+/** The call wrote only part of a value. The rest of that value must be written before anything else. */
 export const RDB_SLOT_INSIDE = 2;
-/** The key's value is too large to write in one call. */
+/**
+ * The caller asked for one key to be written immediately, but its value is too large to write in one call.
+ */
 export const RDB_SLOT_LONG = 3;

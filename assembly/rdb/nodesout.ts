@@ -10,7 +10,7 @@ import { Out, compresses, reserve, writeCompressed } from "./write";
 /** The next node to write (0 when done), and its index in the list. */
 let node: usize = 0;
 let index: u32 = 0;
-/** True if the current node's container type byte has been written. */
+/** True if the RDB_NODE_PACKED byte, which precedes each node's listpack, has been written for this node. */
 let isInside: bool = false;
 
 export abstract class NodesOut {

@@ -35,9 +35,9 @@ const PAYLOAD: u32 = 3;
 const OPTIONS: u32 = 4;
 
 /**
- * Maximum payload size for the fast path, in bytes. The server times consecutive fast-path calls of a command
- * as one batch. A call that may be slow must therefore run in the TypeScript handler, where it is timed on
- * its own.
+ * Maximum payload size for the fast path, in bytes. The server measures the total time of consecutive
+ * fast-path calls, so it could not identify one slow call among them. A larger payload may be slow to decode,
+ * so it goes to the TypeScript handler, where each call is timed separately.
  */
 const MAX_PAYLOAD_BYTES: u32 = 65536;
 /**
@@ -50,8 +50,9 @@ const ABSTTL: u64 = 0x4c5454534241;
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] */
 export function restore(): i32 {
-  // EXPIRED_ALIVE means that the command comes from this node's master. The key may then belong to a slot
-  // that is being imported, and only the TypeScript handler can notify the cluster code of that.
+  // A replica learns which slots its master is importing from the RESTORE commands that the master
+  // propagates. Only the TypeScript handler can pass that information to the cluster code. EXPIRED_ALIVE
+  // identifies a command from the master, and a cluster's slots are in database 0.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE && load<u32>(STATE_DB) == 0) return LEFT_TO_HANDLER;
   const count = Args.count();
   let replaces = false;

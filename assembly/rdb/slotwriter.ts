@@ -255,7 +255,8 @@ function writeFamily(writer: usize, budget: u32): bool {
   const family = reversed(<u32>start);
   const first = firstBucketOfGroup(record, family);
   const second = secondBucketOfGroup(record, family);
-  // If the table has shrunk, this scan group may contain keys that the scan has already passed.
+  // Normally the scan stops at the start of a group of buckets. If the table has shrunk since then, groups
+  // have merged, so this group may contain keys that the scan has already passed.
   const mayContainPassed = rank != start;
   let long = findLongEntry(writer, first, mayContainPassed);
   if (long == 0 && second != 0) long = findLongEntry(writer, second, mayContainPassed);
@@ -303,7 +304,8 @@ function writeChain(writer: usize, first: usize, mayContainPassed: bool): bool {
 
 /**
  * Starts writing a large entry. If the value is not finished in this call, pins the entry (keyspace/pins.ts)
- * so that deleting the key does not free it. If no pin is available, writes the whole value now.
+ * so that deleting the key does not free the entry. Only a few entries can be pinned at a time. If that limit
+ * is reached, writes the whole value now.
  */
 function writeLong(writer: usize, entry: usize, budget: u32): bool {
   if (!Early.add(writer, Entry.key(entry), Entry.keyLength(entry))) return false;

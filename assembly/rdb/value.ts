@@ -104,7 +104,10 @@ function writeWhole(budget: u32): bool {
   return isWritten;
 }
 
-/** Writes the node count and container type of a list that consists of one inline listpack. */
+/**
+ * Writes the two bytes that precede the listpack of a short list. RDB stores such a list as a quicklist with
+ * one node: the node count is 1, and RDB_NODE_PACKED marks the node as a listpack.
+ */
 function writeNodeHead(): bool {
   if (!reserve(2)) return false;
   Out.byte(1);

@@ -128,8 +128,8 @@ function storeBuilt(operation: u32, event: u32): i32 {
   const length = Args.length(1);
   const entry = SetBuild.finish(key, length, 0);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
-  // Look up the destination first, so that an expired key is reported as expired instead of being
-  // overwritten.
+  // Look up the destination before overwriting it. If the old key has expired, the lookup deletes that key
+  // and fires its `expired` event.
   lookupWrite(Args.slot(), key, length);
   if (!placeIn(load<u32>(STATE_DB), entry)) {
     dispose(entry);

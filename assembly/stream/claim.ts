@@ -206,7 +206,7 @@ export function xclaim(): i32 {
     if (outcome == SKIPPED) continue;
     if (outcome == CLAIMED) claimed++;
     changes++;
-    isMoved = false; // the propagated XCLAIM already carries LASTID
+    isMoved = false; // the XCLAIM propagated for this ID includes LASTID, so no XGROUP SETID is needed
   }
   if (isMoved) {
     propagateSetId(KEY, GROUP, group);

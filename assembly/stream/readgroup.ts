@@ -87,9 +87,10 @@ export function xreadgroup(): i32 {
 }
 
 /**
- * Sequence number of the current request. Each group stores the number of the last request that read it,
- * which reveals a request that names the same stream twice. The IDs collected for the first occurrence must
- * be delivered before the second occurrence is read.
+ * Sequence number of the current request, used to detect a request that names the same stream twice. Each
+ * group stores the number of the last request that read the group. If that number equals this one, the IDs
+ * collected so far are delivered before the stream is read again. Otherwise the second read would return the
+ * same new entries.
  */
 let request: u32 = 0;
 /**

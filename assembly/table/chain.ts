@@ -26,7 +26,11 @@ export abstract class Cell {
 }
 
 export abstract class Chain {
-  /** Returns the cell of a key, or 0 if not found. The table must have at least one bucket. */
+  /**
+   * Returns the cell of a key, or 0 if not found. `record` is the header of a table that has at least one
+   * bucket. `isItem` is true if the table contains the members of a collection, and false if it contains
+   * keys.
+   */
   @inline static find(record: usize, hash: u64, key: usize, length: u32, isItem: bool): usize {
     let line = bucketOf(record, hash);
     const tag = Bucket.tagOf(hash);

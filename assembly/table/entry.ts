@@ -79,7 +79,10 @@ export abstract class Entry {
   @inline static setClock(entry: usize, clock: u32): void {
     store<u32>(entry, (load<u32>(entry) & 0xff) | (clock << 8));
   }
-  /** Sets the access clock to the value that a newly created key would get now. */
+  /**
+   * Sets the access clock to the current time. Under an LFU policy, also resets the counter to its initial
+   * value.
+   */
   @inline static stamp(entry: usize): void {
     Entry.setClock(entry, load<u32>(STATE_ACCESS_CLOCK));
   }

@@ -18,7 +18,10 @@ import { TableRecord } from "./record";
 const FULL: u32 = 9;
 const SPARSE: u32 = 5;
 
-/** Adds a bucket if the load factor is too high. `isItem` is the element type (see element.ts). */
+/**
+ * Adds a bucket if the load factor is too high. `isItem` is true if the table contains the members of a
+ * collection, and false if it contains keys.
+ */
 export function growIfFull(record: usize, isItem: bool): void {
   // The + 3 lets a table fill all twelve positions of its first bucket before a second bucket is added.
   if (TableRecord.count(record) > TableRecord.buckets(record) * FULL + 3) grow(record, isItem);
@@ -109,7 +112,8 @@ function merge(record: usize): void {
   const half: u32 = 0x80000000 >> clz(last);
   const target = bucketAt(record, last - half);
   const source = bucketAt(record, last);
-  // Two spare lines are enough, because the source's overflow lines are reused as they are emptied.
+  // Preallocate overflow lines for the target bucket, so that the merge cannot fail midway. Two lines are
+  // enough, because each overflow line of the source is reused once it has been emptied.
   const a = alloc(LINE);
   if (a == 0) return;
   let spare = alloc(LINE);

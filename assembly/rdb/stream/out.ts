@@ -38,7 +38,7 @@ let phase: u32 = DONE;
 /** Indexes of the current group and consumer. */
 let group: u32 = 0;
 let consumer: u32 = 0;
-/** The master ID of the current listpack, or the current pending ID. */
+/** The ID under which the current listpack is indexed (its master ID), or the current pending ID. */
 let ms: u64 = 0;
 let seq: u64 = 0;
 
