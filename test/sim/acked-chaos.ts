@@ -17,7 +17,7 @@ export function startShards(requiredAcks: number, options: Omit<WorldOptions, "m
   let streams: AckedStreams | undefined;
   const world = new World({
     masters: 3,
-    compact: true, // peers treat a node without slotmesh's compact bus format as a redis-server
+    compact: true, // every node supports slotmesh's compact bus format; peers would treat any other node as a redis-server
     ...options,
     options: { ...options.options, writeAcks: requiredAcks },
     replicate: (sim, network) => (streams = new AckedStreams(sim, network, requiredAcks)),

@@ -340,8 +340,8 @@ export class AckedStreams extends Replication {
   }
 
   /**
-   * Returns the replica links whose acknowledgements count. A link counts if the cluster state allows its
-   * replica to be promoted.
+   * Returns the master's links to the replicas whose acknowledgements count. A replica counts only if, in the
+   * master's view of the cluster, that replica could be promoted to replace the master.
    */
   #eligibleLinks(node: SimNode): Link[] {
     const { state } = node.machine;

@@ -84,7 +84,9 @@ describe("without faults", () => {
       world.run(random.between(0, 60));
       const second = startMigration(world, "m2", "m0", [FROM_M2]);
       world.runUntil(() => first.machine.phase === "transferring", 5000);
-      // Send a bus message that spreads the epoch reserved for m1, so that the next reserved epoch is higher.
+      // Before taking slots, a target reserves a new config epoch. m0 knows the epoch that m1 has reserved,
+      // and this bus message spreads that epoch to the other nodes. The epoch that m0 reserves for the second
+      // migration is then higher.
       world.ask("m0", {
         type: "publish",
         shard: false,

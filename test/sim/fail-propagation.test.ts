@@ -28,8 +28,8 @@ test("only a few nodes broadcast each failure", () => {
   // A failover candidate sends a FAIL before each vote request. Subtract those FAIL messages.
   const forEachFailure = (sent("fail") - sent("authRequest")) / dead.length;
   const others = living.length - 1;
-  // The first few nodes by rank broadcast to all nodes. The remaining nodes notify only the failed master's
-  // replica.
+  // The first `IMMEDIATE_RANKS` nodes broadcast to all nodes. The remaining nodes send FAIL only to the
+  // failed master's replica.
   expect(forEachFailure).toBeWithin(others, IMMEDIATE_RANKS * others + living.length);
 });
 

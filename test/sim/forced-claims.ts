@@ -12,7 +12,8 @@ interface Contest {
   readonly masters: Set<SimNode>;
   /**
    * Masters that were down, paused, partitioned or replaced during the contest. Only these masters may delete
-   * their keys of the slot. Any other master must keep its keys for `redis-cli --cluster fix`.
+   * their keys of the slot when they lose the contest. Any other master must keep its keys, so that
+   * `redis-cli --cluster fix` can move them to the winner.
    */
   readonly stale: Set<SimNode>;
 }
@@ -44,9 +45,9 @@ export class ForcedClaims {
   }
 
   /**
-   * Records that `promoted` replaced the master `old`. This starts a contest if `old` has the higher config
-   * epoch, because it took that epoch without a vote and failed before announcing it. `promoted` also joins
-   * every contest of `old` for `slots`.
+   * Records that the replica `promoted` replaced the master `old`. Normally `promoted` has the higher config
+   * epoch. But `old` may have taken an even higher epoch without a vote, and failed before announcing it. In
+   * that case a contest starts. `promoted` also joins every contest of `old` for `slots`.
    */
   notePromotion(promoted: SimNode, old: SimNode, slots: Iterable<number>): void {
     const isOutranked = old.machine.state.myself.configEpoch > promoted.machine.state.myself.configEpoch;

@@ -140,7 +140,7 @@ export class Invariants {
     if (state.nodes.get(sender)?.configEpoch !== configEpoch) return;
     if (configEpoch === myself.configEpoch) {
       if (myself.id > sender || state.saveError !== undefined) return; // the sender has the smaller ID, or this node cannot save a new epoch yet
-      if (deferredCollisions || mayBeReplaced(state)) return; // this node resolves the collision once its view is up to date
+      if (deferredCollisions || mayBeReplaced(state)) return; // a replica may have replaced this node, so it takes a new epoch only once its view is up to date
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)
           this.world.fail(
@@ -167,8 +167,8 @@ export class Invariants {
       this.world.fail(`${node.name} sent a vote that it had not saved`);
     const key = `${node.id}@${state.lastVoteEpoch}`;
     const before = this.#votes.get(key);
-    // A node's vote for itself may be sent repeatedly, because the vote request to each peer implies that
-    // vote.
+    // A master that requests votes for an epoch also votes for itself. It sends that request to every peer,
+    // so a repeated "self" vote is not a second vote.
     if (before !== undefined && (before === "other" || vote === "other"))
       this.world.fail(`${node.name} voted twice at epoch ${state.lastVoteEpoch}`);
     this.#votes.set(key, vote);

@@ -201,7 +201,7 @@ test("a winner acknowledges no write while a sibling can still win on the basis 
   world.resume("m0");
   world.run(1000);
   expect(world.node("m0").following).toBe(world.node("r0").id);
-  world.ask("m1", { type: "bumpEpoch" }); // r3 retries its election until the masters may vote again
+  world.ask("m1", { type: "bumpEpoch" }); // a newer epoch makes r3 restart its election, so r3 is still a candidate when the masters may vote again
   world.runUntil(() => isMaster(stateOf(world, "r3").myself), LONG_MS);
   world.heal();
   expectMaster(shards, "r3");

@@ -183,7 +183,8 @@ export class Ledger {
     const { slots } = promoted.machine.state;
     for (const [slot, keys] of this.#allowedVersions) {
       const isOwner = slots.owner(slot) === promoted.machine.state.myself;
-      // The old master may have completed the import without announcing it.
+      // True if the old master was the target of a migration of this slot. The last condition covers an
+      // import that the old master completed but did not announce before it failed.
       const wasTarget =
         old.machine.state.slots.importing.has(slot) ||
         this.#inheritedImports.get(old)?.has(slot) === true ||
@@ -194,8 +195,9 @@ export class Ledger {
         if (!isOwner && !wasTarget && oldVersion === undefined) continue;
         const own = promoted.keys.get(slot, key);
         const others = this.mastersWithKey(slot, key).filter(
-          // A master without the importing state may have a valid copy too: the promoted replica of an
-          // import's target has the imported keys, but not that state.
+          // Find the other masters whose copy of the key may survive. Normally such a master is importing the
+          // slot. But the importing state is not replicated, so a target's promoted replica has the keys
+          // without that state. Any master with an allowed version therefore counts too.
           (node) =>
             node !== promoted &&
             node !== old &&
@@ -207,8 +209,9 @@ export class Ledger {
         if (isOwner) allowedVersions.clear();
         for (const version of [own, oldVersion, ...versions])
           if (version !== undefined) allowedVersions.add(version);
-        // If the promoted replica lacks the key, the key may end up absent when all other copies are on
-        // masters that are allowed to delete them.
+        // The rest of the loop handles a key that the promoted replica should have but lacks. The key may end
+        // up absent if that was already allowed, or if every other copy is on a master that may delete it (a
+        // replaced or `uninformed` master).
         if (own !== undefined || (!isOwner && oldVersion === undefined)) continue;
         if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#replaced.has(node)))
           allowedVersions.add(undefined);

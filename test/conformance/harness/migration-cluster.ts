@@ -165,8 +165,9 @@ export class MigrationCluster {
   }
 
   /**
-   * Rewrites the epochs in `text` relative to the epochs after the last `reset`, because the absolute values
-   * differ between clusters.
+   * Replaces each epoch in `text` with a label, because the absolute values differ between clusters. The
+   * config epochs of `a` and `b` after the last `reset` become "a's" and "b's". Any other epoch becomes an
+   * offset such as "a's+1".
    */
   relativeEpochs(text: string): string {
     const [a, b] = this.#epochs;

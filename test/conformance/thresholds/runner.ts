@@ -170,8 +170,9 @@ function requestsOf({ settings, requests, dumped }: Script): readonly Request[] 
   return [
     { args: configSet(settings) },
     ...requests,
-    // The DUMP payloads are not compared. A hash table has no defined order, and a list in redis-server keeps
-    // the settings that it was created with.
+    // The DUMP payloads are not compared, because equal values can have different payloads. A hash table has
+    // no defined order. In redis-server, a list's layout depends on the settings in effect when the list was
+    // created.
     ...(dumped === undefined ? [] : [{ args: ["DUMP", dumped], compare: () => undefined }]),
   ];
 }

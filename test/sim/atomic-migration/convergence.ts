@@ -38,10 +38,12 @@ export function findInconsistency(world: World): string | undefined {
 }
 
 /**
- * Deletes orphaned keys, as an operator would. This is the only manual cleanup that a migration may need.
+ * Deletes orphaned keys (keys in a slot that the node does not own), as an operator would. This is the only
+ * manual cleanup that a migration may need.
+ *
  * Keys are orphaned when a target crashes just as it takes ownership of the slots, before any node learns of
- * the new owner. The target's promoted replica then keeps the imported keys, because they might be the only
- * copy.
+ * the new owner. The target's promoted replica does not own the slots, but keeps the imported keys because
+ * they might be the only copy. `ledger.uninformed` lists such replicas.
  */
 function deleteOrphanedKeys(world: World): void {
   for (const node of world.ledger.uninformed) {

@@ -148,8 +148,10 @@ export function startMigration(world: World, from: string, to: string, slots = S
 }
 
 /**
- * Creates a simulated cluster of slotmesh nodes. With every fifth seed, some nodes act as redis-servers. A
- * redis-server does not vote when a migration target reserves its new config epoch, so those runs allow epoch
+ * Creates a simulated cluster of slotmesh nodes. With every fifth seed, some nodes act as redis-servers.
+ *
+ * Before a migration target takes slots, the masters normally vote for its new config epoch, so that the
+ * epoch is unique. A redis-server does not take part in that vote, so runs with redis-servers allow epoch
  * collisions.
  */
 export function worldOf(seed: number, options: Omit<WorldOptions, "seed" | "compact">): World {

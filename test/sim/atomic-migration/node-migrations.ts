@@ -76,9 +76,9 @@ export class NodeMigrations {
   }
 
   /**
-   * Recovers interrupted migrations after a start or a promotion. Imported keys in the staging database are
-   * adopted if this node owns their slot, and deleted otherwise. Exports whose outcome is unknown are
-   * resumed.
+   * Recovers interrupted migrations after a start or a promotion. An import stores its keys in a separate
+   * staging database. Those keys move to the main dataset if this node owns their slot, and are deleted
+   * otherwise. An export is resumed if this node does not know whether the target took the slots.
    */
   recover(): void {
     const { node, world } = this;
@@ -108,8 +108,8 @@ export class NodeMigrations {
   }
 
   /**
-   * Resumes an export whose outcome is unknown because its source crashed. Freezes the slots, then asks the
-   * target whether it took ownership of them.
+   * Resumes an export whose outcome is unknown because its source crashed. Freezes the slots, so that
+   * requests for them are postponed. Then asks the target whether it took ownership of the slots.
    */
   #resolveInDoubt(slots: readonly number[], target: string): void {
     const { node, world } = this;

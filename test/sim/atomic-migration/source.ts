@@ -15,8 +15,8 @@ import type { MigrationMessage } from "./messages.ts";
 import type { StreamEnd } from "./streams.ts";
 
 /**
- * Simulated size of one write. It is large, so that a few pending writes already delay the ownership
- * transfer.
+ * Simulated size of one write. The source transfers ownership only once the target lags by few enough bytes.
+ * This size is large, so that a few pending writes already delay that transfer.
  */
 const CHANGE_BYTES = 30_000;
 /** Interval between two keys of the snapshot. */
