@@ -194,7 +194,7 @@ test("a sibling that replied to two isolated winners acknowledges no write of th
   expect(() => untilWriteAcked(shards, 0, 1000)).toThrow("not within");
 });
 
-test("a winner acknowledges no write while a sibling can still win on the basis of the winner's earlier offset", () => {
+test("a sibling that wins a later election has every write that the isolated first winner acknowledged", () => {
   const shards = voted("failed");
   const { world } = shards;
   world.partition(["r0", "m0"]);

@@ -75,7 +75,7 @@ describe("a publishing node", () => {
     expect(sentBy(world, "m0")).toBe(4 * 200);
   });
 
-  test("broadcasts a few messages without requesting subscriptions", () => {
+  test("broadcasts a few messages without asking its peers for their subscriptions", () => {
     const world = new World({ seed: 3, masters: 5, compact: true });
     for (let n = 0; n < 10; n++) publish(world, "m0", "news", String(n));
     world.run(100);
