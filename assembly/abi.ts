@@ -338,12 +338,16 @@ export const CLASS_HASH = 0x900;
 export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
 /**
- * If the host selects this class, the engine records the modification events of all classes. The only event
- * in this class is EVENT_MODIFIED, which has no keyspace notification.
+ * Selecting this class makes the engine record every modification of a key, whatever the class of the event.
+ * The class itself contains only EVENT_MODIFIED, which reports a modification that has no keyspace
+ * notification, such as PFCOUNT updating its cached estimate.
  */
 export const CLASS_MODIFIED = 0x1f00;
 
-/** The value's TYPE_ constant is added to this code. */
+/**
+ * A key may now be ready for blocked clients. The code of the event is EVENT_READY plus the TYPE_ constant of
+ * the key's value.
+ */
 export const EVENT_READY = 0x000;
 export const EVENT_NEW = 0x100;
 export const EVENT_KEYMISS = 0x200;
@@ -430,13 +434,17 @@ export const LOOKUP_READ = 2;
 
 // --- MIGRATE (rdb/movingkeys.ts) ---------------------------------------------------------------------------
 /**
- * Results of `packMoving`, in order: all keys are written; more keys remain; the next value is large and must
- * be written incrementally.
+ * MIGRATE serialises its keys as RESTORE commands, one batch per call of `packMoving`. These are the results
+ * of such a call, in order: all keys are written; more keys remain; the next value is large and must be
+ * written incrementally.
  */
 export const MOVING_ALL = 0;
 export const MOVING_MORE = 1;
 export const MOVING_LONG = 2;
-/** The key has not been sent. */
+/**
+ * The MIGRATE_ constants are the status of one key of a MIGRATE command. Initially, the key has not been sent
+ * to the target node.
+ */
 export const MIGRATE_UNSENT = 0;
 /**
  * The key was sent. It counts as transferred unless the host changes its status to MIGRATE_KEPT, which means

@@ -109,7 +109,8 @@ function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit:
     const position = (at - source) as u32;
     store<u32>(slot, base + position);
     const from = source + (previous - base);
-    // Position 0 is never matched: a stored value equal to `base` means "not from this input".
+    // The table stores `base` + position, and a value up to `base` is unset or left over from an earlier
+    // input. Position 0 of this input is stored as `base`, so it is never matched either.
     if (previous > base && position - (previous - base) <= MAX_DISTANCE && Lzf.sameThree(from, at)) {
       const literals = out - run - 1;
       if (literals > 0) store<u8>(run, literals - 1);

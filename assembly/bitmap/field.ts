@@ -181,9 +181,9 @@ function computeNewValue(old: i64): bool {
 }
 
 /**
- * Returns true if SET must treat a negative `amount` as too high instead of too low, as Redis does. In an
- * unsigned field, this applies to every negative amount. In a signed field, it applies only if `maxValue -
- * amount` overflows an i64.
+ * Returns true if SET must treat a negative `amount` as too high instead of too low, as Redis does. For
+ * example, under OVERFLOW SAT, setting a u8 field to -1 stores 255, not 0. In an unsigned field, this applies
+ * to every negative amount. In a signed field, it applies only if `maxValue - amount` overflows an i64.
  */
 function isNegativeOverflow(maxValue: i64): bool {
   return amount < 0 && (!isSigned || (width < 64 && maxValue - amount < 0));

@@ -39,8 +39,9 @@ const MAX_PREALLOCATED_BYTES: u32 = 4096;
  */
 export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields: u32, bytes: u32): bool {
   const index = Stream.index(stream);
-  // If XSETID has lowered the last ID, the new ID may be that of a deleted entry, and a listpack may still be
-  // indexed under this ID. Index keys must be unique, so append to that listpack.
+  // A new entry normally goes after the last listpack's entries. But after XSETID has lowered the last ID,
+  // the new ID may equal the ID of a deleted entry that was the first in its listpack. The index still lists
+  // that listpack under this ID and cannot contain an ID twice, so append to that listpack instead.
   const same: usize = Stream.isUnordered(stream) ? findId(index, ms, seq) : 0;
   const tail = same != 0 ? same : endCell(index, false);
   if (tail == 0 || (same == 0 && isFull(load<u32>(tail, ID_BYTES), bytes))) {

@@ -109,7 +109,8 @@ export function dropConsumer(group: usize): void {
   const index = nameIndex;
   const own = Consumer.pending(Names.at(consumers, index));
   const pending = Group.pending(group);
-  // All ID trees share one cursor, and `removeId` moves it. Therefore, find each next ID with a new search.
+  // All PELs share one global iteration position, which `removeId` overwrites. Therefore, find each next ID
+  // with a new search.
   for (let cell = endCell(own, true); cell != 0; cell = seekAfter(own, lastMs, lastSeq)) {
     lastMs = IdCell.ms(cell);
     lastSeq = IdCell.seq(cell);

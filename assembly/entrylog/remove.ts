@@ -1,5 +1,9 @@
 // Removes entries from a stream: a single entry by ID (XDEL), or the oldest entries by length or minimum ID
 // (XTRIM).
+//
+// The entries are stored in a sequence of listpacks. The stream's index is a B+tree that maps the first ID of
+// each listpack to its address and its number of live entries (its "weight"). Whole listpacks are dropped
+// where possible. Otherwise, an entry is only flagged as deleted.
 import { free } from "../heap/heap";
 import {
   Found,

@@ -1,6 +1,6 @@
 // Samples keys for eviction. A sample is a run of consecutive keys in hash table order. The run starts at a
-// random key, so a key's chance of being sampled does not depend on how many keys share its slot. Consecutive
-// keys are as good as independent picks, because they have only some hash bits in common.
+// random key, so a key's chance of being sampled does not depend on how many keys share its slot. Hash table
+// order is unrelated to a key's access time or expiry, so a run is as good as independent random picks.
 import { SLOT_COUNT } from "../abi";
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
@@ -21,8 +21,8 @@ const MAX_STEPS: u32 = 256;
 /** Maximum number of runs per sample. Another run is tried only if the previous run found no key. */
 const RUNS: u32 = 4;
 /**
- * Rejection sampling: a bucket with n keys is accepted as the start of a run with probability n /
- * SAMPLE_RANGE.
+ * To pick a uniformly random key, `begin` draws a random bucket and a random position below this number. It
+ * draws again if the bucket has no key at that position.
  */
 const SAMPLE_RANGE: u32 = 32;
 
@@ -30,8 +30,9 @@ const SAMPLE_RANGE: u32 = 32;
 let slot: u32 = 0;
 let bucket: u32 = 0;
 /**
- * The slot in which the last run started and ended without finding a key, or SLOT_COUNT if there is no such
- * slot. If this slot is picked again, the new run continues at the bucket where the last run stopped.
+ * Under a volatile-* policy, a run may reach MAX_STEPS inside one large slot without finding a key that has
+ * an expiry. This variable is then that slot, and otherwise SLOT_COUNT. If the next run picks the same slot,
+ * it continues at the bucket where the last run stopped.
  */
 let missed: u32 = SLOT_COUNT;
 

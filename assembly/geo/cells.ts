@@ -80,8 +80,9 @@ export function neighbour(cell: u64, step: u32, east: i32, north: i32): u64 {
 }
 
 /**
- * Adds 1 or -1 to one of the two interleaved indexes, which the mask `own` selects. `others` is the mask of
- * the other index. Its bits are used so that a carry or borrow propagates across their positions.
+ * Adds 1 or -1 to one of the two interleaved indexes of a cell. `own` is the bit mask of the index to change,
+ * and `others` is the mask of the other index. Adding or subtracting `others` + 1 makes a carry or borrow
+ * cross the bit positions of the other index.
  */
 function move(cell: u64, own: u64, others: u64, by: i32): u64 {
   return (by > 0 ? (cell & own) + (others + 1) : ((cell & own) | others) - (others + 1)) & own;

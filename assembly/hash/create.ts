@@ -46,9 +46,9 @@ export function putField(
   const isSmall = isSmallPair(fieldLength, length, 1);
   const fresh = createHash(slot, key, keyLength, isSmall, capacity);
   if (fresh == 0) return false;
-  // Only an entry returned by a lookup may be reallocated, and the new entry has not been looked up.
-  // `setField` does not reallocate it here: a listpack already has enough capacity, and a hashtable's header
-  // has a fixed size.
+  // Reallocating an entry updates the pointer to it at the hash table position that the last lookup saved. No
+  // lookup has found the new entry, so it must not be reallocated. `setField` is safe here: a listpack
+  // already has enough capacity, and a hashtable's header has a fixed size.
   if (setField(fresh, field, fieldLength, value, length) != 0) return true;
   assert(find(slot, key, keyLength) != 0);
   removeFound(slot);

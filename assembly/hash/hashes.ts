@@ -38,8 +38,9 @@ import { Members } from "../prefetch/members";
  */
 const ITEM_OVERHEAD_BYTES: u32 = 256;
 /**
- * The allocator gives a block larger than this many bytes its own pages. A smaller block that keeps growing
- * may pass through every size class of the allocator, and each class may need a new page.
+ * Allocator sizes in bytes, for the worst-case estimate in `hasRoomForPairs`. A block larger than LARGE gets
+ * its own pages. Smaller blocks are grouped by size class, so a growing listpack may need one new page for
+ * each size class that it passes through.
  */
 const LARGE: u32 = 32768;
 const PAGE: u32 = 65536;
@@ -147,8 +148,9 @@ function putPair(entry: usize): bool {
 }
 
 /**
- * Creates an empty hash sized for all pairs of the request. Then looks the key up, because only the most
- * recently found key can be resized. Returns the key's entry (table/entry.ts), or 0 if out of memory.
+ * Creates an empty hash sized for all pairs of the request. Returns the key's entry (the heap block with the
+ * key and its value), or 0 if out of memory. The new key is looked up before returning, because moving the
+ * entry later requires the hash table position that a lookup saves.
  */
 function createForPairs(): usize {
   let capacity = LISTPACK_EMPTY;

@@ -149,7 +149,8 @@ export function alloc(size: u32): usize {
   let page = load<u32>(CLASS_SLAB + (index << 2));
   if (page == 0) {
     page = newSlab(index);
-    // No page was available, but the attempt may have reclaimed blocks of this size class.
+    // No page was available for a new slab. But before giving up, `newSlab` has freed lazily deleted values
+    // (reclaim.ts), so an existing slab of this size class may now have space.
     if (page == 0) page = load<u32>(CLASS_SLAB + (index << 2));
     if (page == 0) return 0;
   }

@@ -127,9 +127,9 @@ function countOne(): i32 {
     estimate = estimateRegisters();
   }
   replyInteger(estimate);
-  // EXPIRED_HIDDEN means that this node is a replica or has paused writes, so the value must not change. A
-  // replica's value must stay byte-identical to its master's. The replica updates its cached estimate only
-  // when the master propagates a PFCOUNT.
+  // Caching the estimate modifies the value, which is not allowed on a replica or while writes are paused. In
+  // both cases, STATE_KEEP_EXPIRED is EXPIRED_HIDDEN. A replica's value must stay byte-identical to its
+  // master's, so the replica caches an estimate only when the master propagates a PFCOUNT.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_HIDDEN) return 0;
   Hll.setEstimate(hll, estimate);
   Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));

@@ -7,9 +7,10 @@ import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";
 
 /**
- * Moves a slot's keys to another database, deleting any keys that the destination had in that slot.
- * @returns 0, or REFUSED_OUT_OF_MEMORY with nothing changed. Cannot fail if the destination database has any
- * key.
+ * Moves a slot's keys to another database, deleting any keys that the destination had in that slot. The only
+ * allocation is the destination's directory (its array of per-slot table headers), so the move cannot fail if
+ * the destination database already has a key.
+ * @returns 0, or REFUSED_OUT_OF_MEMORY with nothing changed
  */
 export function moveSlot(slot: u32, fromDatabase: u32, toDatabase: u32): i32 {
   assert(slot < <u32>SLOT_COUNT && fromDatabase < <u32>ALL_DATABASES && toDatabase < <u32>ALL_DATABASES);

@@ -145,7 +145,8 @@ function moveString(slot: u32, entry: usize, oldLength: u32, total: u32, capacit
   const keyLength = Entry.keyLength(entry);
   const expires = Entry.expires(entry);
   if (Entry.encoding(entry) != ENCODING_INT && Entry.isWide(entry)) {
-    // The header format stays the same, so the block may be able to grow in place.
+    // The entry already has the wide header, whose 32-bit length field fits any string. The header therefore
+    // stays as it is, and the block may be able to grow in place.
     assert(isFound(entry), "the entry is not the result of the most recent lookup");
     const used = Entry.headLength(entry) + keyLength;
     const moved = resize(entry, used + oldLength, used + capacity);
