@@ -13,7 +13,8 @@
 //     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |
 //     | PEL: ID tree, 12 bytes | consumers: names, 8 bytes | request u32 | unused u64 | name |
 //
-//     request:    sequence number of the last XREADGROUP request that named the group
+//     request:    sequence number of the last XREADGROUP request that read from the group; detects a
+//                 request that lists the same stream twice
 //     PEL cell:   | ID | delivery time i64 (Unix ms) | delivery count u64 | consumer u32 |
 //
 //   consumer (32 bytes plus the name):

@@ -10,9 +10,9 @@
 //   header). `kind` is the value's type.
 // - Slot: the node overwrites the first bucket of the slot's hash table, after the keys in that bucket have
 //   been disposed of. `kind` is KEYS.
-// - Database: its directory, the array of per-slot table headers (database.ts), goes on a separate list. Two
-//   counters of keys with an expiry are reused: slot 0's as the `next` pointer, and slot 1's as the number of
-//   the next slot to free.
+// - Database: its directory, the array of per-slot table headers (database.ts), goes on a separate list. Each
+//   header has a count of keys with an expiry, which is no longer needed. Slot 0's count is reused as the
+//   list's `next` pointer, and slot 1's count as the number of the next slot to free.
 // - Parts trimmed from long streams are queued by entrylog/idrelease.ts.
 import { SLOT_COUNT, TYPE_NONE } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
