@@ -24,7 +24,10 @@ import { removeRanks } from "./change";
 import { pairsAreNested, replyElements } from "./reply";
 import { endRemoval } from "./zsets";
 
-/** "ZPOPMIN" and "ZPOPMAX" as little-endian integers, for `Record.word`. */
+/**
+ * The ASCII names "ZPOPMIN" and "ZPOPMAX", each packed into a little-endian integer. ZMPOP passes one of
+ * these names to `Record.word`, which writes an argument of the command to propagate.
+ */
 const WORD_ZPOPMIN: u64 = 0x4e494d504f505a;
 const WORD_ZPOPMAX: u64 = 0x58414d504f505a;
 
@@ -93,8 +96,10 @@ export function zmpop(): i32 {
 
 /**
  * Pops from the key in argument `i`, and replies with the key and an array of member-score pairs. Returns 0
- * if the key does not exist. Otherwise returns the value that `zmpop` should return: the number of popped
- * members with the RECORDED bit set, or a REFUSED_ code.
+ * if the key does not exist, or a REFUSED_ code on error.
+ *
+ * On success, writes a ZPOPMIN or ZPOPMAX command to `Record` and returns the number of popped members with
+ * the RECORDED bit set. That bit makes the server propagate the written command instead of the request.
  */
 function popNested(i: u32, count: i64, isMax: bool): i32 {
   const key = Args.ptr(i);

@@ -42,8 +42,9 @@ export abstract class Result {
     isPackSoFar = false;
   }
   /**
-   * Initialises `isPackSoFar` for a command that adds its members one by one, as Redis's ZRANGESTORE does.
-   * `count` is the number of members to come, or 0 if unknown.
+   * Initialises `isPackSoFar` for a command such as ZRANGESTORE. Redis starts the result of such a command as
+   * a listpack, unless the result is known to be too large. `count` is the number of members that will be
+   * added, or 0 if unknown.
    */
   static fillInOrder(count: u32): void {
     isPackSoFar = fitsPack(count, 0);

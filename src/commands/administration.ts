@@ -189,8 +189,9 @@ export interface Debugging {
   /** Sets how often each client's peak reply size (`rbp`) is reset. Undefined restores the default. */
   setReplyPeakResetInterval(everyMs?: number): void;
   /**
-   * Must be called before writing a key that the request does not name, so that running snapshots can save
-   * the key's old value.
+   * Lets running snapshots save a key's old value before the key is written. The server does this
+   * automatically for the key arguments of a request. A handler must call this method before it writes any
+   * other key, as DEBUG POPULATE does.
    */
   beforeWrite(key: Uint8Array): void;
   /**

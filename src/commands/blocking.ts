@@ -108,8 +108,9 @@ export function blockingPopHandler(type: TypeCode, name: string, { command, part
 export interface Pop {
   readonly command: EngineCommand;
   /**
-   * `parts` is the number of reply values per element. `head` is the length in bytes of the array header that
-   * precedes them, if any.
+   * `parts` is the number of values in the non-blocking command's reply: 1 for LPOP, and 2 (member and score)
+   * for ZPOPMIN. `head` is the length in bytes of the array header before those values, or 0 if there is no
+   * header. The blocking command drops that header, because it writes its own.
    */
   readonly parts: number;
   readonly head: number;

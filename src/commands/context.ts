@@ -48,10 +48,12 @@ export interface Context {
   /** Propagates the request to the replicas although it changed no data. Used by PUBLISH and SPUBLISH. */
   relay(): void;
   /**
-   * Runs an engine command with `words` as its arguments. There must be no more words than the request has
-   * arguments. If the command changes data, its reply is appended to the client's reply and the command is
-   * propagated (the engine may rewrite the command first). Throws a ReplyError if the engine rejects the
-   * command.
+   * Runs an engine command on behalf of the current request. For example, BLPOP uses this method to run LPOP.
+   * `words` contains the command's name and arguments, and must not have more items than the current request
+   * has arguments.
+   *
+   * If the command changes data, its reply is appended to the client's reply and the command is propagated
+   * (the engine may rewrite the command first). Throws a ReplyError if the engine rejects the command.
    * @param keyAt index of the first key in `words`
    * @param head number of bytes to drop from the start of the reply. Dropping an array header merges the
    * elements into an array that the caller has started.
@@ -161,8 +163,10 @@ export interface Client {
   /** True after ASKING: the next request may access a slot that is being imported. */
   asking: boolean;
   /**
-   * Receives the argument of each ECHO from this client. Slot migration uses ECHO to send internal messages
-   * ("control records") in a replication stream. Undefined for ordinary clients.
+   * Receives the argument of each ECHO from this client. A master embeds internal messages ("control
+   * records"), such as the state of a slot migration, as ECHO commands in its replication stream and its AOF.
+   * This callback is set on the internal clients that replay those commands, and is undefined for ordinary
+   * clients.
    */
   readonly onControlRecord?: ((text: string) => void) | undefined;
   /** Closes the connection after the pending replies have been sent. */

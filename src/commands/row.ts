@@ -147,11 +147,15 @@ export interface Command {
   readonly whileSubscribed?: true;
   /** The command is allowed in the replication stream although it is not a write. */
   readonly allowedInReplicationStream?: true;
-  /** The server may do the slow part of the command in steps before running it, and serve other clients between
-   * the steps. RESTORE uses this to decode a large payload. */
+  /**
+   * The server may do the slow part of the command in steps before running the handler, and serve other
+   * clients between the steps. RESTORE uses this to decode a large payload.
+   */
   readonly isIncremental?: true;
   /**
-   * The command runs a script, which may write both declared and undeclared keys. The value says what the first argument contains: source code, a SHA-1 digest or a function name.
+   * Set if the command runs a script or a function, which may also write keys that the request does not
+   * declare. The value describes the command's first argument: source code (EVAL), a SHA-1 digest (EVALSHA)
+   * or a function name (FCALL).
    */
   readonly runs?: "script" | "digest" | "function";
   /** The command is internal. COMMAND DOCS flags it as `syscmd`. */

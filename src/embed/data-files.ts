@@ -42,8 +42,9 @@ export class DataFiles {
   }
 
   /**
-   * Removes the files that FLUSHALL would empty, and any snapshot in a temporary directory. The node must be
-   * stopped.
+   * Removes the AOF files and the snapshot, so that the node restarts without keys. The node must be stopped.
+   * A snapshot in a directory supplied by the caller is kept if the node has no save points, because FLUSHALL
+   * would not overwrite that snapshot either.
    */
   removeMaintainedData(): void {
     if (this.#isTemporary || this.#hasSavePoints) this.removeSnapshot();

@@ -22,8 +22,8 @@ const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>(["port", "bind", "me
  */
 const MAX_UNBLOCK_ROUNDS = 100;
 /**
- * Maximum wait for buffered replies. With `cluster-write-acks`, a reply may be waiting for a replica that is
- * down.
+ * Maximum time that `finishRequests` waits for replies to be written. With `cluster-write-acks`, the reply to
+ * a write is delayed until replicas have acknowledged the write, and those replicas may be down.
  */
 const REPLY_TIMEOUT_MS = 1000;
 const WAS_RESET = new ReplyError("ERR the cluster was reset");
@@ -147,8 +147,9 @@ function isStateful(client: ClientConnection): boolean {
 }
 
 /**
- * Deletes keys, functions and cached scripts, and restores the settings that DEBUG changed. A replica
- * normally receives the deletion of keys and functions from its master.
+ * Deletes keys, functions and cached scripts, and restores the settings that DEBUG changed. Call this
+ * function on every node. On a replica it normally leaves the keys and functions alone, because the master
+ * propagates FLUSHALL and FUNCTION FLUSH.
  */
 export function flushData(node: Node): void {
   const { changes, config, databases, functions } = node;

@@ -43,7 +43,7 @@ export class EmbeddedNode {
     const { node, onCrash } = this;
     trackNode(node);
     await node.start();
-    this.#files = new DataFiles(node); // a node that shares its directory chooses its file names at startup
+    this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       queueMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node

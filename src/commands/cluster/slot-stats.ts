@@ -44,7 +44,10 @@ export interface SlotStats {
 
 export type SlotBytes = ReadonlyMap<number, number>;
 
-/** Sentinel value: the reply omits `memory-bytes`. */
+/**
+ * Passed to `write` instead of measurements when the `memory-bytes` metric is disabled. The reply then omits
+ * that metric.
+ */
 const NO_BYTES: SlotBytes = new Map();
 
 interface Order {

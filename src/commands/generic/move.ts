@@ -77,8 +77,9 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
   const { clusterEnabled } = ctx.server;
   if (clusterEnabled && named !== undefined && named !== 0)
     throw clusterModeError(ctx.server, COPY_IN_CLUSTER);
-  // In cluster mode, `DB 0` means the current database. For commands replayed by an atomic slot import, the
-  // current database is a temporary staging database. The copy must stay there until this node owns the slot.
+  // Cluster mode allows only `DB 0`, which is treated as the client's current database. That is normally
+  // database 0. During an atomic slot migration, however, the target node replays the source node's writes in
+  // a temporary database. The copy must stay in that database until the target node owns the slot.
   const target = clusterEnabled || named === undefined ? here : named;
   if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
   const from = args.at(1);

@@ -1,5 +1,4 @@
-// Handlers for the Pub/Sub commands. Subscribe and unsubscribe confirmations are push messages sent instead
-// of a reply, so CLIENT REPLY does not suppress them.
+// Handlers for the Pub/Sub commands.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
@@ -12,8 +11,8 @@ import type { SubscriptionKind } from "../subscriptions.ts";
 
 /**
  * Sends a subscribe or unsubscribe confirmation. The confirmation is normally written as the reply, so that
- * it appears in order inside an EXEC reply. If CLIENT REPLY suppresses replies, the confirmation is sent as a
- * push message instead.
+ * it appears in order inside an EXEC reply. CLIENT REPLY OFF and SKIP must not suppress a confirmation, so in
+ * those modes it is sent as a push message instead.
  */
 function confirm({ client, server }: Context, reply: Reply, confirmation: Uint8Array): void {
   if (client.replyMode === "on") reply.raw(confirmation);

@@ -42,7 +42,7 @@ export interface Functions {
   readonly catalogue: Catalogue;
   /**
    * Loads a library and returns its name. Throws a ReplyError on failure.
-   * @param isLimited true to enforce the time limit for loading
+   * @param isLimited true to fail if the library's top-level code runs for too long
    */
   load(code: Uint8Array, replaces: boolean, isLimited: boolean): string;
   /** Loads all the libraries, or throws a ReplyError and loads none. `isLimited` is as for `load`. */

@@ -115,7 +115,7 @@ export const scriptFamily = family("scripting", [
         syntax: "[async(ASYNC | SYNC) ^6.2.0]",
         history: [["6.2.0", "Added the `ASYNC` and `SYNC` flushing mode modifiers."]],
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
-        allowedInReplicationStream: true, // Redis 6 propagates it
+        allowedInReplicationStream: true, // a Redis 6 master propagates SCRIPT FLUSH
         run: flush,
       },
       {
@@ -146,7 +146,7 @@ export const scriptFamily = family("scripting", [
         summary: "Compiles a Lua script and adds it to the script cache.",
         syntax: "script",
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
-        allowedInReplicationStream: true, // Redis 6 propagates it
+        allowedInReplicationStream: true, // a Redis 6 master propagates SCRIPT LOAD
         run: load,
       },
     ],

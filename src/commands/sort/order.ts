@@ -1,8 +1,8 @@
 // Computes the element order for SORT, as an array of element indexes. By default, elements (or their BY
 // weights) are compared as numbers, and ties are broken bytewise. With ALPHA they are compared bytewise.
 //
-// With ALPHA, the comparison stops at the first NUL byte, like a C string comparison. The exception is a
-// result that must be identical on every node (`isStored`), as with STORE.
+// An ALPHA comparison normally stops at the first NUL byte, like a C string comparison. Whole values are
+// compared if the result must be identical on every node (`isStored`), as with STORE.
 import { Buffer } from "node:buffer";
 import type { Elements } from "../../engine/elements.ts";
 import { SORT_NOT_DOUBLE } from "../../resp/errors.ts";
