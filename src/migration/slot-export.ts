@@ -51,11 +51,14 @@ export type ExportEvent =
   | { readonly type: "copied" }
   /** The cluster state machine has paused the slots. */
   | { readonly type: "held" }
-  /** The cluster state machine has reclaimed the slots after a `release` with `isInDoubt`. */
+  /**
+   * The cluster state machine has reclaimed the slots, as requested by a `release` effect with `isInDoubt`
+   * set.
+   */
   | { readonly type: "released" }
   /**
-   * A periodic timer event. `fate` is the ownership status of the paused slots according to the cluster
-   * state.
+   * A periodic timer event. `fate` is the cluster state's view of the paused slots. For example, "given"
+   * means that another node owns the slots, and "abandoned" means that the target has failed.
    */
   | { readonly type: "tick"; readonly fate: TransferStatus }
   /** The migration has failed or was cancelled. */
@@ -82,8 +85,8 @@ export type ExportEffect =
    */
   | { readonly type: "release"; readonly isInDoubt: boolean }
   /**
-   * Assign the slots to the target, unless a claim with a higher epoch exists. The server must send a `tick`
-   * immediately afterwards.
+   * Assign the slots to the target, which took them with configEpoch `epoch`. A slot is not reassigned if
+   * another node has claimed it with a higher epoch. The server must send a `tick` immediately afterwards.
    */
   | { readonly type: "give"; readonly epoch: number }
   | { readonly type: "ended" };
@@ -223,8 +226,9 @@ export class SlotExport {
     const epoch = /^\+TAKEN (\d+)$/.exec(line)?.[1];
     if (epoch !== undefined) return this.#emit({ type: "give", epoch: Number(epoch) });
     if (this.phase === "unconfirmed") {
-      // Only NEVER (the target did not take the slots) settles the outcome here. Other replies, such as
-      // LOADING, are ignored. If a third node owns the slots, this node learns that from the cluster bus.
+      // OUTCOME has two definite replies: TAKEN, handled above, and NEVER, which means that the target did
+      // not take the slots. Other replies, such as LOADING, are ignored. If the slots now belong to neither
+      // this node nor the target, this node learns the owner from the cluster bus.
       if (line === "+NEVER")
         this.#fail("the connection to the target was lost before the target took ownership of the slots");
       return;
@@ -294,8 +298,9 @@ export class SlotExport {
   }
 
   /**
-   * Resumes serving the slots until the target has reserved a new epoch. The old epoch is stale because the
-   * target took other slots in the meantime.
+   * Handles a TAKE that the target rejected because the reserved epoch is stale: the target has taken other
+   * slots in the meantime. Resumes serving the slots and sends another MARK, so that the target reserves a
+   * new epoch.
    */
   #resume(): void {
     this.phase = "streaming";

@@ -66,8 +66,9 @@ export type ImportEffect =
   | { readonly type: "ended" };
 
 /**
- * Timeouts for lagging replicas. The shorter timeout applies while the source has paused the slots, and to
- * each repeated wait.
+ * How long one wait for this node's replicas may last. The first wait after a MARK uses the longer timeout. A
+ * repeated wait uses the shorter timeout. So does the wait after TAKE, because the source has paused the
+ * slots by then.
  */
 const REPLICA_TIMEOUT_MS = 1000;
 const PAUSED_REPLICA_TIMEOUT_MS = 100;

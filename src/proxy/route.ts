@@ -34,8 +34,9 @@ export function routeOf({ tips = [], keys = [], flags }: Command): Route {
     // be atomic, and only a single server can guarantee that.
     return merge === undefined ? { type: "whole" } : { type: "split", merge };
   }
-  // `all_nodes` is treated like `all_shards`: replicas receive changes from their masters, and the proxy runs
-  // no scripts on replicas.
+  // A command without keys is sent to every shard, but only if its request policy asks for that. `all_nodes`
+  // would include replicas, but is treated like `all_shards`. Replicas do not need the command: they receive
+  // changes from their masters, and the proxy runs no scripts on them.
   if ((request !== "all_shards" && request !== "all_nodes") || flags.includes("admin"))
     return { type: "refused" };
   if (merge !== undefined) return { type: "everywhere", merge };

@@ -47,10 +47,10 @@ export type RequestCallback = (keyInfo: RdbKey, request: Uint8Array | LongReques
 
 export class RequestSink implements RdbSink {
   /**
-   * @param keyspace receives each key before the key's command is emitted, and finds the end of each value;
-   * this sink need not store the keys
-   * @param add receives the commands that build a large collection; such a collection is not stored through
-   * `keyspace`
+   * @param keyspace parses each value and so finds where the value ends. It receives each key before the
+   * key's command is emitted, and may store or discard the key.
+   * @param add receives the commands that build a large collection. Such a collection is not stored through
+   * `keyspace`.
    * @param isWanted returns true if `onRequest` currently uses the commands that it receives
    */
   constructor(

@@ -59,9 +59,9 @@ export interface KeyspaceSinkOptions {
   /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
   /**
-   * Allows the fast path even though `shouldKeep` is set. The caller guarantees that `shouldKeep` accepts
-   * every key that does not expire before this time (Unix milliseconds), so the fast path may store such keys
-   * without the call. Default: `shouldKeep` disables the fast path.
+   * Enables the fast path even though `shouldKeep` is set. Normally `shouldKeep` disables the fast path,
+   * because the engine stores keys without calling that function. By setting this time (Unix milliseconds),
+   * the caller guarantees that `shouldKeep` would accept every key that does not expire before then.
    */
   readonly keepsFromMs?: number | undefined;
 }

@@ -180,14 +180,14 @@ export class Snapshot {
       if (currentDatabases[slot] === from) {
         currentDatabases[slot] = to;
         open.get(slot)?.setDatabase(to);
-      } else if (currentDatabases[slot] === to) this.#end(remaining, slot); // the incoming keys are written under their original database, or not at all
+      } else if (currentDatabases[slot] === to) this.#end(remaining, slot); // the destination slot is empty now, so stop writing it: the keys that move in were not in this database at the start
     }
   }
 
   /**
-   * Called after a slot has been emptied in every database and the deletions have been logged. Stops writing
-   * the slot. A slot import could refill the slot without calling `prepare`, and the imported keys belong
-   * only in the mutation log, not in the snapshot.
+   * Called after a slot has been emptied in every database and the deletions are in the mutation log. Stops
+   * writing the slot. Otherwise the snapshot could include keys that a later slot migration imports into the
+   * slot, because an import adds keys without calling `prepare`.
    */
   onSlotEmptied(slot: number): void {
     for (const remaining of this.#remaining) this.#end(remaining, slot);

@@ -31,10 +31,10 @@ export const STAGING_FIELD = "slotmesh-database";
 export const STAGING_STREAM_FIELD = "slotmesh-stream-database";
 
 /**
- * Name of an AUX field that contains a control record: slotmesh metadata that is normally sent in the
- * replication stream. A replica that starts from this snapshot needs the records that are still in effect. A
- * record describes slots that are being exported (migration/control-records.ts) or the in-sync replicas
- * (replication/in-sync-replicas.ts).
+ * Name of an AUX field that contains a control record. A control record is slotmesh metadata, such as the
+ * list of in-sync replicas or the slots that are being exported. A master normally sends these records in the
+ * replication stream. A replica that starts from this RDB has missed the earlier stream, so the RDB includes
+ * the records that are still in effect.
  */
 export const CONTROL_RECORD_FIELD = "slotmesh-remark";
 
@@ -49,7 +49,11 @@ export interface RdbOrigin {
   readonly aofBase: boolean;
   /** Replication ID and offset of the data, which allow a partial resync after a restart. */
   readonly replication?: { readonly database: number; readonly replId: string; readonly offset: number };
-  /** Identifies an AOF in the same directory that is older than this RDB. */
+  /**
+   * Fingerprint of outdated AOF files in the same directory, for example if the AOF was turned off before
+   * this RDB was saved. If the AOF still has this fingerprint at startup, the server loads this RDB instead
+   * of the AOF.
+   */
   readonly newerThan?: string;
   readonly controlRecords?: readonly string[];
   /** Source code of the function libraries, each already encoded as an RDB string. */

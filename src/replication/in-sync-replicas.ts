@@ -24,8 +24,8 @@ export interface InSyncReplicas {
   /** Number of in-sync replicas that must have a write before it is committed. */
   readonly requiredAcks: number;
   /**
-   * The master's configEpoch. The stream of a later master contains every write that earlier masters
-   * acknowledged.
+   * The configEpoch of the master that announced this set. A master with a higher epoch was promoted later,
+   * so its replication stream contains every write that this master acknowledged.
    */
   readonly epoch: number;
   /** Session ID of each in-sync replica, by node ID. */
@@ -118,10 +118,10 @@ export class CommitTracker {
   readonly #announced = new WeakSet<ConnectedReplica>();
 
   /**
-   * @param ownId returns this node's ID; a promoted replica is itself a member of the set that its old master
-   * announced
-   * @param canBePromoted returns true if the given node can still be promoted to replace this master or the
-   * previous master
+   * @param ownId returns this node's ID. If this node is a promoted replica, the set that its old master
+   * announced includes this ID.
+   * @param canBePromoted returns true if the given node could still win a failover, to replace either this
+   * master or the previous master
    */
   constructor(
     private readonly ownId: () => string | undefined,

@@ -26,13 +26,14 @@ export interface ReplicaContext {
    */
   readonly masterId: string | undefined;
   /**
-   * True while this replica must send no acknowledgements, because another replica of the same master is
-   * about to be promoted.
+   * True while this replica must send no acknowledgements. For example, another replica of the same master is
+   * about to be promoted, and would lose any further write that this replica acknowledged.
    */
   readonly isFenced: boolean;
   /**
-   * True during a FAILOVER command. The target is still this server's replica, and this server promotes the
-   * target by sending `PSYNC … FAILOVER`.
+   * True while this server hands its master role to one of its replicas (the target) with the FAILOVER
+   * command. This server connects to the target like a replica and sends `PSYNC … FAILOVER`, which promotes
+   * the target.
    */
   readonly isFailingOver: boolean;
   /**

@@ -16,8 +16,9 @@ type Phase =
   | { readonly name: "waiting"; readonly retryAtMs: number }
   | { readonly name: "connecting" | "ping" | "psync" }
   /**
-   * `switchesMaster`: after the load, connect to the new master instead of going online with the sender of
-   * the RDB.
+   * The RDB has been received and is being loaded. `switchesMaster` is set if the master's address changed
+   * during the load. The replica then finishes the load and connects to the new address, instead of going
+   * online on the current link.
    */
   | { readonly name: "loading"; readonly switchesMaster?: true }
   | { readonly name: "replconf"; readonly pendingReplies: string[] }

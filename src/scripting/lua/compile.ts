@@ -48,10 +48,10 @@ const PATCHES: Readonly<Record<number, Patch>> = {
 };
 
 /**
- * The C functions whose loops are instrumented to poll, that is, to call JavaScript periodically so that the
- * server can abort the script. The entries are inclusive ranges of indexes in the code section. These
- * functions can run for a long time within one VM instruction. Instrumenting all other functions too (calls,
- * table access, the VM) would make scripts about 15 % slower.
+ * The C functions of the interpreter that can run for a long time within one Lua instruction, as inclusive
+ * ranges of indexes in the code section. Their loops are patched to poll, that is, to call JavaScript
+ * periodically so that the server can abort the script. Patching all other functions too (calls, table
+ * access, the VM) would make scripts about 15 % slower.
  */
 const POLLED: readonly (readonly [first: number, last: number])[] = [
   [63, 63], // lua_next

@@ -85,9 +85,9 @@ export function createImports(host: ImportHost): Imports {
       return 1;
     },
     emscripten_date_now: () => 0,
-    // In the stock interpreter, only `os.clock` calls this import, and scripts have no `os` library. The
-    // loops that compile.ts patches reuse the import to poll. The result is the number of iterations until
-    // the next poll.
+    // This import is repurposed for polling. compile.ts patches the interpreter's long-running C loops to
+    // call it periodically. The result is the number of loop iterations until the next call. The import's
+    // only original caller is `os.clock`, which is not available to scripts.
     _emscripten_get_now_is_monotonic(): number {
       host.poll();
       return POLL_INTERVAL;

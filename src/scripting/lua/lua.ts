@@ -306,7 +306,8 @@ export class Lua {
         return run(state, this);
       } catch (error) {
         if (error instanceof LuaError) this.#raise(state, error);
-        // Rethrow. Lua's protected call handles a longjmp, and the sandbox catches any other exception.
+        // Rethrow other exceptions. An error that the C API raised is also a JavaScript exception, and Lua's
+        // enclosing protected call catches it. Any other exception unwinds the whole interpreter.
         throw error;
       }
     };

@@ -45,8 +45,10 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
     return 2;
   };
 
-  // The reader function passed to Lua's `load`. Upvalue 1 is the first piece of source, which is returned
-  // once. Upvalue 2 is the script's own reader, which supplies the remaining pieces.
+  // A script calls `load` with a reader function that returns the source in pieces. The replacement `load`
+  // below fetches the first piece itself, to check it for bytecode, and then passes this wrapper to Lua's own
+  // `load`. The wrapper returns the first piece (upvalue 1) once, and then calls the script's reader (upvalue
+  // 2) for the remaining pieces.
   const reader = lua.functionPointer((L) => {
     if (api.lua_type(L, upvalueIndex(1)) === LUA_TNIL) {
       api.lua_pushvalue(L, upvalueIndex(2));

@@ -23,8 +23,8 @@ export const PCALL_SOURCE = "=pcall";
 
 /**
  * After this many polls without a hook call, the script is considered stuck in a library function, and each
- * poll calls `checkProgress`. Earlier polls do not call it: a poll can only abort the script, and the script
- * may be about to reach a point where it can be suspended instead.
+ * further poll asks the server whether to abort it. Earlier polls do not ask, because a poll cannot suspend
+ * the script. If the library function returns soon, the hook can suspend the script instead.
  */
 const STUCK_POLLS = 64;
 /**
@@ -45,8 +45,9 @@ const HOOK_COUNT = 64;
 export type Verdict = "continue" | "suspended" | { readonly error: string };
 
 /**
- * Lua source of `pcall`. `start` and `resume` return the results of the `pcall` if the thread finished, or
- * nil if the thread was suspended.
+ * Lua source of the suspendable `pcall`. The chunk receives three JavaScript functions. `start` runs the
+ * protected function in a new thread, and `resume` continues that thread. Both report the results of the
+ * `pcall`, or nil if the thread was suspended. `suspend` suspends the calling thread.
  */
 const PCALL = `
 local start, resume, suspend = ...

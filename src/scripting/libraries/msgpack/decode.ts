@@ -80,7 +80,8 @@ export class MsgpackDecoder {
       if (index > 0) {
         api.lua_rawseti(this.#L, -2, index);
         this.#indexes[this.#depth] = index + 1;
-        // lua-cmsgpack also keeps the index of the next element on the stack.
+        // Update the count of slots that lua-cmsgpack would use. Storing an element pops the element and its
+        // index. lua-cmsgpack then pushes the next index, unless the array is complete.
         this.#slots -= remaining > 0 ? 1 : 2;
       } else if (remaining % 2 === 0) {
         api.lua_rawset(this.#L, -3);
@@ -162,7 +163,7 @@ export class MsgpackDecoder {
   #array(length: number): boolean {
     this.lua.api.lua_createtable(this.#L, 0, 0);
     this.reserve("in function mp_decode_to_lua_array");
-    if (length > 0) this.#slots++; // the first element's index
+    if (length > 0) this.#slots++; // lua-cmsgpack would push the first element's index here
     return this.#open(length, 1);
   }
 
