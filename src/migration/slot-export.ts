@@ -10,6 +10,9 @@
 //   TAKE     asks the target to take ownership of the slots
 //   OUTCOME  asks the target whether it took ownership
 //
+// The target needs a new configEpoch to take the slots. It reserves one through a vote of the masters, and
+// includes that epoch in its reply to MARK. The source sends the epoch back in TAKE.
+//
 // The phases:
 //
 //   connecting -> starting -> snapshot -> streaming -> pausing -> transferring -> done
