@@ -101,7 +101,7 @@ export function getdel(ctx: Context, args: Args, reply: Reply): void {
   const value = ctx.keys.string(key);
   if (value === undefined) reply.null();
   else reply.bulk(value); // copy the value now: deleting the key frees it
-  if (!ctx.keys.delete(key)) return; // an expired key can read as missing but must still be deleted
+  if (!ctx.keys.delete(key)) return; // also try if `value` is undefined: a replica hides an expired key from reads, but still stores it
   ctx.notify(EVENT_DEL, key);
   ctx.propagate("DEL", key);
 }
