@@ -1,6 +1,7 @@
 // A randomized simulation of key-by-key slot migration under client load and faults. After the faults stop,
-// an operator runs `redis-cli --cluster fix`. Then all nodes must agree, no slot may be open, and each key
-// must be on its slot's owner with a version that ledger.ts allows.
+// an operator runs `redis-cli --cluster fix`. Then all nodes must agree, no slot may be migrating or
+// importing, and each key must be on its slot's owner. A key must have its last written value, unless that
+// write was lost by design, for example in a failover. ledger.ts tracks the acceptable values.
 import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
 import { reshard, killAndRestart } from "./reshard.ts";

@@ -14,10 +14,10 @@ export function* reshard(world: World, random: Random, slots: readonly number[])
   for (;;) {
     yield random.between(0, 400);
     const entry = random.pick(world.nodes);
-    // `fix` reads the topology from the entry node, so skip nodes with a misleading view. A node that was
-    // reset is a one-node cluster, and `fix` would assign it every slot. A node with a stale view may still
-    // list a promoted replica as a replica. If that promoted node is down, `fix` would not notice the missing
-    // master.
+    // `fix` connects to one node, `entry`, and reads the topology from that node. Skip nodes with a
+    // misleading view. A node that was reset is a one-node cluster, and `fix` would assign it every slot. A
+    // node with a stale view may still list a promoted replica as a replica. If that promoted node is down,
+    // `fix` would not notice the missing master.
     const { isCurrent, nodes } = entry.machine.state;
     if (!entry.isResponsive || !isCurrent || nodes.size < world.nodes.length / 2) continue;
     if (random.chance(0.15)) {

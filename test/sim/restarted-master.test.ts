@@ -1,5 +1,7 @@
-// Simulation tests of `cluster-write-acks` with a master that restarts before its failure is detected. The
-// master has lost its in-memory data, so it asks its replicas for their offsets and lets a replica take over.
+// Simulation tests of a master that restarts before its failure is detected. The tests set
+// `cluster-write-acks`, so a client gets its reply only after replicas have acknowledged the write. The
+// restarted master has lost its in-memory data, so it asks its replicas for their offsets and lets a replica
+// take over.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { startInSync, untilWriteAcked } from "./acked-chaos.ts";
@@ -45,7 +47,7 @@ test("a shard recovers when its new master restarts after only one replica has s
   const [synced, unsynced] = replicas.filter((name) => !hasWon(name)).map((name) => world.node(name));
   world.cut(winner.name, unsynced!.name);
   world.runUntil(() => synced!.following === winner.id && synced!.fullSync === "complete", 3000);
-  world.crash(winner.name); // before it has announced its in-sync replicas
+  world.crash(winner.name); // before the master has announced to the cluster which replicas are in sync
   world.run(200);
   world.heal();
   for (const name of [winner.name, "m0"]) world.restart(name);
@@ -60,7 +62,7 @@ test.each(["restarts immediately", "stays down"])(
     const replica = world.node("r0");
     streams.overrun(replica);
     world.runUntil(() => replica.fullSync === "complete", 3000);
-    world.crash("m0"); // before it has announced the in-sync replicas again
+    world.crash("m0"); // before m0 has announced to the cluster that r0 is in sync again
     if (outcome === "restarts immediately") world.restart("m0");
     world.runUntil(() => isMaster(replica.machine.state.myself), 5000);
     expect(streams.unrecoverable).toBe(0);

@@ -59,8 +59,9 @@ export function openSlots(world: World): string[] {
 }
 
 /**
- * Resolves the keys that `fix` found with different values on two nodes, as an operator would. Keeps the
- * newest version that the data checker (ledger.ts) allows, and deletes the other version.
+ * Resolves the keys that `fix` found with different values on two nodes, as an operator would. A simulated
+ * value is a version number that increases with every write. Keeps the newest version that the data checker
+ * (ledger.ts) accepts as the key's final value, and deletes the other version.
  */
 function resolveConflicts(world: World): void {
   for (const { slot, keys, nodes } of world.conflicts.splice(0)) {

@@ -1,6 +1,7 @@
 // Simulation tests of slot migrations and failovers that happen while some nodes of the shard lag or are
-// down. Those nodes must delete stale keys, keep the only copy of a key, rejoin their own shard, and never be
-// promoted without data.
+// down. Such a node must delete its stale keys of a slot that has moved away, but must keep a key that no
+// other shard has. The node must also rejoin its own shard, and must not be promoted without data unless an
+// operator forces the failover.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterOptions } from "../../src/cluster/options.ts";
@@ -174,7 +175,7 @@ describe("the only copy of a key is kept", () => {
     const world = start();
     move(world, "m0", "m1");
     world.run(500);
-    world.node("m0").epochSeen = 0; // a hard reset lowers the epoch
+    world.node("m0").epochSeen = 0; // a hard reset lowers the epoch, which the simulator would report as a bug
     expect(world.ask("m0", { type: "reset", hard: true })).toEqual({ status: "OK" });
     world.node("m0").keys.set(SLOT, 1);
     world.meet("m0", "m1");

@@ -46,7 +46,10 @@ export class SimNode {
   readonly keys = new SimKeys();
   /** The staging database: keys of atomic slot imports in progress, invisible to clients. */
   readonly staged = new SimKeys();
-  /** The target of each slot whose ownership transfer is pending, as recorded in the replication stream. */
+  /**
+   * Maps each slot that this shard is exporting, and that the migration target may soon own, to the ID of
+   * that target. The master writes these entries to the replication stream, so its replicas have them too.
+   */
   readonly leaving = new Map<number, NodeId>();
   /** All slots that this node has ever imported atomically. */
   readonly taken = new Set<number>();
@@ -70,7 +73,10 @@ export class SimNode {
    * FORCE and TAKEOVER set the time.
    */
   forcedUntilMs = -1;
-  /** Incremented whenever the replication link closes, which invalidates the changes in flight. */
+  /**
+   * Incremented whenever the replication link closes. A replicated change is dropped on arrival if this
+   * number has changed since the change was sent.
+   */
   session = 0;
   /** Number of replicated changes in flight to this node. */
   changesInFlight = 0;

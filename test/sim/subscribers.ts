@@ -10,8 +10,9 @@ import {
 import { bytesOf, byteText } from "../../src/resp/byte-text.ts";
 
 /**
- * Returns the key under which a subscription to `name` is advertised on the cluster bus. A name that ends in
- * `*` is a pattern, and any other name is a channel.
+ * Returns the form in which a node advertises a subscription to its peers, so that the peers forward only
+ * matching messages. The form is a hash for a channel, and the literal prefix for a pattern. A name that ends
+ * in `*` is a pattern, and any other name is a channel.
  */
 export const subscriptionKeyOf = (name: string): SubscriptionKey =>
   name.endsWith("*") ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), false);

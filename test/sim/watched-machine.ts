@@ -13,8 +13,9 @@ export class WatchedMachine implements ClusterMachine {
 
   /**
    * @param outgoing receives the messages that the state machine's latest step sends
-   * @param onMessage called after the state machine has processed a message. `deferredCollisions` is true if
-   * the node may have been replaced by a failover, and therefore postpones resolving epoch collisions.
+   * @param onMessage called after the state machine has processed a message. Normally a master resolves a
+   * config epoch collision by taking a new epoch. It postpones that after being offline, because one of its
+   * replicas may have been promoted meanwhile. `deferredCollisions` is true in that case.
    */
   constructor(
     private readonly machine: ClusterMachine,

@@ -65,7 +65,10 @@ export interface WorldOptions {
    * node supports only Redis's format.
    */
   readonly compact?: boolean;
-  /** Creates a replacement for the default replication model. See acked-streams.ts. */
+  /**
+   * Creates the object that simulates replication, instead of the default `Replication`. For example,
+   * acked-streams.ts simulates writes that wait for replicas to acknowledge them.
+   */
   readonly replicate?: (world: World, network: Network) => Replication;
 }
 

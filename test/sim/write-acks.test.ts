@@ -1,5 +1,6 @@
-// Simulation tests of `cluster-write-acks`. After any crash or partition, a shard either has a master with
-// every acknowledged write or has no master.
+// Simulation tests of `cluster-write-acks`, the number of replicas that must acknowledge a write before the
+// client gets its reply. After any crash or partition, a shard either has a master with every acknowledged
+// write or has no master.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { pickSeed } from "../support/random.ts";

@@ -13,7 +13,10 @@ import { startSlotmesh } from "./servers.ts";
 export type Fault = "killed" | "cut off";
 
 export interface ShardOptions {
-  /** The value of `cluster-write-acks`. */
+  /**
+   * The value of `cluster-write-acks`: the number of replicas that must acknowledge a write before the client
+   * gets its reply.
+   */
   readonly requiredAcks: number;
   /**
    * Number of replicas per master. If there are more replicas than `requiredAcks`, a replica may lack

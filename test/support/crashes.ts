@@ -114,8 +114,9 @@ class States {
 }
 
 /**
- * Path of the Linux boot ID, which changes on every boot. A sync journal (src/io/append-file/sync-journal.ts)
- * starts with this ID, so that recovery can detect a reboot.
+ * Path of the Linux boot ID, which changes on every boot. slotmesh writes this ID at the start of a journal
+ * file (src/io/append-file/sync-journal.ts), and compares it during recovery to detect a machine crash. A
+ * simulated power failure must therefore change the ID in that file.
  */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 

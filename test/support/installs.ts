@@ -6,7 +6,10 @@ import { freePortRun } from "./ports.ts";
 import { run, spawn } from "./process.ts";
 import { redisCli } from "./servers.ts";
 
-/** Packages come from a registry, and jest alone takes a minute on a busy machine. */
+/**
+ * Timeout for an installation. Packages are downloaded from a registry, and installing Jest alone takes a
+ * minute on a busy machine.
+ */
 export const INSTALL_MS = 300_000;
 
 /** A command prefix that removes Bun from PATH, unless Bun is installed beside Node. */

@@ -126,7 +126,11 @@ function changeValue(random: Random, frame: Buffer): Buffer {
   return Buffer.concat([head, array]);
 }
 
-/** Replaces, removes or inserts a few bytes in a compact heartbeat whose body is not a MessagePack array. */
+/**
+ * Replaces, removes or inserts a few bytes in the body of a compact frame. The body of most frame types is a
+ * MessagePack array, which `changeValue` mutates. This function is for short heartbeats, whose body is plain
+ * bytes.
+ */
 function changeBytes(random: Random, frame: Buffer): Buffer {
   const from = random.between(COMPACT_HEAD_BYTES, frame.length);
   const to = Math.min(frame.length, from + random.below(12));

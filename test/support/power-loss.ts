@@ -50,7 +50,8 @@ export class PowerLossDisk {
   }
 
   /**
-   * Simulates the reboot by mounting the copy that `losePower` made. No process may have a file on the disk
+   * Simulates the reboot by mounting the copy that `losePower` made. Also changes the kernel boot ID in any
+   * file that starts with that ID, so that slotmesh detects a reboot. No process may have a file on the disk
    * open.
    */
   async restart(): Promise<void> {

@@ -174,7 +174,8 @@ function notationOf(values: readonly Value[], keySpecs: number): string {
     const dots = flags.includes("multiple") && !repeatsWord ? "..." : "";
     if (type === "pure-token") {
       const word = tokenOf(token ?? "");
-      // Without an explicit name, the notation would treat the next argument as this token's value.
+      // In the notation, `EX seconds` is one argument with the token EX. If a standalone token is followed by
+      // an unrelated argument, write the token with its name, as in `limit=LIMIT`, to keep the two separate.
       const wouldBind = next !== undefined && next.token === undefined && !next.flags.includes("optional");
       return (name === token?.toLowerCase() && !wouldBind ? word : `${name}=${word}`) + dots;
     }

@@ -110,7 +110,8 @@ export class Terminal {
     this.#ports = ports;
     this.#dir = tempDir(scope);
     const clone = `${this.#dir}/clone`;
-    // Without bun.lock, src/setup.ts uses the installed packages and the compiled engine as they are.
+    // Do not copy bun.lock. If that file exists, src/setup.ts may reinstall the packages and recompile the
+    // WebAssembly modules.
     for (const part of ["LICENSE", "package.json", "src", "build/engine.wasm", "build/lua.allocator.wasm"])
       cpSync(`${ROOT}${part}`, `${clone}/${part}`, { recursive: true });
     for (const part of ["assembly", "node_modules"]) symlinkSync(`${ROOT}${part}`, `${clone}/${part}`);

@@ -540,8 +540,9 @@ async function unassign({ cluster, slot }: SlotFixture): Promise<void> {
 }
 
 /**
- * Waits until all nodes know the epochs from the previous case. Otherwise two nodes could pick the same
- * configEpoch, and the winner of that collision would take the slot.
+ * The cases run one after another on the same cluster, and a case may raise a node's configEpoch. Waits until
+ * all nodes know the current epochs. Otherwise two nodes could pick the same configEpoch, and the winner of
+ * that collision would take the slot.
  */
 async function settleEpochs({ cluster }: SlotFixture): Promise<void> {
   await cluster.untilHeartbeats();

@@ -103,8 +103,9 @@ function expectSame(result: FixResult, reference: Outcome, kind: FixCase, source
 }
 
 /**
- * Checks a case that `fix` cannot repair. Expects the same result as with Redis, except that the keys are
- * still on A, where a later `fix` can recover them.
+ * Checks a case that `fix` cannot repair, in which A loses the slot to D while A still has the slot's keys. A
+ * redis-server deletes those keys. slotmesh must keep them on A and mark the slot as importing, so that a
+ * later `fix` can recover them. The rest of the result must be the same as with Redis.
  */
 function expectKept(ours: Outcome, reference: Outcome): void {
   expect([ours.before, ours.fix]).toEqual([reference.before, reference.fix]);

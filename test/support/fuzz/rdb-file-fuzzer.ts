@@ -96,7 +96,7 @@ export class RdbFileFuzzer implements Fuzzer {
     const { memory, keys, rdb } = this.executor;
     const parts = { memory, keys, rdb, loadedDatabases: DATABASES };
     const shouldKeep = (): boolean => random.chance(0.9);
-    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.executor.memory.nowMs]); // if set, the engine can load keys in bulk
+    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.executor.memory.nowMs]); // if set, keys that expire later may be loaded in bulk, without a `shouldKeep` call
     const sink = new KeyspaceSink(parts, { aux: () => {}, shouldKeep, keepsFromMs });
     const reader = new RdbReader(sink, codecOf(rdb));
     const longest = random.pick([1, 7, 100, 1e6]);

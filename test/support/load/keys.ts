@@ -110,8 +110,9 @@ const SHAPES = {
   },
   /** Three string keys in one slot, written with one MSET and read with one MGET. */
   group: {
-    // redis-server lists a slot's keys in creation order, and redis-cli migrates them in that order. Creating
-    // one key of the group early therefore splits the group between two nodes for part of a migration.
+    // redis-cli migrates a slot's keys in the order in which redis-server lists them, which is creation
+    // order. `begin` creates the group's first key long before the other two, so that the first key also
+    // migrates earlier. For part of a migration, the group is then split between the source and the target.
     begin: (name) => ["SET", `${name}:a`, stringOf(`${name}:a`, 1)],
     write: (name, version) => [
       "MSET",
