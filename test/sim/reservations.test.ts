@@ -111,7 +111,7 @@ describe("a replica of the source is elected promptly although the masters have 
   test("when the source crashes", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000, options: { fastFail: true } });
-      world.run(2500); // // placeholder
+      world.run(2500); // fast failure detection needs bus links that are at least 1 s old
       startMigration(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);
       world.crash("m0", false);
