@@ -9,8 +9,8 @@ import { selectRows, compact, type Findings, median, type Options, pairedRatio, 
 
 const KEYS = 100_000;
 /**
- * Number of warm-up runs per server, excluded from the medians. The JIT compiler keeps optimizing slotmesh
- * during the first 20 000 jobs. The first run is reported separately.
+ * Number of warm-up runs per server, excluded from the medians. Several are needed: in the BullMQ case, the
+ * JIT compiler keeps optimizing slotmesh during the first 20 000 jobs. The first run is reported separately.
  */
 const WARM_RUNS = 5;
 

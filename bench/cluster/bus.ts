@@ -27,8 +27,9 @@ function record(size: number, seconds: number): Omit<ReplayJob, "runs"> {
   let messages: SentMessage[] = [];
   sender.listener = (link, message, isOffer) => {
     const node = state.links.get(link)?.node;
-    // As in link-codec.ts, two kinds of message use Redis's format: the message that offers the compact
-    // format to a peer, and any message to an unknown peer.
+    // A link starts in Redis's format and switches to the compact format once the peer is known to support
+    // it. As in link-codec.ts, two kinds of message therefore use Redis's format: the message that announces
+    // support for the compact format (`isOffer`), and any message to an unknown peer.
     messages.push({ link, message, inRedisFormat: isOffer || node === undefined || isInHandshake(node) });
     header = message.header;
     if ("gossip" in message.body) for (const entry of message.body.gossip) gossipEntries.set(entry.id, entry);
@@ -40,8 +41,9 @@ function record(size: number, seconds: number): Omit<ReplayJob, "runs"> {
   };
   const links = [...sender.ends.keys()];
   const idle = recordPhase("idle");
-  // Build warm-up messages that send a gossip entry for every node over every link. The replay then starts
-  // from the codec state that long-lived links would have.
+  // The compact format sends a node's ID, address and flags only once per link, unless they change. Build
+  // warm-up messages that send these details for every node over every link, so that the replay measures
+  // links that have been open for a long time.
   const body = { type: "pong", gossip: [...gossipEntries.values()], extensions: {} } as const;
   const before = links.map((link) => ({ link, message: { header: header!, body }, inRedisFormat: false }));
   const { ip } = cluster.start();

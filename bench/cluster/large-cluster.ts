@@ -25,7 +25,8 @@ const DELAY_MS = 1;
 /** Initial connections are spread over this period, so that the messages in flight fit in memory. */
 const BOOT_MS = 5000;
 /**
- * Time to wait after startup, so that no node still treats another node as new and the bus traffic is steady.
+ * Time to wait after startup until the bus traffic is steady. For example, a node sends extra gossip to a
+ * peer that it has only just met.
  */
 const SETTLING_MS = 15_000;
 

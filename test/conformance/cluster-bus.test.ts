@@ -23,7 +23,7 @@ async function startRedisNode(): Promise<number> {
   const flags = {
     "cluster-enabled": "yes",
     "cluster-node-timeout": 2000,
-    "cluster-replica-validity-factor": 0, // a bus-only node does not replicate, so it has no data age to check
+    "cluster-replica-validity-factor": 0, // lets a replica fail over although it has never synced with its bus-only master
   };
   const server = await startRedis(scope, flags);
   servers.set(server.port, server);
@@ -194,8 +194,9 @@ test("Redis ignores the PING extension with which slotmesh offers its compact pa
   node.ask({ type: "meet", ip: "127.0.0.1", port, busPort: port + 10_000 });
   await untilAgreed([port], [node], 2);
 
-  // Restart the Redis node. The first packet on the new link is then a PING from a known node, so Redis
-  // parses its extensions.
+  // Redis parses a packet's extensions only if it knows the sender, which it did not during the handshake.
+  // Restart the Redis node to get a new link. slotmesh's first PING on that link repeats the offer of the
+  // compact format, and this time Redis parses the extension.
   const first = servers.get(port)!;
   await first.stop("SIGTERM");
   const pongCount = (): number => node.machine.state.received.get("pong") ?? 0;

@@ -33,7 +33,10 @@ function element(random: Random): Argument {
 
 /**
  * Returns elements that together fill a listpack of about 1024, 4096 or 8192 bytes, give or take a few bytes.
- * A list changes its representation at these sizes. The last element is sized to fill the remaining bytes.
+ * The last element is sized to fill the remaining bytes.
+ *
+ * Above 1024 bytes, slotmesh converts a list from a single listpack to a quicklist. The other two sizes are
+ * the quicklist node limits for `list-max-listpack-size` -1 and -2.
  */
 function fill(random: Random): Argument[] {
   const bytes = random.weighted([

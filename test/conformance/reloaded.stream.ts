@@ -58,6 +58,7 @@ function withReloads(reload: Probe, isExcluded: (step: Step) => boolean): Genera
 }
 
 // RDB reloads and AOF reloads are tested separately. After DEBUG RELOAD, slotmesh writes a new AOF base file,
-// while redis-server keeps appending to the existing AOF.
+// while redis-server keeps appending to the existing AOF. A later AOF reload would then rebuild the data from
+// a snapshot on one server and from the logged commands on the other.
 export const fromDumpStep = withReloads(FROM_DUMP, dependsOnOrder);
 export const fromAofStep = withReloads(FROM_AOF, (step) => dependsOnOrder(step) || mayBeMissingFromAof(step));

@@ -388,8 +388,8 @@ describe("the tracking table", () => {
       await group.send("me", ["MGET", ...Array.from({ length: 250 }, (_, i) => `key:${i}`)], ["PING"]);
       await group.recordInfo("tracking_");
       await group.send("me", tracking("ON"), tracking("OFF"));
-      // Once the table is over the limit, the first request evicts up to 100 keys from the table, and the
-      // next request up to 200.
+      // Lowering the limit does not shrink the table at once. While the table is over the limit, the first
+      // request evicts up to 100 of the 250 keys, and the next request up to 200 more.
       await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "20"]);
       await group.recordInfo("tracking_");
       await group.send("other", ["CONFIG", "SET", "tracking-table-max-keys", "1000000"]);
@@ -528,8 +528,8 @@ describe("random requests", () => {
       const random = new Random(seed);
       const script = Array.from({ length: 400 }, () => ({
         who: random.pick(["x", "y", "z"]),
-        // End with PING, so that a trailing CLIENT REPLY SKIP suppresses the reply to PING and no later
-        // reply.
+        // CLIENT REPLY SKIP suppresses the reply to the next request. If it came last, it would suppress the
+        // reply that `group.send` waits for. End with an extra PING, whose reply may be suppressed instead.
         requests: [...Array.from({ length: random.between(1, 4) }, () => request(random)), ["PING"]],
       }));
       const servers = mode === "alone" ? pair.servers : clustered.servers;

@@ -102,9 +102,10 @@ describe("one connection", () => {
   ]) {
     test(lines, () =>
       same(async (group) => {
-        // Send DEBUG SLEEP in its own write, because slotmesh, unlike Redis, uses one timestamp for all
-        // requests of a packet. Send the requests that precede DEBUG SLEEP in a single write, so that a short
-        // TTL cannot expire between these requests on a busy machine.
+        // Split the requests into writes at DEBUG SLEEP. slotmesh, unlike Redis, uses one timestamp for all
+        // requests of a packet, so a key would not expire during a sleep in the same packet. Send the
+        // requests that precede DEBUG SLEEP in a single write, so that a short TTL cannot expire between
+        // these requests on a busy machine.
         for (const packet of lines.split(/; (?=DEBUG SLEEP)|(?<=SLEEP [\d.]+); /))
           await group.pipeline("a", ...all(packet));
         await group.send("a", ["RESET"], ["GET", "k"], ["DBSIZE"]);

@@ -32,9 +32,12 @@ interface Scenario {
   /** Called between two MIGRATE requests. */
   between?(target: FakeTarget): void;
   /**
-   * Set if the number of connection attempts is not compared. slotmesh may notice that a cached connection is
-   * closed before sending on it. That connection then does not count as an attempt, so slotmesh makes one
-   * more attempt than redis-server.
+   * Normally the test also compares the connections and requests that the target received. "vary" turns this
+   * comparison off.
+   *
+   * MIGRATE caches its connection to the target and retries after a socket error. slotmesh may notice that
+   * the cached connection is closed before sending on it. That does not count as a failed attempt, so
+   * slotmesh opens one more connection than redis-server.
    */
   readonly tries?: "vary";
 }
@@ -175,7 +178,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   "the target sends four replies on connect and then never replies": {
     responder: () => undefined,
-    requests: [MANY.replace("5000", "500")], // leaves time for the replies sent on connect
+    requests: [MANY.replace("5000", "500")], // a short timeout, but long enough to read the four replies
     keyCount: 1000,
     onConnect: (socket) => void socket.write("+OK\r\n+OK\r\n-ERR no\r\n+OK\r\n"),
   },

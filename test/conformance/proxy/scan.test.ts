@@ -80,10 +80,13 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
       await from!.ok("MIGRATE", "127.0.0.1", nodes[first]!.port, `{${tag}}key-${name}`, 0, 5000);
     for (const each of [from!, to!]) each.close();
   };
-  // The proxy first scans the masters, and then lists the keys of each slot that has moved since the second
-  // in which the scan began. Bit 14 of the cursor marks this listing phase (see src/proxy/slot-scan.ts). A
-  // new proxy has only just learned the slot owners, so all slots count as moved. Wait until that second is
-  // over.
+  // The proxy's SCAN has two phases (see src/proxy/slot-scan.ts). First it scans each master. Then it lists
+  // the keys of each slot that has moved since the iteration began, and sets bit 14 of the cursor while doing
+  // so.
+  //
+  // These times are compared in whole seconds. When a new proxy first learns the slot owners, it records
+  // every slot as moved. An iteration that began in that same second would therefore list every slot. Wait
+  // until a new iteration begins with the first phase.
   const firstCursor = async (): Promise<string> => ((await client.ask("SCAN", 0)) as string[])[0]!;
   const isListing = (cursor: bigint): boolean => ((cursor >> 14n) & 1n) === 1n;
   await eventually(

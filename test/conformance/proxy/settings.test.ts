@@ -158,8 +158,9 @@ test.each(SOCKET_RUNTIMES)(
     const [greedy, other] = await Promise.all([proxy.connect(), proxy.connect()]);
     await other.ok("SET", "small", 1);
     await other.ok("SET", "large", "x".repeat(1_000_000));
-    // The proxy allows a client more requests in flight if its replies have been small, so request many small
-    // replies first.
+    // The proxy limits a client's unanswered requests, based on the average size of the client's earlier
+    // replies. Request many small replies first. This raises the limit, so that the proxy forwards all 250
+    // large GETs below at once.
     for (let i = 0; i < 2; i++) await greedy.pipeline(Array.from({ length: 5000 }, () => ["GET", "small"]));
     greedy.pause();
     greedy.write("GET large\r\n".repeat(250));
@@ -248,7 +249,7 @@ test("timeout also applies to connecting, and preconnect connects to shards at s
     Promise.all(watchers.map(async (one) => (await one.text("CLIENT", "LIST")).trim().includes("\n")));
   const servers = serverLines(shards);
   const proxy = await startProxy(scope, { timeout: 300, servers });
-  expect(await hasClients()).toEqual([true, false]); // the proxy has sent COMMAND to the first shard
+  expect(await hasClients()).toEqual([true, false]); // at startup, the proxy connects only to the first shard, to fetch the command table
   await startProxy(scope, { preconnect: true, servers });
   await eventually(
     async () => !(await hasClients()).includes(false),
