@@ -1,6 +1,7 @@
 // Generates the body of docs/api.md from the text of src/embed/api.ts. No TypeScript parser is needed: api.ts
 // contains only declarations, each has a docstring, and the formatter keeps their indentation uniform. The
 // text is simply split at the docstrings.
+import { markdownTable } from "./markdown-table.ts";
 
 interface Declaration {
   /** The docstring as Markdown. */
@@ -32,8 +33,6 @@ function parseDeclarations(source: string): Declaration[] {
 }
 
 const codeBlock = (code: string): string => "```ts\n" + code + "\n```\n";
-const tableRow = (cells: readonly string[]): string =>
-  `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
 
 /** Matches a property's name, and its type or constant value. */
 const PROPERTY = /^(?:override )?readonly (\w+\??)(?::| =) (.*?)(?: \| undefined(?<=\?:.*))?;$/;
@@ -42,7 +41,7 @@ function renderMembers(owner: string, body: string): string[] {
   const members = parseDeclarations(body.replaceAll(/^ {2}/gm, ""));
   const rows = members.flatMap(({ doc, code }) => {
     const [, name, type] = PROPERTY.exec(code) ?? [];
-    return name === undefined ? [] : [tableRow([`\`${name}\``, `\`${type}\``, doc])];
+    return name === undefined ? [] : [[`\`${name}\``, `\`${type}\``, doc]];
   });
   const methods = members
     .filter(({ code }) => !PROPERTY.test(code))
@@ -50,8 +49,7 @@ function renderMembers(owner: string, body: string): string[] {
       ({ doc, code }) =>
         `#### \`${owner}${code.startsWith("[") ? "" : "."}${code.split("(")[0]}()\`\n\n${codeBlock(code)}\n${doc}\n`,
     );
-  const head = tableRow(["property", "type", "description"]) + tableRow(["---", "---", "---"]);
-  return rows.length === 0 ? methods : [head + rows.join(""), ...methods];
+  return rows.length === 0 ? methods : [markdownTable(["property", "type", "description"], rows), ...methods];
 }
 
 function render({ doc, code }: Declaration): string {

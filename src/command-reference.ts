@@ -3,6 +3,7 @@ import { commandTable } from "./commands/families.ts";
 import type { Group } from "./commands/row.ts";
 import { type Argument, parseSyntax } from "./commands/syntax.ts";
 import type { Row } from "./commands/table.ts";
+import { markdownTable } from "./markdown-table.ts";
 import { sentinelTable } from "./sentinel/commands/rows.ts";
 
 const TITLES: Readonly<Record<Group, string>> = {
@@ -30,8 +31,6 @@ const MAX_SYNTAX_LENGTH = 140;
 
 const nameOf = (row: Row): string => row.fullName.replace("|", " ").toUpperCase();
 const byName = (a: Row, b: Row): number => (nameOf(a) < nameOf(b) ? -1 : 1);
-const tableRow = (cells: readonly string[]): string =>
-  `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
 
 /** Formats an argument in the notation of the Redis command reference. */
 function formatArgument({ name, type, token, optional, multiple, multipleToken, parts }: Argument): string {
@@ -51,13 +50,13 @@ function formatSyntax({ command }: Row): string {
   return syntax === "" ? "" : `\`${syntax}\``;
 }
 
-function formatRow(row: Row): string {
+function cellsOf(row: Row): string[] {
   const { summary, since, deprecated } = row.command;
   // In the texts of COMMAND DOCS, a `!` marks an argument that has the same name as a command, as in `!GET`.
   // Remove the mark.
   const note =
     deprecated === undefined ? "" : ` Deprecated: use ${deprecated.replacedBy.replace("`!", "`")}.`;
-  return tableRow([`\`${nameOf(row)}\``, formatSyntax(row), summary + note, since]);
+  return [`\`${nameOf(row)}\``, formatSyntax(row), summary + note, since];
 }
 
 /** Returns the reference as Markdown. Table columns are not aligned. */
@@ -68,15 +67,10 @@ export function commandReference(): string {
   const rows = [...commandTable.rows, ...sentinel.rows.filter(({ group }) => group === "sentinel")]
     .filter(({ command }) => command.run !== undefined)
     .toSorted(byName);
-  const head =
-    tableRow(["command", "arguments", "summary", "since"]) + tableRow(["---", "---", "---", "---"]);
-  const sections = Object.entries(TITLES).map(
-    ([group, title]) =>
-      `## ${title}\n\n${head}${rows
-        .filter((row) => row.group === group)
-        .map(formatRow)
-        .join("")}\n`,
-  );
+  const sections = Object.entries(TITLES).map(([group, title]) => {
+    const cells = rows.filter((row) => row.group === group).map(cellsOf);
+    return `## ${title}\n\n${markdownTable(["command", "arguments", "summary", "since"], cells)}\n`;
+  });
   const shared = sentinel.commands.filter(({ group }) => group !== "sentinel").toSorted(byName);
   return `${sections.join("")}A sentinel also accepts ${shared.map((row) => `\`${nameOf(row)}\``).join(", ")}.\n`;
 }

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { apiReference } from "../../src/api-reference.ts";
 import { commandReference } from "../../src/command-reference.ts";
 import { commandTable } from "../../src/commands/families.ts";
+import { directiveTables } from "../../src/directive-reference.ts";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
 
@@ -38,6 +39,10 @@ test("the API reference has every declaration, member and docstring", () => {
 
 test("docs/commands.md is up to date; `bun run docs` regenerates it", () => {
   expect(generatedPart("docs/commands.md")).toEqual(unpadded(commandReference()));
+});
+
+test("docs/configuration.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/configuration.md")).toEqual(unpadded(directiveTables()));
 });
 
 test("the command reference has every command and subcommand", () => {

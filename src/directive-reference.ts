@@ -1,6 +1,13 @@
 // Generates the tables of docs/configuration.md from the directive table.
-import { DESCRIPTIONS } from "./descriptions.ts";
-import { type Directive, REJECTED_DIRECTIVES, GROUPS, type Name, OBSOLETE_DIRECTIVES } from "./directives.ts";
+import { markdownTable } from "./markdown-table.ts";
+import { DESCRIPTIONS } from "./server/config/descriptions.ts";
+import {
+  type Directive,
+  REJECTED_DIRECTIVES,
+  GROUPS,
+  type Name,
+  OBSOLETE_DIRECTIVES,
+} from "./server/config/directives.ts";
 
 const RUN_TIME: Readonly<Record<Directive["change"], string>> = {
   runtime: "yes",
@@ -9,24 +16,22 @@ const RUN_TIME: Readonly<Record<Directive["change"], string>> = {
 };
 
 const code = (text: string): string => (text === "" ? "" : "`" + text + "`");
-const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
 
-const HEAD =
-  line(["directive", "default", "at run time", "description"]) + line(["---", "---", "---", "---"]);
+const HEAD = ["directive", "default", "at run time", "description"];
 
-function lineOf(name: Name, { initial, alias = "", change, supported }: Directive): string {
+function cellsOf(name: Name, { initial, alias = "", change, supported }: Directive): string[] {
   const spellings = [name, alias].filter((text) => text !== "").map(code);
   const effect =
     supported === true ? "" : supported === "ignored" ? "**No effect**: " : "**Only the default**: ";
   const atRunTime = supported === false ? "" : RUN_TIME[change];
-  return line([spellings.join(", "), code(initial.join(" ")), atRunTime, effect + DESCRIPTIONS[name]]);
+  return [spellings.join(", "), code(initial.join(" ")), atRunTime, effect + DESCRIPTIONS[name]];
 }
 
 /** Returns the tables as Markdown. Columns are not aligned. */
 export function directiveTables(): string {
   const tables = Object.entries(GROUPS).map(([title, directives]) => {
-    const rows = Object.entries<Directive>(directives).map(([name, row]) => lineOf(name as Name, row));
-    return `## ${title}\n\n${HEAD}${rows.join("")}\n`;
+    const rows = Object.entries<Directive>(directives).map(([name, row]) => cellsOf(name as Name, row));
+    return `## ${title}\n\n${markdownTable(HEAD, rows)}\n`;
   });
   const refused = Object.entries(REJECTED_DIRECTIVES).map(([name, reason]) => `- ${code(name)}: ${reason}\n`);
   const retired = [...OBSOLETE_DIRECTIVES].map(code).join(", ");
