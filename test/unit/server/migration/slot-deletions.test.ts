@@ -135,7 +135,7 @@ test("while writes are paused, the keys are invisible, but nothing is deleted or
   expect(peer.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
   node.frame.run(() => node.slotDeletions.step());
   expect(exportedKeyCount(node)).toBeLessThan(MANY);
-  // The control record "slotmesh:left", which tells replicas about the lost slot, precedes the first DEL in
+  // The control record "slotmesh:left", which notifies replicas of the lost slot, precedes the first DEL in
   // the stream.
   const propagated = Buffer.concat(node.backlog.peekAll(reader)).toString();
   expect(propagated.indexOf(`slotmesh:left ${slot}`)).toBeGreaterThan(0);
