@@ -1,5 +1,5 @@
 // Locates the WebAssembly files: the engine builds in build/ of a source checkout, and the Lua interpreter in
-// its npm package. A bundle embeds the release engine and Lua, and replaces this module (see src/bundle.ts).
+// its npm package. A bundle embeds the release engine and Lua, and replaces this module (see src/tooling/bundle.ts).
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 

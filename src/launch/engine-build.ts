@@ -1,4 +1,4 @@
-// Runs src/setup.ts, the script that installs the packages and compiles the engine (the WebAssembly module)
+// Runs src/tooling/setup.ts, the script that installs the packages and compiles the engine (the WebAssembly module)
 // in a source checkout. This module runs the script only if the packages or the engine are missing. It does
 // not detect an outdated engine: run the script again to rebuild the engine.
 import { type EngineBuild, MODULE_NAMES } from "../engine/binary.ts";
@@ -11,7 +11,7 @@ import { runtimeName } from "../io/runtime.ts";
 /** Compiles a build of the engine if it is missing. Does nothing outside a source checkout. */
 export function provideEngine(build: EngineBuild): void {
   if (checkout === undefined || exists(moduleFile(MODULE_NAMES[build]))) return;
-  runToEnd([...commandOf(`${checkout}src/setup.ts`), ...(build === "debug" ? ["--debug"] : [])]);
+  runToEnd([...commandOf(`${checkout}src/tooling/setup.ts`), ...(build === "debug" ? ["--debug"] : [])]);
 }
 
 /**
@@ -29,6 +29,6 @@ export function lacksPackages(): boolean {
  * @returns the exit code
  */
 export async function setUpAndRerun(args: readonly string[]): Promise<number> {
-  runToEnd(commandOf(`${checkout}src/setup.ts`));
+  runToEnd(commandOf(`${checkout}src/tooling/setup.ts`));
   return lacksPackages() ? 1 : await runInForeground([...ownCommand(), ...args]);
 }

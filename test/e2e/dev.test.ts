@@ -23,7 +23,7 @@ test("the node restarts when a source file changes", async () => {
   const port = await freePort();
   const dev = spawn(
     scope,
-    [process.execPath, join(copy, "src/dev.ts"), "--port", String(port), "--save", ""],
+    [process.execPath, join(copy, "src/tooling/dev.ts"), "--port", String(port), "--save", ""],
     {
       cwd: copy,
     },

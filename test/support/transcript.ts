@@ -110,7 +110,7 @@ export class Terminal {
     this.#ports = ports;
     this.#dir = tempDir(scope);
     const clone = `${this.#dir}/clone`;
-    // Do not copy bun.lock. If that file exists, src/setup.ts may reinstall the packages and recompile the
+    // Do not copy bun.lock. If that file exists, src/tooling/setup.ts may reinstall the packages and recompile the
     // WebAssembly modules.
     for (const part of ["LICENSE", "package.json", "src", "build/engine.wasm", "build/lua.allocator.wasm"])
       cpSync(`${ROOT}${part}`, `${clone}/${part}`, { recursive: true });

@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { apiReference } from "../../src/api-reference.ts";
-import { commandReference } from "../../src/command-reference.ts";
+import { apiReference } from "../../src/tooling/api-reference.ts";
+import { commandReference } from "../../src/tooling/command-reference.ts";
 import { commandTable } from "../../src/commands/families.ts";
-import { directiveTables } from "../../src/directive-reference.ts";
+import { directiveTables } from "../../src/tooling/directive-reference.ts";
 import { ROOT } from "../support/servers.ts";
 import { sourcesBelow } from "../support/sources.ts";
 

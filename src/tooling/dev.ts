@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { watch } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
+const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Debounce delay. An editor saves in several steps, and git changes many files at once. */
 const DEBOUNCE_MS = 200;
 /** Time allowed for the node to save its data and exit. */
@@ -37,7 +37,7 @@ async function end(): Promise<void> {
 }
 
 async function restart(): Promise<void> {
-  const built = spawnSync(process.execPath, [`${root}src/setup.ts`], { stdio: "inherit" });
+  const built = spawnSync(process.execPath, [`${root}src/tooling/setup.ts`], { stdio: "inherit" });
   if (built.status !== 0) return;
   await end();
   node = start();

@@ -1,10 +1,10 @@
 // Generates the body of docs/commands.md from the command tables of a server and of a sentinel.
-import { commandTable } from "./commands/families.ts";
-import type { Group } from "./commands/row.ts";
-import { type Argument, parseSyntax } from "./commands/syntax.ts";
-import type { Row } from "./commands/table.ts";
+import { commandTable } from "../commands/families.ts";
+import type { Group } from "../commands/row.ts";
+import { type Argument, parseSyntax } from "../commands/syntax.ts";
+import type { Row } from "../commands/table.ts";
 import { markdownTable } from "./markdown-table.ts";
-import { sentinelTable } from "./sentinel/commands/rows.ts";
+import { sentinelTable } from "../sentinel/commands/rows.ts";
 
 const TITLES: Readonly<Record<Group, string>> = {
   generic: "Keys",

@@ -5,10 +5,10 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { spawnSync } from "node:child_process";
-import { commandOf, executable } from "./io/process.ts";
-import { runtimeName } from "./io/runtime.ts";
+import { commandOf, executable } from "../io/process.ts";
+import { runtimeName } from "../io/runtime.ts";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
+const root = fileURLToPath(new URL("../..", import.meta.url));
 /** The modules to compile: the target in asconfig.json, the entry file, and the output name in build/. */
 const release = { target: "release", entry: "assembly/index.ts", name: "engine" };
 const allocator = { target: "lua", entry: "assembly/lua/allocator.ts", name: "lua.allocator" };

@@ -15,10 +15,10 @@ import {
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { moduleFile } from "./engine/wasm-files.ts";
+import { moduleFile } from "../engine/wasm-files.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/embed/index.ts`;
 const MAIN = `${ROOT}src/main.ts`;
