@@ -10,12 +10,12 @@ import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
 import { lacksPackages, setUpAndRerun } from "./launch/engine-build.ts";
 import { toUnicode } from "./resp/byte-text.ts";
-import { hasFlag, readArguments } from "./server/config/arguments.ts";
-import { FatalConfigError } from "./server/config/lines.ts";
-import { SYSTEM_SOURCES, describeFatal, type Mode } from "./server/config/start.ts";
-import { StartError } from "./server/config/start-error.ts";
+import { hasFlag, readArguments } from "./config/arguments.ts";
+import { FatalConfigError } from "./config/lines.ts";
+import { SYSTEM_SOURCES, describeFatal, type Mode } from "./config/start.ts";
+import { StartError } from "./io/serving/start-error.ts";
 import { configureOrLogError, logAndRethrow } from "./server/node/startup-errors.ts";
-import { VERSION } from "./server/node/version.ts";
+import { VERSION } from "./config/version.ts";
 
 /** Matches the program name `redis-server` or `redis-sentinel`, with or without a directory. */
 const REDIS_PROGRAM_NAME = /(?:^|\/)redis-(server|sentinel)$/;

@@ -12,7 +12,7 @@ export interface Clients {
 }
 
 /**
- * Read access to the config directives (see server/config/directives.ts). Names and values are latin1 strings
+ * Read access to the config directives (see config/directives.ts). Names and values are latin1 strings
  * with one character per byte (see resp/byte-text.ts).
  */
 export interface Configuration {

@@ -9,7 +9,7 @@ import { absolute, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../launch/command-link.ts";
 import { join } from "../launch/join.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
-import { StartError } from "../server/config/start-error.ts";
+import { StartError } from "../io/serving/start-error.ts";
 import type {
   ClusterOptions,
   EmbeddedCluster,
@@ -30,7 +30,7 @@ import { READY_TIMEOUT_MS, untilHealthy } from "./readiness.ts";
 import { startSentinelDeployment } from "./sentinels.ts";
 import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
 
-export { StartError } from "../server/config/start-error.ts";
+export { StartError } from "../io/serving/start-error.ts";
 export type * from "./api.ts";
 
 export function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {

@@ -7,9 +7,9 @@ import { BUS_OFFSET } from "../cluster/options.ts";
 import { dropSpareMemories, prepareMemories } from "../engine/instances.ts";
 import { reachableHost } from "../launch/cluster-plan.ts";
 import { newNodesConfs } from "../launch/new-cluster.ts";
-import { listenOnAll } from "../server/client/listen.ts";
-import type { Config } from "../server/config/config.ts";
-import { PortInUseError } from "../server/config/start-error.ts";
+import { listenOnAll } from "../io/serving/listen.ts";
+import type { Config } from "../config/config.ts";
+import { PortInUseError } from "../io/serving/start-error.ts";
 import type { Node } from "../server/node/node.ts";
 import type { ClusterOptions, Directives } from "./api.ts";
 import {

@@ -4,8 +4,8 @@
 import { after, untilSoon } from "../io/clock.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { ClientConnection } from "../server/client/client.ts";
-import type { Config } from "../server/config/config.ts";
-import { DIRECTIVES, type Name } from "../server/config/directives.ts";
+import type { Config } from "../config/config.ts";
+import { DIRECTIVES, type Name } from "../config/directives.ts";
 import type { Node } from "../server/node/node.ts";
 
 /** The value of each directive, as CONFIG GET shows it. */

@@ -11,11 +11,11 @@ import {
 import { expand } from "../io/glob.ts";
 import { randomFraction } from "../io/random.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
-import { Config } from "../server/config/config.ts";
-import { FatalConfigError, type Line } from "../server/config/lines.ts";
-import { applyLines } from "../server/config/parse.ts";
-import { PortInUseError, StartError } from "../server/config/start-error.ts";
-import { configure } from "../server/config/start.ts";
+import { Config } from "../config/config.ts";
+import { FatalConfigError, type Line } from "../config/lines.ts";
+import { applyLines } from "../config/parse.ts";
+import { PortInUseError, StartError } from "../io/serving/start-error.ts";
+import { configure } from "../config/start.ts";
 import { Node } from "../server/node/node.ts";
 import type { Directives, DirectiveValue, OnCrash, ServerOptions } from "./api.ts";
 import { EmbeddedNode } from "./node.ts";

@@ -1,6 +1,6 @@
 // Validates the options of `startServer`, `startCluster` and `startSentinels`. Invalid options cause an
 // ArgumentError.
-import { findDirective } from "../server/config/directives.ts";
+import { findDirective } from "../config/directives.ts";
 import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
 import {
   ArgumentError,

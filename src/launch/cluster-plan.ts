@@ -4,17 +4,17 @@ import { BUS_OFFSET } from "../cluster/options.ts";
 import type { EngineBuild } from "../engine/binary.ts";
 import { DiskError } from "../io/disk.ts";
 import { bytesOf, toUnicode } from "../resp/byte-text.ts";
-import { argumentOf, readArguments } from "../server/config/arguments.ts";
+import { argumentOf, readArguments } from "../config/arguments.ts";
 import { commandTable } from "../commands/families.ts";
 import { COMMANDS } from "./command-line/commands.ts";
-import type { Config } from "../server/config/config.ts";
-import { renameCommands } from "../server/config/renamed-commands.ts";
-import { DIRECTIVES, findDirective, OTHER_LINES } from "../server/config/directives.ts";
-import { FatalConfigError } from "../server/config/lines.ts";
-import { suggestion } from "../server/config/nearest.ts";
+import type { Config } from "../config/config.ts";
+import { renameCommands } from "../config/renamed-commands.ts";
+import { DIRECTIVES, findDirective, OTHER_LINES } from "../config/directives.ts";
+import { FatalConfigError } from "../config/lines.ts";
+import { suggestion } from "../config/nearest.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
-import { configure } from "../server/config/start.ts";
-import { StartError } from "../server/config/start-error.ts";
+import { configure } from "../config/start.ts";
+import { StartError } from "../io/serving/start-error.ts";
 
 /** Default distance between the first server's port and the first sentinel's port, as with 6379 and 26379. */
 const SENTINEL_OFFSET = 20_000;

@@ -5,10 +5,10 @@ import { canStartDaemons, startDaemon } from "../io/children.ts";
 import { absolute } from "../io/disk.ts";
 import { ownCommand } from "../io/process.ts";
 import { toUnicode } from "../resp/byte-text.ts";
-import { readArguments } from "../server/config/arguments.ts";
-import type { Config } from "../server/config/config.ts";
-import { readFileLines } from "../server/config/lines.ts";
-import { StartError } from "../server/config/start-error.ts";
+import { readArguments } from "../config/arguments.ts";
+import type { Config } from "../config/config.ts";
+import { readFileLines } from "../config/lines.ts";
+import { StartError } from "../io/serving/start-error.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
 import { describeExit } from "./describe-exit.ts";
 

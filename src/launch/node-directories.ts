@@ -2,7 +2,7 @@
 import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
 import { quote } from "../resp/words.ts";
-import { StartError } from "../server/config/start-error.ts";
+import { StartError } from "../io/serving/start-error.ts";
 
 /**
  * Returns the directories of `count` nodes, creating them if necessary. Throws a StartError if `dir` contains

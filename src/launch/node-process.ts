@@ -23,13 +23,13 @@ import {
 } from "../io/service-manager.ts";
 import { writeBatch } from "../io/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
-import type { Config } from "../server/config/config.ts";
-import { StartError } from "../server/config/start-error.ts";
-import { titleOf } from "../server/config/title.ts";
+import type { Config } from "../config/config.ts";
+import { StartError } from "../io/serving/start-error.ts";
+import { titleOf } from "../config/title.ts";
 import { CRASH_EXIT_CODE } from "../server/node/crash-report.ts";
 import { DiskFailure, Node, SimulatedFailure } from "../server/node/node.ts";
 import { signalRequest } from "../server/node/shutdown.ts";
-import { VERSION } from "../server/node/version.ts";
+import { VERSION } from "../config/version.ts";
 import { provideEngine } from "./engine-build.ts";
 import type { NetworkFaultMessage } from "./chaos/node-network.ts";
 

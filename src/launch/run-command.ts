@@ -4,8 +4,8 @@ import { exists } from "../io/disk.ts";
 import { exit, exitAtEnd, print, printError } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { toUnicode } from "../resp/byte-text.ts";
-import { suggestion } from "../server/config/nearest.ts";
-import { VERSION } from "../server/node/version.ts";
+import { suggestion } from "../config/nearest.ts";
+import { VERSION } from "../config/version.ts";
 import {
   type CommandName,
   COMMANDS,
@@ -91,7 +91,7 @@ function ownerOf(argument: string): CommandName {
 
 async function check(args: readonly string[]): Promise<void> {
   if (args.length === 0) return print(helpOf("check-config"));
-  const { report, isValid } = await (await import("../server/config/check.ts")).checkConfig(args);
+  const { report, isValid } = await (await import("./check-config.ts")).checkConfig(args);
   print(report);
   exitAtEnd(isValid ? 0 : 1);
 }

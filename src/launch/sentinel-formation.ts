@@ -3,7 +3,7 @@
 import { exists, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
-import { StartError } from "../server/config/start-error.ts";
+import { StartError } from "../io/serving/start-error.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import { CommandLink, type LinkTarget } from "./command-link.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";

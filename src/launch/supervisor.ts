@@ -42,7 +42,7 @@ import type { Formation, Ready } from "./formation.ts";
 import { RestartLimiter } from "./restarts.ts";
 import type { RunningNode } from "./running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
-import { StartError } from "../server/config/start-error.ts";
+import { StartError } from "../io/serving/start-error.ts";
 
 /**
  * Base timeout for the nodes to respond. The same timeout then applies again for the nodes to agree about the

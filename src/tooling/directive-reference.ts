@@ -1,13 +1,13 @@
 // Generates the tables of docs/configuration.md from the directive table.
 import { markdownTable } from "./markdown-table.ts";
-import { DESCRIPTIONS } from "../server/config/descriptions.ts";
+import { DESCRIPTIONS } from "../config/descriptions.ts";
 import {
   type Directive,
   REJECTED_DIRECTIVES,
   GROUPS,
   type Name,
   OBSOLETE_DIRECTIVES,
-} from "../server/config/directives.ts";
+} from "../config/directives.ts";
 
 const RUN_TIME: Readonly<Record<Directive["change"], string>> = {
   runtime: "yes",

@@ -1,8 +1,8 @@
 // Helpers for configuration tests: build a `Config` from in-memory files, change it, and capture the errors
 // for invalid values.
 import { expect } from "bun:test";
-import type { Config } from "../../src/server/config/config.ts";
-import { configure } from "../../src/server/config/start.ts";
+import type { Config } from "../../src/config/config.ts";
+import { configure } from "../../src/config/start.ts";
 
 export function start(args: string[], files: Record<string, string> = {}, stdin = ""): Config {
   return configure(args, {

@@ -1,8 +1,8 @@
 // Runs a server node in the test process without sockets. Clients are fake connections (`Peer`), so a test
 // controls chunk boundaries, backpressure and disconnects.
 import type { Connection, ConnectionHandler } from "../../src/io/sockets.ts";
-import { Config } from "../../src/server/config/config.ts";
-import { applyLines } from "../../src/server/config/parse.ts";
+import { Config } from "../../src/config/config.ts";
+import { applyLines } from "../../src/config/parse.ts";
 import { Node } from "../../src/server/node/node.ts";
 import type { Scope } from "./cleanup.ts";
 import { type Argument, encodeRequest } from "./resp.ts";

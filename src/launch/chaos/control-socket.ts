@@ -11,7 +11,7 @@ import { connectAt, isServed, listenAt, type Connection, type Listener } from ".
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
-import { listenOnPath } from "../../server/client/listen.ts";
+import { listenOnPath } from "../../io/serving/listen.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 const SOCKET_SUFFIX = ".sock";

@@ -8,7 +8,7 @@ import type { CommandLink } from "../command-link.ts";
 import { type NodeLine, parseView } from "../node-view.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
-import { suggestion } from "../../server/config/nearest.ts";
+import { suggestion } from "../../config/nearest.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { describeData, type NodeData } from "./persistence.ts";
 

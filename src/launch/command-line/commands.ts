@@ -1,6 +1,6 @@
 // The table of `slotmesh` subcommands, with their flags and exit statuses. Flag parsing, `--help`, shell
 // completion and docs/command-line.md are all derived from this table.
-import type { Name } from "../../server/config/directives.ts";
+import type { Name } from "../../config/directives.ts";
 
 export interface Flag {
   /** Placeholder for the flag's value in the help text. Undefined for a boolean flag. */

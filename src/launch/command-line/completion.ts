@@ -1,8 +1,8 @@
 // Generates the bash, zsh and fish scripts that `slotmesh completion` prints. Each script lists all
 // subcommands, flags and directives itself, because starting a JavaScript runtime on every press of Tab would
 // be too slow.
-import { DESCRIPTIONS } from "../../server/config/descriptions.ts";
-import { DIRECTIVES, type Name } from "../../server/config/directives.ts";
+import { DESCRIPTIONS } from "../../config/descriptions.ts";
+import { DIRECTIVES, type Name } from "../../config/directives.ts";
 import { type Command, commandEntries, flagsOf, type Shell } from "./commands.ts";
 
 /** A completion candidate and its description. */

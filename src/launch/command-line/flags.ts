@@ -1,8 +1,8 @@
 // Parses the flags of subcommands that take no directives. The other subcommands use redis-server's argument
-// syntax (server/config/arguments.ts).
+// syntax (config/arguments.ts).
 import { parseArgs } from "node:util";
 import { toUnicode } from "../../resp/byte-text.ts";
-import { suggestion } from "../../server/config/nearest.ts";
+import { suggestion } from "../../config/nearest.ts";
 import { OperatorError } from "./operator-error.ts";
 import { type Command, type CommandName, commandEntries, COMMANDS } from "./commands.ts";
 

@@ -1,6 +1,6 @@
 // Generates the `--help` texts and docs/command-line.md from the subcommand table.
-import { DESCRIPTIONS } from "../../server/config/descriptions.ts";
-import { VERSION } from "../../server/node/version.ts";
+import { DESCRIPTIONS } from "../../config/descriptions.ts";
+import { VERSION } from "../../config/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
 
 const OVERVIEW_END = `Run "slotmesh help <command>" for a command's options and exit statuses, or "slotmesh --version" for the version.

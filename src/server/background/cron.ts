@@ -18,7 +18,7 @@ import type { SlotKeyInvalidator } from "../cluster/slot-key-invalidator.ts";
 import type { SlotDeletions } from "../migration/slot-deletions.ts";
 import type { ImportStaging } from "../migration/import-staging.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import { Defrag } from "./defrag.ts";
 import type { ReplicaExpiries } from "../writes/replica-expiries.ts";
 import type { Eviction } from "../writes/eviction.ts";

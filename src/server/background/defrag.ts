@@ -3,7 +3,7 @@
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 
 /** Keys and elements looked at in one step: some tens of microseconds. */
 const STEP = 256;

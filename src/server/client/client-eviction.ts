@@ -1,6 +1,6 @@
 // `maxmemory-clients`: what all clients together may take for requests that have not run and replies that have not gone out. Beyond,
 // those that take most are closed first.
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { Stats } from "../node/stats.ts";
 import type { ClientConnection } from "./client.ts";
 

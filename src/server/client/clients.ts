@@ -2,14 +2,14 @@
 import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
 import { nowMs } from "../../io/clock.ts";
 import { type OutputBuffer, writeBatch } from "../../io/write-batch.ts";
-import { isLocal } from "./addresses.ts";
+import { isLocal } from "../../io/serving/addresses.ts";
 import { ClientEviction } from "./client-eviction.ts";
 import { ClientConnection, type ClientHost } from "./client.ts";
 import { NEEDS_ACKS } from "./gates.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import { OutputLimits } from "./output-limits.ts";
 import type { Stats } from "../node/stats.ts";
 import { SubscribeOutputBuffer } from "./subscribe-output-buffer.ts";

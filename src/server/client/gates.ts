@@ -13,7 +13,7 @@ import {
   READ_ONLY_REPLICA,
   ReplyError,
 } from "../../resp/errors.ts";
-import { isLocal } from "./addresses.ts";
+import { isLocal } from "../../io/serving/addresses.ts";
 import type { ClientConnection } from "./client.ts";
 
 /** Closed for a client that has not authenticated. */

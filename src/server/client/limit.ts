@@ -3,10 +3,10 @@
 import { allowOpenFiles } from "../../io/open-files.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { openSockets } from "../../io/sockets.ts";
-import type { Config } from "../config/config.ts";
-import { ConfigError } from "../config/kinds.ts";
-import type { Log } from "../node/log.ts";
-import { StartError } from "../config/start-error.ts";
+import type { Config } from "../../config/config.ts";
+import { ConfigError } from "../../config/kinds.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 
 /**
  * Open files kept from clients (CONFIG_MIN_RESERVED_FDS). Deno has more of its own, and must never run out of them: it would

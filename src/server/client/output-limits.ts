@@ -1,8 +1,8 @@
 // Clients that are sent more than they take: what waits for one may not outgrow client-output-buffer-limit.
 // Replicas have a limit of their own, on how far they lag behind the log; the replication master watches that.
 import type { ClientConnection } from "./client.ts";
-import type { Config } from "../config/config.ts";
-import type { OutputLimit, OutputLimits as Limits } from "../config/lists.ts";
+import type { Config } from "../../config/config.ts";
+import type { OutputLimit, OutputLimits as Limits } from "../../config/lists.ts";
 
 /** So much of a reply that is yet to be sent counts for nothing, as in Redis: it fits the buffer that each client has there. */
 const EXEMPT_BYTES = 16_384;

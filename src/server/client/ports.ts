@@ -4,9 +4,9 @@ import { absolute } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import type { Accept, Listener } from "../../io/sockets.ts";
 import type { ListenOptions } from "../../io/transport/transport.ts";
-import type { Config } from "../config/config.ts";
-import type { Log } from "../node/log.ts";
-import { listenOnAll, listenOnPath } from "./listen.ts";
+import type { Config } from "../../config/config.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { listenOnAll, listenOnPath } from "../../io/serving/listen.ts";
 
 export interface PortsParts {
   readonly config: Config;

@@ -5,7 +5,7 @@ import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { soon } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import type { Log } from "../node/log.ts";
+import type { Log } from "../../io/serving/log.ts";
 import type { Pauses } from "../node/pauses.ts";
 import type { ImportStaging } from "../migration/import-staging.ts";
 import type { ExportTracker } from "../migration/export-tracker.ts";

@@ -6,7 +6,7 @@ import type { BusConnection, BusConnectionUser, Transport } from "../../cluster/
 import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { connect, isRefused, openSockets, type Listener } from "../../io/sockets.ts";
-import { listenOnAll } from "../client/listen.ts";
+import { listenOnAll } from "../../io/serving/listen.ts";
 
 /** Milliseconds an attempt to connect to a peer may take. */
 const CONNECT_TIMEOUT_MS = 5_000;

@@ -9,7 +9,7 @@ import {
   formatHttpResponse,
   type HttpRequest,
   parseRequestLine,
-} from "../client/http-response.ts";
+} from "../../io/serving/http-response.ts";
 import { Ports, type PortsParts } from "../client/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 

@@ -6,7 +6,7 @@ import { connect, type Connection } from "../../io/sockets.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 
 /** No answer to any request of ours is a longer line. */
 const MAX_LINE_BYTES = 65_536;

@@ -18,7 +18,7 @@ import { Snapshot, type SnapshotSource } from "../../rdb/snapshot.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { Pauses } from "../node/pauses.ts";
 import { dataErrorText } from "../persistence/snapshot-file.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";

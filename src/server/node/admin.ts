@@ -13,8 +13,8 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { connectionOf } from "../client/client.ts";
 import type { Clients } from "../client/clients.ts";
-import type { Config } from "../config/config.ts";
-import { rewriteConfiguration } from "../config/rewrite.ts";
+import type { Config } from "../../config/config.ts";
+import { rewriteConfiguration } from "../../config/rewrite.ts";
 import { configure } from "./configure.ts";
 import { NodeDebugging } from "./debugging.ts";
 import { renderInfo } from "./info.ts";
@@ -22,7 +22,7 @@ import type { LatencyMonitor } from "./latency-monitor.ts";
 import { NodeFacts } from "./info-facts.ts";
 import type { Node } from "./node.ts";
 import { Slowlog } from "../request/slowlog.ts";
-import { VERSION } from "./version.ts";
+import { VERSION } from "../../config/version.ts";
 
 export class Admin implements Administration {
   readonly version = VERSION;

@@ -4,7 +4,7 @@ import type { Administration, ConfigPairs, ConfigSetError } from "../../commands
 import type { Client } from "../../commands/context.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { isLocal } from "../client/addresses.ts";
+import { isLocal } from "../../io/serving/addresses.ts";
 import { connectionOf } from "../client/client.ts";
 import type { Node } from "./node.ts";
 

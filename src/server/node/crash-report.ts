@@ -12,7 +12,7 @@ import { operatingSystem } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
 import { framesOf } from "../../io/stack.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { VERSION } from "./version.ts";
+import { VERSION } from "../../config/version.ts";
 
 /** Status of a process that a fault of its own has ended: EX_SOFTWARE of sysexits.h. */
 export const CRASH_EXIT_CODE = 70;

@@ -6,8 +6,8 @@ import { blockMs, soon } from "../../io/clock.ts";
 import { MEMORY_CEILING } from "../../engine/memory.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { connectionOf } from "../client/client.ts";
-import { parseMemory } from "../config/kinds.ts";
-import { StartError } from "../config/start-error.ts";
+import { parseMemory } from "../../config/kinds.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import type { Node } from "./node.ts";
 
 /** Elements cannot be longer. */

@@ -11,7 +11,7 @@ import { sentinelFields } from "../../sentinel/commands/fields.ts";
 import { type ReplicaStatus, replicaStatus } from "../replication/replica-status.ts";
 import type { InfoFacts } from "./info.ts";
 import type { Node } from "./node.ts";
-import { VERSION } from "./version.ts";
+import { VERSION } from "../../config/version.ts";
 
 export class NodeFacts implements InfoFacts {
   readonly rows;

@@ -6,7 +6,7 @@ import { multiplexingApi } from "../../io/process.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import type { ReplicaStatus } from "../replication/replica-status.ts";
 import type { Stats } from "./stats.ts";

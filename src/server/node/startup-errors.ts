@@ -2,10 +2,10 @@
 // operator of a daemon or a service often sees only the log.
 import { nowMs } from "../../io/clock.ts";
 import { absolute, append, exists, isFile, pathAndReasonOf, problemOf } from "../../io/disk.ts";
-import type { Config } from "../config/config.ts";
-import { FatalConfigError } from "../config/lines.ts";
-import { configure, type Mode, type Sources } from "../config/start.ts";
-import { Log } from "./log.ts";
+import type { Config } from "../../config/config.ts";
+import { FatalConfigError } from "../../config/lines.ts";
+import { configure, type Mode, type Sources } from "../../config/start.ts";
+import { Log } from "../../io/serving/log.ts";
 
 /** An error passes through several layers on its way to the caller, and is logged only by the first. */
 const loggedErrors = new WeakSet<Error>();

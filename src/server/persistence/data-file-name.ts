@@ -16,8 +16,8 @@ import { digest } from "../../io/hash.ts";
 import { lockFile } from "../../io/lock.ts";
 import { codeOf } from "../../io/reason.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
-import type { Config } from "../config/config.ts";
-import type { Log } from "../node/log.ts";
+import type { Config } from "../../config/config.ts";
+import type { Log } from "../../io/serving/log.ts";
 
 export interface DataFileNameHost {
   readonly config: Config;

@@ -14,7 +14,7 @@ import {
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
 import { RdbError, RdbReader, type RdbKey } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import { cannotLoad, isDataError } from "./load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
 

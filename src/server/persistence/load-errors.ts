@@ -3,7 +3,7 @@ import { DiskError } from "../../io/disk.ts";
 import { RdbError } from "../../rdb/reader.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { onOneLine } from "../../resp/words.ts";
-import { StartError } from "../config/start-error.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 
 /** Whether an RDB is refused: by what it holds, for memory, or by the disk. Anything else is a fault of ours. */
 export function isDataError(error: unknown): error is RdbError | ReplyError | DiskError {

@@ -12,7 +12,7 @@ import { Snapshot } from "../../rdb/snapshot.ts";
 import { RdbWriter, type RdbOrigin } from "../../rdb/writer.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { NodeFunctions } from "../scripting/functions.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { Stats } from "../node/stats.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Snapshots } from "./snapshots.ts";

@@ -10,7 +10,7 @@ import { Decoder, MALFORMED, REQUEST } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { NO_AUTH, ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { formatClientAddress, formatServerAddress } from "../client/addresses.ts";
+import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import { subscribedModeError } from "../client/gates.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";

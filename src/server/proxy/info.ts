@@ -8,7 +8,7 @@ import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import { renderSections, type Section } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { VERSION } from "../node/version.ts";
+import { VERSION } from "../../config/version.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Pool } from "./pool.ts";
 import { addressText } from "./shards/address.ts";

@@ -2,8 +2,8 @@
 import { Sequence } from "../../io/clock.ts";
 import type { Listener } from "../../io/sockets.ts";
 import type { StatsTree } from "../../proxy/stats-tree.ts";
-import { isSameAddress, type PoolSettings } from "../config/proxy-settings.ts";
-import type { Log } from "../node/log.ts";
+import { isSameAddress, type PoolSettings } from "../../config/proxy-settings.ts";
+import type { Log } from "../../io/serving/log.ts";
 import { listenTo, Pool } from "./pool.ts";
 
 export class Proxy {

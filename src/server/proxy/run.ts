@@ -6,11 +6,11 @@ import { allowOpenFiles } from "../../io/open-files.ts";
 import { exit, ignoreSignals, onSignal, ownCommand, printError, processId } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
 import { openSockets } from "../../io/sockets.ts";
-import { readSettingsFile } from "../config/proxy-file.ts";
-import type { PoolSettings } from "../config/proxy-settings.ts";
-import { StartError } from "../config/start-error.ts";
-import { Log } from "../node/log.ts";
-import { VERSION } from "../node/version.ts";
+import { readSettingsFile } from "../../config/proxy-file.ts";
+import type { PoolSettings } from "../../config/proxy-settings.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { Log } from "../../io/serving/log.ts";
+import { VERSION } from "../../config/version.ts";
 import { Proxy } from "./proxy.ts";
 import { serveCounters, Workers } from "./workers.ts";
 

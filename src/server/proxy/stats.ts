@@ -11,9 +11,9 @@ import {
   formatHttpResponse,
   type HttpRequest,
   parseRequestLine,
-} from "../client/http-response.ts";
-import { listenOnAll } from "../client/listen.ts";
-import { VERSION } from "../node/version.ts";
+} from "../../io/serving/http-response.ts";
+import { listenOnAll } from "../../io/serving/listen.ts";
+import { VERSION } from "../../config/version.ts";
 import type { Pool } from "./pool.ts";
 import type { Shard } from "./shards/shard.ts";
 import { ReplyCollector } from "./shards/reply-collector.ts";

@@ -3,7 +3,7 @@
 import { type Child, onParentMessage, startChild, sendToParent } from "../../io/children.ts";
 import { after, pause } from "../../io/clock.ts";
 import type { StatsTree } from "../../proxy/stats-tree.ts";
-import type { Log } from "../node/log.ts";
+import type { Log } from "../../io/serving/log.ts";
 
 const RESTART_MS = 1000;
 /** A worker that has not told its numbers by then has only just been started, or hangs: the sums are without it. */

@@ -6,7 +6,7 @@ import type { Args } from "../../engine/args.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Clients } from "../client/clients.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { LatencyMonitor } from "../node/latency-monitor.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
 import type { RequestContext } from "./request-context.ts";

@@ -15,12 +15,17 @@ import { ScriptQueue } from "../../sentinel/scripts.ts";
 import { SentinelState } from "../../sentinel/state.ts";
 import type { StepContext } from "../../sentinel/step-context.ts";
 import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
-import type { Config } from "../config/config.ts";
-import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "../config/lines.ts";
-import { nearest } from "../config/nearest.ts";
-import { rewriteConfiguration } from "../config/rewrite.ts";
-import { StartError } from "../config/start-error.ts";
-import type { Log } from "../node/log.ts";
+import type { Config } from "../../config/config.ts";
+import {
+  throwConfigError,
+  FatalConfigError,
+  type Line,
+  type ConfigErrorHandler,
+} from "../../config/lines.ts";
+import { nearest } from "../../config/nearest.ts";
+import { rewriteConfiguration } from "../../config/rewrite.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import type { Log } from "../../io/serving/log.ts";
 import type { NodePubSub } from "../subscribe/pubsub.ts";
 import { Channels } from "./channels.ts";
 

@@ -5,7 +5,7 @@ import { EVENT_CLASSES, EVENT_NAMES } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { NodePubSub } from "./pubsub.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 

@@ -15,7 +15,7 @@ import { Broadcasts } from "./broadcasts.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Clients } from "../client/clients.ts";
 import { NEEDS_TRACKING, type Gates } from "../client/gates.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { KeyFeed, KeyListener } from "../request/key-feed.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 import { TrackingTable } from "./tracking-table.ts";

@@ -1,7 +1,7 @@
 // How large the small encodings of collections and HyperLogLogs may grow: directives the engine reads from its state block.
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 
 const STATE_OFFSETS = [
   ["list-max-listpack-size", abi.STATE_LIST_MAX_LISTPACK_SIZE],

@@ -22,7 +22,7 @@ import type { Pauses } from "../node/pauses.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { Cron } from "../background/cron.ts";
 import type { Changes } from "./changes.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 
 /** Keys evicted between two looks at the clock. */
 const KEYS_PER_STEP = 16;

@@ -5,7 +5,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Clients } from "../client/clients.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { KeyFeed, KeyListener } from "../request/key-feed.ts";
 

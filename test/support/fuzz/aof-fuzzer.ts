@@ -6,7 +6,7 @@
 // complete command.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { StartError } from "../../../src/server/config/start-error.ts";
+import { StartError } from "../../../src/io/serving/start-error.ts";
 import type { Node } from "../../../src/server/node/node.ts";
 import { Scope } from "../cleanup.ts";
 import { bareNode, Peer } from "../node.ts";

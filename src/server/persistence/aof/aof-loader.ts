@@ -6,7 +6,7 @@ import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
 import { type AofPart, partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config } from "../../../config/config.ts";
 import { verifiesRdb } from "../dump-loader.ts";
 import { cannotLoad, isDataError } from "../load-errors.ts";
 import {

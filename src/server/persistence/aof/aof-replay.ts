@@ -9,7 +9,7 @@ import { hasRdbSignature, RDB_SIGNATURE_BYTES, RdbReader } from "../../../rdb/re
 import { joinBytes } from "../../../resp/copies.ts";
 import type { ClientConnection } from "../../client/client.ts";
 import type { Clients } from "../../client/clients.ts";
-import type { Log } from "../../node/log.ts";
+import type { Log } from "../../../io/serving/log.ts";
 import type { ImportStaging } from "../../migration/import-staging.ts";
 import type { Dispatcher } from "../../request/dispatch.ts";
 import type { DataReader } from "../stepped-load.ts";

@@ -24,8 +24,8 @@ import {
 import { AofStream } from "../../../log/aof-stream.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { LOADING, SNAPSHOT_ABORTED } from "../../../resp/errors.ts";
-import { ConfigError } from "../../config/kinds.ts";
-import { StartError } from "../../config/start-error.ts";
+import { ConfigError } from "../../../config/kinds.ts";
+import { StartError } from "../../../io/serving/start-error.ts";
 import type { Gates } from "../../client/gates.ts";
 import type { LatencyMonitor } from "../../node/latency-monitor.ts";
 import type { ExecutionFrame } from "../../request/frame.ts";

@@ -1,7 +1,7 @@
 // Where a server is: a port of a host, or a unix socket of this machine.
 import { connect, connectAt, type Connection } from "../../../io/sockets.ts";
-import { formatAddress } from "../../client/addresses.ts";
-import type { Address } from "../../config/proxy-settings.ts";
+import { formatAddress } from "../../../io/serving/addresses.ts";
+import type { Address } from "../../../config/proxy-settings.ts";
 
 /**
  * After so many seconds of silence the system asks whether the server is still there. Who only listens to it, or waits for an

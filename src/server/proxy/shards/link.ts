@@ -8,7 +8,7 @@ import { fromUnicode } from "../../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { ReplyScanner } from "../../../resp/reply-scanner.ts";
-import type { Address } from "../../config/proxy-settings.ts";
+import type { Address } from "../../../config/proxy-settings.ts";
 import { addressText, connectTo } from "./address.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";

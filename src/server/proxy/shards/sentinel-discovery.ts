@@ -5,9 +5,9 @@ import { reasonOf } from "../../../io/reason.ts";
 import { connect, type Connection } from "../../../io/sockets.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
-import { formatAddress } from "../../client/addresses.ts";
-import { type Address, isSameAddress, type PoolSettings } from "../../config/proxy-settings.ts";
-import type { Log } from "../../node/log.ts";
+import { formatAddress } from "../../../io/serving/addresses.ts";
+import { type Address, isSameAddress, type PoolSettings } from "../../../config/proxy-settings.ts";
+import type { Log } from "../../../io/serving/log.ts";
 import type { Shard } from "./shard.ts";
 import { isNoPasswordError } from "./reply-collector.ts";
 

@@ -1,7 +1,7 @@
 // The shards of a pool, and which of them has a key. A changed configuration makes a new set; clients that are between two
 // transactions go over to it.
 import type { SlotHistory } from "../../../proxy/slot-scan.ts";
-import type { PoolSettings } from "../../config/proxy-settings.ts";
+import type { PoolSettings } from "../../../config/proxy-settings.ts";
 import type { ConnectionProfile, Link } from "./link.ts";
 import type { Shard } from "./shard.ts";
 

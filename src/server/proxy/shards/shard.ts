@@ -1,7 +1,7 @@
 // A master that has a share of the keys, and the connections to it.
 import { after } from "../../../io/clock.ts";
 import type { StatsTree } from "../../../proxy/stats-tree.ts";
-import type { Address, PoolSettings, ShardSettings } from "../../config/proxy-settings.ts";
+import type { Address, PoolSettings, ShardSettings } from "../../../config/proxy-settings.ts";
 import type { Counts, Destination, ConnectionProfile } from "./link.ts";
 import { Link } from "./link.ts";
 

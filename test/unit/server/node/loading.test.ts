@@ -3,9 +3,9 @@
 import { afterEach, beforeEach, expect, setSystemTime, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { FAULT_UNREACHABLE } from "../../../../assembly/abi.ts";
-import { Config } from "../../../../src/server/config/config.ts";
-import { applyLines } from "../../../../src/server/config/parse.ts";
-import { StartError } from "../../../../src/server/config/start-error.ts";
+import { Config } from "../../../../src/config/config.ts";
+import { applyLines } from "../../../../src/config/parse.ts";
+import { StartError } from "../../../../src/io/serving/start-error.ts";
 import { Node } from "../../../../src/server/node/node.ts";
 import { Scope } from "../../../support/cleanup.ts";
 import { Client } from "../../../support/client.ts";

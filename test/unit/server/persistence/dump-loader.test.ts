@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { openDump } from "../../../../src/server/persistence/dump-loader.ts";
 import type { Loaded } from "../../../../src/server/persistence/stepped-load.ts";
-import { StartError } from "../../../../src/server/config/start-error.ts";
+import { StartError } from "../../../../src/io/serving/start-error.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { InProcess } from "../../../support/inprocess.ts";
 import { text } from "../../../support/rdbforms.ts";

@@ -1,8 +1,8 @@
 // Tests that configuration reloads and shard changes disturb the proxy's clients as little as possible.
 import type { Socket } from "bun";
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { Log } from "../../../../src/server/node/log.ts";
+import { readSettings } from "../../../../src/config/proxy-settings.ts";
+import { Log } from "../../../../src/io/serving/log.ts";
 import { Proxy } from "../../../../src/server/proxy/proxy.ts";
 import { FixedShards } from "../../../../src/server/proxy/shards/fixed-shards.ts";
 import { fileScope } from "../../../support/cleanup.ts";

@@ -2,8 +2,8 @@
 // a well-behaved client.
 import { expect, test } from "bun:test";
 import { Proxy } from "../../../../src/server/proxy/proxy.ts";
-import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { Log } from "../../../../src/server/node/log.ts";
+import { readSettings } from "../../../../src/config/proxy-settings.ts";
+import { Log } from "../../../../src/io/serving/log.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Client } from "../../../support/client.ts";
 import { freePorts } from "../../../support/ports.ts";

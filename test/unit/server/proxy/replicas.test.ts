@@ -1,7 +1,7 @@
 // Tests `read_from: replica`: the proxy falls back to the master if the replica cannot serve a read.
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { Log } from "../../../../src/server/node/log.ts";
+import { readSettings } from "../../../../src/config/proxy-settings.ts";
+import { Log } from "../../../../src/io/serving/log.ts";
 import { Proxy } from "../../../../src/server/proxy/proxy.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Client } from "../../../support/client.ts";

@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import { blockMs } from "../../../../src/io/clock.ts";
 import { encodeRequest } from "../../../../src/resp/encode.ts";
-import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { Log } from "../../../../src/server/node/log.ts";
+import { readSettings } from "../../../../src/config/proxy-settings.ts";
+import { Log } from "../../../../src/io/serving/log.ts";
 import { FixedShards } from "../../../../src/server/proxy/shards/fixed-shards.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";

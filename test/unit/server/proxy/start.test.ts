@@ -1,7 +1,7 @@
 // Tests that a proxy in front of a cluster serves requests only once it has the slot map.
 import { expect, test } from "bun:test";
-import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
-import { Log } from "../../../../src/server/node/log.ts";
+import { readSettings } from "../../../../src/config/proxy-settings.ts";
+import { Log } from "../../../../src/io/serving/log.ts";
 import { Proxy } from "../../../../src/server/proxy/proxy.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Client } from "../../../support/client.ts";

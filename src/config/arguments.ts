@@ -1,0 +1,78 @@
+// The command line as lines of configuration: `--port 8001` reads as `port "8001"` does in a file, after the file.
+import { ENGINE_BUILDS, type EngineBuild } from "../engine/binary.ts";
+import { FatalConfigError, readLines, type Line } from "./lines.ts";
+import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
+
+export interface Arguments {
+  /** The configuration file to read first. */
+  readonly file: string | undefined;
+  /** `-`: more configuration comes on standard input, after the file. */
+  readonly stdin: boolean;
+  readonly lines: readonly Line[];
+  /** `--sentinel`, wherever it stands: a sentinel is to run, not a server. */
+  readonly isSentinel: boolean;
+  /** What `--engine` asks for, which is no directive: the build of the engine that runs. */
+  readonly engine: EngineBuild | undefined;
+}
+
+/** What stands for a word that no value follows. */
+const VALUELESS_FLAGS: ReadonlyMap<string, string> = new Map([
+  ["--save", 'save ""'],
+  ["--sentinel", "sentinel"],
+]);
+
+/** `--port=8001`, which redis-server rejects, means `--port 8001`. */
+const WITH_VALUE = /^--([\w-]+)=(.*)$/s;
+
+/**
+ * Reads `[file] [-] [--directive value ...] ["--directive value"] [-]` as Redis 7.0 does. A word that begins with `--`
+ * starts a directive, unless the one before has no value yet (`--requirepass --secret--`); `--save` and `--sentinel` may go
+ * without. A word that starts a directive may hold values too, in the grammar of a file; every other word is one value as it
+ * is.
+ * Throws FatalConfigError.
+ */
+export function readArguments(args: readonly string[]): Arguments {
+  const [first = "-"] = args;
+  const file = first.startsWith("-") ? undefined : first;
+  const options: string[] = [];
+  let stdin = false;
+  let wantsValue = false;
+  for (let i = file === undefined ? 0 : 1; i < args.length; i++) {
+    const arg = args[i]!;
+    if (arg === "-" && (i === 0 || i === args.length - 1)) stdin = true;
+    else if (WITH_VALUE.test(arg) && !wantsValue)
+      options.push(arg.replace(WITH_VALUE, (_, name: string, value: string) => `${name} ${quote(value)} `));
+    else if (arg.startsWith("--") && !wantsValue) {
+      const bare =
+        (args[i + 1]?.startsWith("--") ?? true) ? VALUELESS_FLAGS.get(arg.toLowerCase()) : undefined;
+      options.push(bare ?? `${arg.slice(2)} `);
+      wantsValue = bare === undefined && splitWords(arg)?.length === 1;
+    } else {
+      options.push(`${options.pop() ?? ""}${quote(arg)} `);
+      wantsValue = false;
+    }
+  }
+  const all = readLines(options.join("\n").split("\n"), () => ({ where: "the command line" }));
+  const engine = all.filter(isEngine).map(buildOf).at(-1);
+  const lines = all.filter((line) => !isEngine(line) && line.text !== "sentinel");
+  return { file, stdin, lines, isSentinel: args.includes("--sentinel"), engine };
+}
+
+/** True if one of `flags` is among the arguments, and not as the value of a directive: `--requirepass --help` has no flag. */
+export function hasFlag(args: readonly string[], ...flags: readonly string[]): boolean {
+  const wantsValue = (arg = ""): boolean => /^--[\w-]+$/.test(arg) && arg !== "--sentinel";
+  return args.some((arg, i) => flags.includes(arg) && !wantsValue(args[i - 1]));
+}
+
+const isEngine = ({ words }: Line): boolean => words[0]?.toLowerCase() === "engine";
+
+function buildOf(line: Line): EngineBuild {
+  const build = ENGINE_BUILDS.find((name) => line.words.length === 2 && name === line.words[1]);
+  if (build === undefined)
+    throw FatalConfigError.at(line, `--engine must be one of: ${ENGINE_BUILDS.join(", ")}`);
+  return build;
+}
+
+/** A line as the one word of a command line that says the same. */
+export const argumentOf = ({ words }: Line): string =>
+  `--${(words.length === 1 ? [...words, ""] : words).map(quoteIfNeeded).join(" ")}`;

@@ -1,0 +1,436 @@
+// The one table of configuration directives: name, kind, default, when it may change and whether it does anything. What it
+// does is in descriptions.ts, and both are in docs/configuration.md.
+// Start-up, CONFIG GET/SET/REWRITE and the typed accessors all derive from it. Defaults are Redis 7.0.15's but for:
+// `bind` (loopback, as in Redis's sample redis.conf; Redis's built-in default is all interfaces), `cluster-enabled` (this
+// is a cluster database), `activedefrag` (on) and `active-defrag-ignore-bytes` (lower, so that unused memory is freed).
+import { MAX_SECRETS } from "../cluster/bus/signed/connection.ts";
+import { ADDRESS_LENGTH, hasAddressCharacters } from "../cluster/packet-validation.ts";
+import { MEMORY_CEILING } from "../engine/memory.ts";
+import { canSetProcessTitle } from "../io/process.ts";
+import {
+  type Kind,
+  INT_MAX,
+  LONG_MAX,
+  address,
+  anyBytes,
+  choice,
+  choices,
+  fileName,
+  flag,
+  integer,
+  list,
+  memory,
+  string,
+} from "./kinds.ts";
+import { eventClasses, oomScores, outputLimits, percentiles, savePoints, slotCounts } from "./lists.ts";
+import { validateTitleTemplate } from "./title.ts";
+
+export interface Directive<V = unknown> {
+  readonly kind: Kind<V>;
+  /** The default as it would stand in a file, split into words. */
+  readonly initial: readonly string[];
+  readonly alias?: string;
+  /** `protected`: at run time only where `enable-protected-configs` allows it. */
+  readonly change: "runtime" | "start" | "protected";
+  /** Set at run time only when somebody watches it, since nothing reads it after the start. */
+  readonly watched: boolean;
+  /**
+   * False = known from Redis or Valkey, but nothing here acts on it: any value but the default is refused. `ignored` = nothing
+   * acts on it, and no client could tell: another value is accepted with a warning.
+   */
+  readonly supported: boolean | "ignored";
+  /** What of it patterns of CONFIG GET do not find: Redis 7.0 hides it too, or it is younger and without effect. */
+  readonly hidden?: "row" | "alias";
+}
+
+type Options = Partial<Pick<Directive, "alias" | "change" | "watched" | "supported" | "hidden">>;
+
+function row<V>(kind: Kind<V>, initial: string | readonly string[], options: Options = {}): Directive<V> {
+  const words = typeof initial === "string" ? [initial] : initial;
+  return { kind, initial: words, change: "runtime", watched: false, supported: true, ...options };
+}
+
+const START: Options = { change: "start" };
+const UNSUPPORTED: Options = { supported: false };
+const UNSUPPORTED_START: Options = { supported: false, change: "start" };
+const IGNORED: Options = { supported: "ignored" };
+const IGNORED_START: Options = { supported: "ignored", change: "start" };
+/** Not every runtime can have the process called otherwise. */
+const TITLE: Options = { supported: canSetProcessTitle ? true : "ignored" };
+const HIDDEN_UNSUPPORTED: Options = { supported: false, hidden: "row" };
+const HIDDEN_IGNORED: Options = { supported: "ignored", hidden: "row" };
+const alias = (name: string): Options => ({ alias: name });
+const hiddenAlias = (name: string): Options => ({ alias: name, hidden: "alias" });
+
+const yes = (options?: Options): Directive<boolean> => row(flag(), "yes", options);
+const no = (options?: Options): Directive<boolean> => row(flag(), "no", options);
+const count = (initial: number, min: number, max: number | bigint, options?: Options): Directive<number> =>
+  row(integer(min, max), String(initial), options);
+const port = (initial: number, options?: Options): Directive<number> => count(initial, 0, 65535, options);
+const emptyString = (options?: Options): Directive<string> => row(string(), "", options);
+
+const signals = choices(["default", "save", "nosave", "now", "force"], (words) =>
+  words.includes("save") && words.includes("nosave")
+    ? "shutdown options SAVE and NOSAVE can't be used simultaneously"
+    : undefined,
+);
+
+const hostname = string((word) => {
+  if (word.length > 255) return "Hostnames must be less than 256 characters";
+  return /^[A-Za-z0-9.-]*$/.test(word)
+    ? undefined
+    : "Hostnames may only contain alphanumeric characters, hyphens or dots";
+});
+
+/**
+ * An address told to others, or a name that stands for one. It becomes a word of nodes.conf, of CLUSTER NODES or INFO,
+ * where a comma, a space or a quote would be read as something else.
+ * @param maxLength what the message that tells it has room for
+ */
+const announcedAddress = (maxLength: number) =>
+  string((word) => {
+    if (word.length > maxLength) return `Addresses must be less than ${maxLength + 1} characters`;
+    return hasAddressCharacters(word)
+      ? undefined
+      : "Addresses may only contain alphanumeric characters, hyphens, underscores, dots, colons or percent signs";
+  });
+
+const baseName = (option: string, what = "filename", mayBeEmpty = false) =>
+  fileName((word) => {
+    if (word === "" && !mayBeEmpty) return `${option} can't be empty`;
+    return /[/\\]|^\.\.?$/.test(word) ? `${option} can't be a path, just a ${what}` : undefined;
+  });
+
+const guarded = (): Directive<"no" | "yes" | "local"> => row(choice("no", "yes", "local"), "no", START);
+
+const network = {
+  bind: row(list(16, "Too many bind addresses specified."), ["127.0.0.1", "-::1"]),
+  "bind-source-addr": emptyString(UNSUPPORTED),
+  port: port(6379),
+  /** Ours: whoever asks there gets what INFO tells, for Prometheus; 0 = there is none. */
+  "metrics-port": port(0),
+  "tcp-backlog": count(511, 0, INT_MAX, START),
+  "tcp-keepalive": count(300, 0, INT_MAX),
+  timeout: count(0, 0, INT_MAX),
+  unixsocket: row(fileName(), "", START),
+  unixsocketperm: row(integer(0, 0o777, { octal: true }), "0", START),
+  unixsocketgroup: emptyString({ ...HIDDEN_UNSUPPORTED, change: "start" }),
+  "socket-mark-id": count(0, 0, 4294967295, UNSUPPORTED_START),
+  "protected-mode": yes(),
+  maxclients: count(10000, 1, 4294967295),
+  "max-new-connections-per-cycle": count(10, 1, 1000, HIDDEN_IGNORED),
+  "max-new-tls-connections-per-cycle": count(1, 1, 1000, HIDDEN_IGNORED),
+  requirepass: row(anyBytes(), ""),
+  "proto-max-bulk-len": row(memory({ min: 1048576 }), "512mb"),
+  "client-query-buffer-limit": row(memory({ min: 1048576 }), "1gb"),
+  "client-output-buffer-limit": row(
+    outputLimits,
+    "normal 0 0 0 replica 268435456 67108864 60 pubsub 33554432 8388608 60".split(" "),
+  ),
+  "maxmemory-clients": row(memory({ percent: true }), "0"),
+};
+
+const general = {
+  daemonize: no(START),
+  supervised: row(choice("upstart", "systemd", "auto", "no"), "no", START),
+  pidfile: row(fileName(), "", START),
+  loglevel: row(choice("debug", "verbose", "notice", "warning"), "notice"),
+  logfile: row(fileName(), "", START),
+  /** Valkey 8.1's, which has no json. */
+  "log-format": row(choice("legacy", "logfmt", "json"), "legacy"),
+  "hide-user-data-from-log": yes(HIDDEN_IGNORED),
+  "syslog-enabled": no(UNSUPPORTED_START),
+  "syslog-ident": row(string(), "redis", IGNORED_START),
+  "syslog-facility": row(
+    choice("user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"),
+    "local0",
+    IGNORED_START,
+  ),
+  databases: count(16, 1, 16, START),
+  dir: row(fileName(), ".", { change: "protected", watched: true }),
+  "always-show-logo": no(IGNORED_START),
+  "set-proc-title": yes({ ...START, ...TITLE }),
+  "proc-title-template": row(string(validateTitleTemplate), "{title} {listen-addr} {server-mode}", TITLE),
+  "crash-log-enabled": yes(),
+  "crash-memcheck-enabled": yes(IGNORED),
+  "enable-protected-configs": guarded(),
+  "enable-debug-command": guarded(),
+  "enable-module-command": row(choice("no", "yes", "local"), "no", UNSUPPORTED_START),
+  "shutdown-timeout": count(10, 0, INT_MAX),
+  "shutdown-on-sigint": row(signals, "default"),
+  "shutdown-on-sigterm": row(signals, "default"),
+  "ignore-warnings": emptyString(IGNORED),
+  "use-exit-on-panic": no(HIDDEN_IGNORED),
+  "watchdog-period": count(0, 0, INT_MAX, HIDDEN_IGNORED),
+  "disable-thp": yes(IGNORED_START),
+  "oom-score-adj": row(choice("no", "yes", "relative", "absolute"), "no", IGNORED),
+  "oom-score-adj-values": row(oomScores, ["0", "200", "800"], IGNORED),
+  "io-threads": count(1, 1, 128, IGNORED_START),
+  "io-threads-do-reads": no(IGNORED_START),
+  "events-per-io-thread": count(2, 0, INT_MAX, HIDDEN_IGNORED),
+  "prefetch-batch-max-size": count(16, 0, 128, HIDDEN_IGNORED),
+  server_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("server-cpulist") }),
+  bio_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bio-cpulist") }),
+  aof_rewrite_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("aof-rewrite-cpulist") }),
+  bgsave_cpulist: emptyString({ ...IGNORED_START, ...hiddenAlias("bgsave-cpulist") }),
+  "jemalloc-bg-thread": yes(IGNORED),
+  "locale-collate": emptyString(HIDDEN_UNSUPPORTED),
+  "availability-zone": emptyString(HIDDEN_UNSUPPORTED),
+  "extended-redis-compatibility": no(HIDDEN_IGNORED),
+};
+
+const keyspace = {
+  maxmemory: row(
+    memory({
+      max: MEMORY_CEILING,
+      tooLargeMessage: `argument must be at most ${MEMORY_CEILING}: a node's keyspace is limited to 4 GiB`,
+    }),
+    "0",
+  ),
+  "maxmemory-policy": row(
+    choice(
+      "volatile-lru",
+      "volatile-lfu",
+      "volatile-random",
+      "volatile-ttl",
+      "allkeys-lru",
+      "allkeys-lfu",
+      "allkeys-random",
+      "noeviction",
+    ),
+    "noeviction",
+  ),
+  "maxmemory-samples": count(5, 1, INT_MAX),
+  "maxmemory-eviction-tenacity": count(10, 0, 100),
+  "lfu-log-factor": count(10, 0, INT_MAX),
+  "lfu-decay-time": count(1, 0, INT_MAX),
+  hz: row(integer(0, INT_MAX, { clamp: [1, 500] }), "10"),
+  "dynamic-hz": yes(IGNORED),
+  activerehashing: yes(IGNORED),
+  "active-expire-effort": count(1, 1, 10),
+  // What is big is given back by and by whatever these five and replica-lazy-flush say: either value is served.
+  "lazyfree-lazy-eviction": no(),
+  "lazyfree-lazy-expire": no(),
+  "lazyfree-lazy-server-del": no(),
+  "lazyfree-lazy-user-del": no(),
+  "lazyfree-lazy-user-flush": no(),
+  "notify-keyspace-events": row(eventClasses, ""),
+  activedefrag: yes(),
+  "active-defrag-cycle-min": count(1, 1, 99),
+  "active-defrag-cycle-max": count(25, 1, 99),
+  "active-defrag-ignore-bytes": row(memory({ min: 1 }), "8mb"),
+  "active-defrag-max-scan-fields": count(1000, 1, LONG_MAX, IGNORED),
+  "active-defrag-threshold-lower": count(10, 0, 1000),
+  "active-defrag-threshold-upper": count(100, 0, 1000),
+  "hash-max-listpack-entries": count(512, 0, LONG_MAX, alias("hash-max-ziplist-entries")),
+  "hash-max-listpack-value": row(memory(), "64", alias("hash-max-ziplist-value")),
+  "hll-sparse-max-bytes": row(memory(), "3000"),
+  "list-compress-depth": count(0, 0, INT_MAX),
+  "list-max-listpack-size": count(-2, -INT_MAX - 1, INT_MAX, alias("list-max-ziplist-size")),
+  "set-max-intset-entries": count(512, 0, LONG_MAX),
+  "set-max-listpack-entries": count(128, 0, LONG_MAX, HIDDEN_IGNORED),
+  "set-max-listpack-value": count(64, 0, LONG_MAX, HIDDEN_IGNORED),
+  "stream-node-max-bytes": row(memory(), "4096"),
+  "stream-node-max-entries": count(100, 0, LONG_MAX),
+  "zset-max-listpack-entries": count(128, 0, LONG_MAX, alias("zset-max-ziplist-entries")),
+  "zset-max-listpack-value": row(memory(), "64", alias("zset-max-ziplist-value")),
+  /** Every payload is looked through to its last byte in any case. */
+  "sanitize-dump-payload": row(choice("no", "yes", "clients"), "no"),
+};
+
+const monitoring = {
+  "slowlog-log-slower-than": count(10000, -1, LONG_MAX),
+  "slowlog-max-len": count(128, 0, LONG_MAX),
+  "latency-monitor-threshold": count(0, 0, LONG_MAX),
+  "latency-tracking": yes(),
+  "latency-tracking-info-percentiles": row(percentiles, ["50", "99", "99.9"]),
+  "tracking-table-max-keys": count(1000000, 0, LONG_MAX),
+  /** Ours: what one interpreter may use. There is one for scripts and one for functions. */
+  "lua-memory-limit": row(memory({ min: 4194304 }), "256mb"),
+  "busy-reply-threshold": count(5000, 0, LONG_MAX, { alias: "lua-time-limit" }),
+  "acl-pubsub-default": row(choice("allchannels", "resetchannels"), "resetchannels", IGNORED),
+  "acllog-max-len": count(128, 0, LONG_MAX, IGNORED),
+  aclfile: emptyString(UNSUPPORTED_START),
+};
+
+const replication = {
+  replicaof: row(address(), ["no", "one"], { change: "start", alias: "slaveof" }),
+  masterauth: row(anyBytes(), "", hiddenAlias("primaryauth")),
+  masteruser: emptyString(hiddenAlias("primaryuser")),
+  "replica-serve-stale-data": yes(alias("slave-serve-stale-data")),
+  "replica-read-only": yes(alias("slave-read-only")),
+  "replica-priority": count(100, 0, INT_MAX, alias("slave-priority")),
+  "replica-announced": yes(),
+  "replica-announce-ip": row(announcedAddress(255), "", alias("slave-announce-ip")),
+  "replica-announce-port": port(0, alias("slave-announce-port")),
+  "replica-lazy-flush": no(alias("slave-lazy-flush")),
+  "replica-ignore-maxmemory": yes(alias("slave-ignore-maxmemory")),
+  "replica-ignore-disk-write-errors": no(IGNORED),
+  "repl-timeout": count(60, 1, INT_MAX),
+  "repl-ping-replica-period": count(10, 1, INT_MAX, alias("repl-ping-slave-period")),
+  "repl-backlog-size": row(memory({ min: 1, atLeast: 16384 }), "1mb"),
+  "repl-backlog-ttl": count(3600, 0, LONG_MAX),
+  "repl-disable-tcp-nodelay": no(IGNORED),
+  "repl-diskless-sync": yes(IGNORED),
+  /** Redis waits 5 seconds for more replicas to share a copy; here they may still join one that has begun. */
+  "repl-diskless-sync-delay": count(0, 0, INT_MAX),
+  "repl-diskless-sync-max-replicas": count(0, 0, INT_MAX),
+  "dual-channel-replication-enabled": no(HIDDEN_IGNORED),
+  /** Whether a copy is left as the dump. It is loaded alike in any case. */
+  "repl-diskless-load": row(choice("disabled", "on-empty-db", "swapdb"), "disabled"),
+  "min-replicas-to-write": count(0, 0, INT_MAX, alias("min-slaves-to-write")),
+  "min-replicas-max-lag": count(10, 0, INT_MAX, alias("min-slaves-max-lag")),
+  "propagation-error-behavior": row(choice("ignore", "panic", "panic-on-replicas"), "ignore", UNSUPPORTED),
+};
+
+const cluster = {
+  "cluster-enabled": yes(START),
+  /** Ours: a node that never met another and owns no slot serves every key by itself. */
+  "cluster-solo": yes(),
+  "cluster-config-file": row(fileName(), "nodes.conf", START),
+  "cluster-node-timeout": count(15000, 0, LONG_MAX),
+  "cluster-port": port(0, START),
+  "cluster-announce-ip": row(announcedAddress(ADDRESS_LENGTH), ""),
+  "cluster-announce-hostname": row(hostname, ""),
+  "cluster-announce-human-nodename": row(hostname, "", HIDDEN_IGNORED),
+  "cluster-announce-client-ipv4": emptyString(HIDDEN_UNSUPPORTED),
+  "cluster-announce-client-ipv6": emptyString(HIDDEN_UNSUPPORTED),
+  "cluster-announce-port": port(0),
+  "cluster-announce-bus-port": port(0),
+  "cluster-announce-tls-port": port(0, IGNORED),
+  "cluster-preferred-endpoint-type": row(choice("ip", "hostname", "unknown-endpoint"), "ip"),
+  "cluster-migration-barrier": count(1, 0, INT_MAX),
+  "cluster-allow-replica-migration": yes(),
+  "cluster-require-full-coverage": yes(),
+  "cluster-replica-validity-factor": count(10, 0, INT_MAX, alias("cluster-slave-validity-factor")),
+  /** Ours: a process that has died is replaced at once. */
+  "cluster-fast-fail": no(),
+  /** Ours: nodes speak to those alone that know it too; while it is being changed, it and the one before. */
+  "cluster-bus-secret": row(
+    list(MAX_SECRETS, "at most two secrets are allowed: the new one and the old one"),
+    "",
+  ),
+  /** Valkey 9's. */
+  "auto-failover-on-shutdown": no(),
+  /** Ours: so many replicas have a write before it is answered, and none of those writes is lost at a failover. */
+  "cluster-write-acks": count(0, 0, 100),
+  "cluster-replica-no-failover": no(alias("cluster-slave-no-failover")),
+  "cluster-allow-reads-when-down": no(),
+  "cluster-allow-pubsubshard-when-down": yes(),
+  "cluster-slot-stats-enabled": row(slotCounts, "no"),
+  /** From Valkey 9. valkey-cli reads it before it migrates keys; a cluster has one database. */
+  "cluster-databases": count(1, 1, INT_MAX, { ...UNSUPPORTED_START, hidden: "row" }),
+  "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_IGNORED),
+  "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
+  /** Valkey 9's. */
+  "cluster-slot-migration-log-max-len": count(1000, 0, LONG_MAX),
+};
+
+const persistence = {
+  save: row(savePoints, ["3600", "1", "300", "100", "60", "10000"]),
+  dbfilename: row(baseName("dbfilename", "filename", true), "dump.rdb", { change: "protected" }),
+  "stop-writes-on-bgsave-error": yes(),
+  rdbcompression: yes(),
+  rdbchecksum: yes(START),
+  "rdb-del-sync-files": no(),
+  "rdb-key-save-delay": count(0, -INT_MAX - 1, INT_MAX, { hidden: "row" }),
+  "key-load-delay": count(0, -INT_MAX - 1, INT_MAX, HIDDEN_UNSUPPORTED),
+  "loading-process-events-interval-bytes": count(2097152, 1024, INT_MAX, HIDDEN_IGNORED),
+  /** On: the disk begins with a file while it is still being written. */
+  "rdb-save-incremental-fsync": yes(),
+  appendonly: no(),
+  appendfilename: row(baseName("appendfilename"), "appendonly.aof", START),
+  appenddirname: row(baseName("appenddirname", "dirname"), "appendonlydir", START),
+  appendfsync: row(choice("everysec", "always", "no"), "everysec"),
+  "no-appendfsync-on-rewrite": no(),
+  "auto-aof-rewrite-percentage": count(100, 0, INT_MAX),
+  "auto-aof-rewrite-min-size": row(memory(), "64mb"),
+  "aof-load-truncated": yes(),
+  "aof-use-rdb-preamble": yes(),
+  "aof-rewrite-incremental-fsync": yes(),
+  "aof-timestamp-enabled": no(),
+  "aof-disable-auto-gc": no(),
+};
+
+const tls = {
+  "tls-port": port(0, UNSUPPORTED),
+  "tls-cluster": no(UNSUPPORTED),
+  "tls-replication": no(UNSUPPORTED),
+  "tls-auth-clients": row(choice("no", "yes", "optional"), "yes", IGNORED),
+  "tls-cert-file": emptyString(UNSUPPORTED),
+  "tls-key-file": emptyString(UNSUPPORTED),
+  "tls-key-file-pass": emptyString(UNSUPPORTED),
+  "tls-client-cert-file": emptyString(UNSUPPORTED),
+  "tls-client-key-file": emptyString(UNSUPPORTED),
+  "tls-client-key-file-pass": emptyString(UNSUPPORTED),
+  "tls-ca-cert-file": emptyString(UNSUPPORTED),
+  "tls-ca-cert-dir": emptyString(UNSUPPORTED),
+  "tls-dh-params-file": emptyString(UNSUPPORTED),
+  "tls-ciphers": emptyString(UNSUPPORTED),
+  "tls-ciphersuites": emptyString(UNSUPPORTED),
+  "tls-protocols": emptyString(UNSUPPORTED),
+  "tls-prefer-server-ciphers": no(IGNORED),
+  "tls-session-caching": yes(IGNORED),
+  "tls-session-cache-size": count(20480, 0, INT_MAX, IGNORED),
+  "tls-session-cache-timeout": count(300, 0, INT_MAX, IGNORED),
+};
+
+export const DIRECTIVES = {
+  ...network,
+  ...general,
+  ...keyspace,
+  ...monitoring,
+  ...replication,
+  ...cluster,
+  ...persistence,
+  ...tls,
+};
+
+/** All of them again, by what they are about. */
+export const GROUPS = {
+  Connections: network,
+  General: general,
+  "Keys and memory": keyspace,
+  "Monitoring, scripting and ACL": monitoring,
+  Replication: replication,
+  Cluster: cluster,
+  Persistence: persistence,
+  TLS: tls,
+} satisfies Record<string, object>;
+
+export type Name = keyof typeof DIRECTIVES;
+/** What the directive of this name holds. */
+export type ValueOf<N extends Name> = (typeof DIRECTIVES)[N] extends Directive<infer V> ? V : never;
+/** Names whose value is a V: `NameOf<number>`, `NameOf<boolean>`. */
+export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Name];
+
+/** Words a configuration of Redis may hold that are no settings; each is refused for its own reason. */
+export const REJECTED_DIRECTIVES: Readonly<Record<string, string>> = {
+  loadmodule: "modules are not supported",
+  "test-memory": "slotmesh has no memory test; use memtester or memtest86",
+  "check-system":
+    "slotmesh has no system checks: redis-server's checks concern fork(), which slotmesh does not use",
+};
+
+/** First words of lines that are obeyed and set nothing. */
+export const OTHER_LINES: ReadonlySet<string> = new Set(["include", "rename-command"]);
+
+/** Names that once were directives: Redis 7.0 passes over a line of one with one value, whatever that is. */
+export const OBSOLETE_DIRECTIVES: ReadonlySet<string> = new Set([
+  "list-max-ziplist-entries",
+  "list-max-ziplist-value",
+  "lua-replicate-commands",
+]);
+
+const BY_SPELLING: ReadonlyMap<string, Name> = new Map(
+  (Object.keys(DIRECTIVES) as Name[]).flatMap((name) => {
+    const { alias: other } = DIRECTIVES[name];
+    return other === undefined ? [[name, name] as const] : [[name, name] as const, [other, name] as const];
+  }),
+);
+
+/** The directive written as `word`, whatever its case, by its own name or its alias. */
+export const findDirective = (word: string): Name | undefined => BY_SPELLING.get(word.toLowerCase());
+
+/** Every spelling a directive can be written in. */
+export const spellings = (): IterableIterator<string> => BY_SPELLING.keys();

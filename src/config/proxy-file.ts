@@ -1,0 +1,28 @@
+// Reads the proxy's YAML file from disk, with the same tolerance for encodings and line ends as redis.conf.
+import { readByteText } from "../io/disk.ts";
+import { toUnicode } from "../resp/byte-text.ts";
+import { decodeFile } from "./file-text.ts";
+import { describeInvisibleMargin, describeLookalike } from "./lookalikes.ts";
+import { type PoolSettings, readSettings } from "./proxy-settings.ts";
+import { StartError } from "../io/serving/start-error.ts";
+
+const TRAILING_COMMENT = /(?:^|[ \t])#.*/s;
+
+/** Throws StartError and DiskError. */
+export function readSettingsFile(file: string): readonly PoolSettings[] {
+  const lines = decodeFile(readByteText(file)).split(/\r*\n|\r/);
+  const firstFinding = (describe: (line: string) => string | undefined): string | undefined => {
+    const findings = lines.map((line) => describe(line.replace(TRAILING_COMMENT, "")));
+    const index = findings.findIndex((finding) => finding !== undefined);
+    return index < 0 ? undefined : `${file}, line ${index + 1}: ${findings[index]}`;
+  };
+  const invisible = firstFinding(describeInvisibleMargin);
+  if (invisible !== undefined) throw new StartError(invisible);
+  try {
+    return readSettings(toUnicode(lines.join("\n")), file);
+  } catch (error) {
+    // YAML often reports the consequence of such a character on another line.
+    const lookalike = error instanceof StartError ? firstFinding(describeLookalike) : undefined;
+    throw lookalike === undefined ? error : new StartError(`${(error as StartError).message}. ${lookalike}`);
+  }
+}

@@ -1,0 +1,400 @@
+// The proxy's configuration file: that of Twemproxy, and settings of our own. What is mistyped or missing stops the start, with
+// its line.
+import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument, type Scalar } from "yaml";
+import { runtimeName } from "../io/runtime.ts";
+import {
+  DISTRIBUTIONS,
+  MAX_TOTAL_WEIGHT,
+  type WeightedShard,
+  type DistributionOptions,
+} from "../proxy/distribution.ts";
+import { HASH_NAMES } from "../proxy/hashes.ts";
+import { fromUnicode } from "../resp/byte-text.ts";
+import { parseMemory } from "./kinds.ts";
+import { nearest } from "./nearest.ts";
+import { StartError } from "../io/serving/start-error.ts";
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+  /** Of a unix socket, which has no host and no port. */
+  readonly path?: string;
+}
+
+export interface ListenSettings extends Address {
+  /** Permissions of the unix socket's file; 0 = those the system gives it. */
+  readonly mode: number;
+  /** So many connections may wait to be accepted. */
+  readonly backlog: number;
+  /** Other processes may listen on the same port. */
+  readonly isShared: boolean;
+}
+
+export interface ShardSettings extends WeightedShard {
+  /** Undefined = sentinels tell. */
+  readonly address: Address | undefined;
+}
+
+export interface PoolSettings {
+  readonly name: string;
+  readonly listen: ListenSettings;
+  readonly spread: DistributionOptions;
+  readonly shards: readonly ShardSettings[];
+  /** Those that watch the shards' masters; none = the addresses stay. */
+  readonly sentinels: readonly Address[];
+  /** What is said to the sentinels; an empty password = nothing, an empty name = that of the default user. */
+  readonly sentinelUser: string;
+  readonly sentinelPassword: string;
+  /** Some nodes of a cluster, which know all others; none = the shards are independent. */
+  readonly cluster: readonly Address[];
+  /** Who answers what changes nothing: of a cluster, its replicas may. */
+  readonly readFrom: (typeof READERS)[number];
+  /** What clients must say, and what is said to the shards; empty = nothing. */
+  readonly password: string;
+  readonly database: number;
+  /** Processes that share the port. */
+  readonly workerCount: number;
+  /** 0 = no statistics. */
+  readonly statsPort: number;
+  /** Clients at a time, in each process; 0 = as many as there are open files. */
+  readonly maxClients: number;
+  /** Bytes of answers a client may leave unread; one answer may be longer. */
+  readonly outputLimitBytes: number;
+  /** How long a shard may take to answer, milliseconds; 0 = as long as it likes. */
+  readonly timeoutMs: number;
+  readonly preconnects: boolean;
+  /** Whether the system asks after clients that are silent for long. */
+  readonly keepsAlive: boolean;
+  /** Connections to each shard that clients share. */
+  readonly connectionCount: number;
+  /** A shard that fails again and again is left out for a while, its keys go to others. */
+  readonly ejectsShards: boolean;
+  readonly failureLimit: number;
+  readonly retryAfterMs: number;
+  /** FLUSHALL, KEYS and their like go to all shards. */
+  readonly fansOut: boolean;
+}
+
+/** Ketama's first users had this port everywhere, and left it out of the name. */
+const MEMCACHED_PORT = 11_211;
+
+const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
+const MAX_SERVER_WEIGHT = 2_147_483_647;
+
+const DEFAULTS = {
+  hash: "fnv1a_64",
+  hash_tag: "",
+  distribution: "ketama",
+  redis: true,
+  redis_auth: "",
+  redis_db: 0,
+  timeout: 0,
+  preconnect: false,
+  client_connections: 0,
+  client_output_limit: "512mb",
+  server_connections: 1,
+  auto_eject_hosts: false,
+  server_failure_limit: 2,
+  server_retry_timeout: 30_000,
+  sentinel_user: "",
+  sentinel_auth: "",
+  fan_out: false,
+  stats_port: 0,
+  workers: 1,
+  read_from: "master",
+  backlog: 512,
+  tcpkeepalive: false,
+  reuseport: false,
+} as const;
+
+const READERS = ["master", "replica", "any"] as const;
+const LISTS = ["servers", "sentinels", "cluster"] as const;
+const KNOWN = ["listen", ...LISTS, ...Object.keys(DEFAULTS)];
+
+/** They would have no effect. */
+const CLUSTER_ONLY_SETTINGS = ["read_from"] as const;
+const NON_CLUSTER_SETTINGS = [
+  "servers",
+  "sentinels",
+  "hash",
+  "distribution",
+  "auto_eject_hosts",
+  "redis_db",
+] as const;
+
+type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boolean };
+
+/** Throws a StartError that names the line. @param file its name, for that */
+export function readSettings(text: string, file: string): readonly PoolSettings[] {
+  const lines = new LineCounter();
+  const document = parseDocument(text.replace(/\r(?!\n)/g, "\n"), {
+    lineCounter: lines,
+    // Twemproxy's parser also accepts CR line ends, and a comment that touches a closing quote.
+    strict: false,
+    uniqueKeys: (a, b) => textOf(a) === textOf(b),
+  });
+  const fail = (node: unknown, reason: string): never => {
+    const range = (node as { readonly range?: readonly number[] | null } | null)?.range;
+    const at = range === undefined || range === null ? "" : `, line ${lines.linePos(range[0]!).line}`;
+    throw new StartError(`${file}${at}: ${reason}`);
+  };
+  const [syntaxError] = document.errors;
+  if (syntaxError !== undefined)
+    fail({ range: syntaxError.pos }, syntaxError.message.split("\n")[0]!.replace(/ at line .*$/, ""));
+  if (!isMap(document.contents) || document.contents.items.length === 0)
+    return fail(document.contents, "the file defines no pool");
+  const pools = document.contents.items.map((pair) => new PoolReader(pair, fail).read());
+  for (const [i, { listen, name }] of pools.entries()) {
+    const other = pools.slice(0, i).find((pool) => isSameAddress(pool.listen, listen));
+    if (other !== undefined)
+      fail(undefined, `the pools ${other.name} and ${name} have the same 'listen' address`);
+  }
+  return pools;
+}
+
+export const isSameAddress = (a: Address | undefined, b: Address): boolean =>
+  a?.host === b.host && a.port === b.port && a.path === b.path;
+
+type Fail = (node: unknown, reason: string) => never;
+
+/** Returns a node's text before YAML gives it a type: to Twemproxy, `007` and `null` are plain text. */
+function textOf(node: unknown): string {
+  return isScalar(node) && typeof node.value !== "string" ? (node.source ?? String(node)) : String(node);
+}
+
+/** Converts a scalar to the type of its setting. Quotes make no difference, as in Twemproxy. */
+function valueOf(name: string, scalar: Scalar): string | number | boolean {
+  const kind = typeof DEFAULTS[name as keyof typeof DEFAULTS];
+  const text = textOf(scalar);
+  if (kind === "number" && /^\d+$/.test(text)) return Number(text);
+  if (kind === "boolean" && (text === "true" || text === "false")) return text === "true";
+  return typeof scalar.value === kind ? (scalar.value as string | number | boolean) : text;
+}
+
+class PoolReader {
+  readonly #name: string;
+  readonly #values: Values = { ...DEFAULTS };
+  readonly #nodes = new Map<string, unknown>();
+  readonly #lists = new Map<string, readonly { readonly text: string; readonly node: unknown }[]>();
+
+  constructor(
+    private readonly pair: Pair,
+    private readonly fail: Fail,
+  ) {
+    this.#name = textOf(pair.key);
+    const { value } = pair;
+    if (!isMap(value)) return fail(pair.key, `the pool ${this.#name} has no settings`);
+    for (const setting of value.items) this.#set(setting);
+  }
+
+  read(): PoolSettings {
+    const values = this.#values;
+    if (!this.#flag("redis"))
+      this.#refuse("redis", "memcached pools are not supported: 'redis' must be true");
+    const [sentinels, cluster] = (["sentinels", "cluster"] as const).map((name) =>
+      this.#list(name).map(({ text, node }) => this.#address(text, node)),
+    ) as [Address[], Address[]];
+    for (const name of cluster.length > 0 ? NON_CLUSTER_SETTINGS : CLUSTER_ONLY_SETTINGS) {
+      if (!this.#nodes.has(name)) continue;
+      const reason = cluster.length > 0 ? "cannot be combined with 'cluster'" : "requires 'cluster'";
+      this.#refuse(name, `'${name}' ${reason}`);
+    }
+    if (cluster.length > 0 && this.#nodes.has("hash_tag") && values.hash_tag !== "{}")
+      this.#refuse("hash_tag", "'hash_tag' must be '{}' in a pool with 'cluster'");
+    for (const [name, needed] of [
+      ["sentinel_auth", "sentinels"],
+      ["sentinel_user", "sentinel_auth"],
+    ] as const)
+      if (this.#nodes.has(name) && !this.#nodes.has(needed))
+        this.#refuse(name, `'${name}' requires '${needed}'`);
+    return {
+      name: this.#name,
+      listen: this.#listen(),
+      spread: {
+        hash: this.#oneOf("hash", HASH_NAMES),
+        distribution: this.#oneOf("distribution", DISTRIBUTIONS),
+        hashTag: this.#hashTag(),
+      },
+      shards: cluster.length > 0 ? [] : this.#shards(sentinels.length > 0),
+      sentinels,
+      sentinelUser: String(values.sentinel_user),
+      sentinelPassword: String(values.sentinel_auth),
+      cluster,
+      readFrom: this.#oneOf("read_from", READERS),
+      password: String(values.redis_auth),
+      database: this.#number("redis_db"),
+      statsPort: this.#number("stats_port"),
+      workerCount: this.#workers(),
+      maxClients: this.#number("client_connections"),
+      outputLimitBytes: this.#memory("client_output_limit"),
+      timeoutMs: this.#number("timeout"),
+      preconnects: this.#flag("preconnect"),
+      keepsAlive: this.#flag("tcpkeepalive"),
+      connectionCount: this.#number("server_connections", 1),
+      ejectsShards: this.#flag("auto_eject_hosts"),
+      failureLimit: Math.max(1, this.#number("server_failure_limit")), // 0 leaves a shard out as soon as 1 does
+      retryAfterMs: this.#number("server_retry_timeout"),
+      fansOut: this.#flag("fan_out"),
+    };
+  }
+
+  #set({ key, value }: Pair): void {
+    const name = textOf(key);
+    if (!KNOWN.includes(name)) {
+      const suggested = nearest(
+        name,
+        KNOWN.map((known) => known.replaceAll("_", "-")),
+      )?.replaceAll("-", "_");
+      this.fail(
+        key,
+        `unknown setting '${name}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
+      );
+    }
+    this.#nodes.set(name, value);
+    if ((LISTS as readonly string[]).includes(name)) {
+      if (!isSeq(value) || !value.items.every((item) => isScalar(item)))
+        this.fail(key, `'${name}' must be a list of plain values, one per line`);
+      else
+        this.#lists.set(
+          name,
+          value.items.map((node) => ({ text: textOf(node), node })),
+        );
+    } else if (!isScalar(value) || (value.value === null && value.source === ""))
+      this.fail(key, `'${name}' has no value`);
+    else if (name !== "listen") this.#values[name as keyof Values] = valueOf(name, value);
+  }
+
+  #list(name: (typeof LISTS)[number]): readonly { readonly text: string; readonly node: unknown }[] {
+    return this.#lists.get(name) ?? [];
+  }
+
+  #refuse(name: string, reason: string): never {
+    return this.fail(this.#nodes.get(name) ?? this.pair.key, reason);
+  }
+
+  #number(name: keyof Values, min = 0): number {
+    const value = this.#values[name];
+    if (typeof value === "number" && Number.isSafeInteger(value) && value >= min) return value;
+    return this.#refuse(name, `'${name}' must be an integer of at least ${min}, not '${value}'`);
+  }
+
+  #memory(name: keyof Values): number {
+    const bytes = Number(parseMemory(String(this.#values[name])));
+    if (bytes >= MIN_OUTPUT_LIMIT_BYTES && Number.isSafeInteger(bytes)) return bytes;
+    return this.#refuse(
+      name,
+      `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#values[name]}'`,
+    );
+  }
+
+  #workers(): number {
+    const count = this.#number("workers", 1);
+    if (count > 1 && runtimeName !== "Bun") this.#refuse("workers", "multiple 'workers' require Bun");
+    if (count > 1 && this.#listen().path !== undefined)
+      this.#refuse("workers", "multiple 'workers' require a TCP port: they cannot share a Unix socket");
+    return count;
+  }
+
+  #flag(name: keyof Values): boolean {
+    const value = this.#values[name];
+    if (typeof value === "boolean") return value;
+    if (value === "yes" || value === "no") return value === "yes";
+    return this.#refuse(name, `'${name}' must be true or false, not '${value}'`);
+  }
+
+  #oneOf<Word extends string>(name: keyof Values, words: readonly Word[]): Word {
+    const value = this.#values[name];
+    return (
+      words.find((word) => word === value) ??
+      this.#refuse(name, `'${name}' must be one of ${words.join(", ")}`)
+    );
+  }
+
+  #hashTag(): string {
+    const value = String(this.#values.hash_tag);
+    if (value.length === 0 || value.length === 2) return value;
+    if (fromUnicode(value).length === 2) return fromUnicode(value); // Twemproxy counts bytes
+    return this.#refuse("hash_tag", "'hash_tag' must be two characters, such as '{}'");
+  }
+
+  #listen(): ListenSettings {
+    const node = this.#nodes.get("listen");
+    if (node === undefined) return this.#refuse("listen", `the pool ${this.#name} has no 'listen' address`);
+    const isShared = this.#flag("reuseport");
+    if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' requires Bun");
+    const options = {
+      backlog: Math.max(1, this.#number("backlog")), // of 0 the system makes 1, and some runtimes make 511
+      isShared: isShared || Number(this.#values.workers) > 1,
+    };
+    const text = textOf(node);
+    if (!text.startsWith("/")) return { ...this.#address(text, node), mode: 0, ...options };
+    // The permissions follow the last space, so only a path with permissions can contain a space.
+    const [, path = "", mode = "0"] = /^(\/.*) ([0-7]+)$/.exec(text) ?? /^(\/[^ ]*)$/.exec(text) ?? [];
+    if (path === "" || parseInt(mode, 8) > 0o777)
+      this.fail(
+        node,
+        `'${text}' must be a socket path with optional permissions, such as '/run/proxy.sock 0666'`,
+      );
+    return { host: "", port: 0, path, mode: parseInt(mode, 8), ...options };
+  }
+
+  #address(text: string, node: unknown): Address {
+    const [, host = "", port = ""] = /^(.+):(\d+)$/.exec(text) ?? [];
+    if (host === "" || Number(port) > 65_535) this.fail(node, `'${text}' must be 'host:port'`);
+    return { host: host.replace(/^\[(.*)\]$/, "$1"), port: Number(port) };
+  }
+
+  #shards(usesSentinels: boolean): readonly ShardSettings[] {
+    const lines = this.#list("servers");
+    if (lines.length === 0) this.#refuse("servers", `the pool ${this.#name} has no 'servers'`);
+    const shards = lines.map(({ text, node }) =>
+      usesSentinels ? this.#sentinelShard(text, node) : this.#shard(text, node),
+    );
+    if (shards.reduce((sum, { weight }) => sum + weight, 0) > MAX_TOTAL_WEIGHT)
+      this.#refuse("servers", `the sum of the server weights must not exceed ${MAX_TOTAL_WEIGHT}`);
+    for (const [i, { name }] of shards.entries()) {
+      if (shards.findIndex((shard) => shard.name === name) !== i)
+        this.fail(lines[i]!.node, `duplicate server name '${name}'`);
+    }
+    return shards;
+  }
+
+  /** `host:port:weight name` or `/path:weight name`, the name may be missing. */
+  #shard(text: string, node: unknown): ShardSettings {
+    if (text.startsWith("/")) return this.#unixShard(text, node);
+    const [, hostPort = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
+    if (hostPort === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
+    const address = this.#address(hostPort, node);
+    const defaultName = address.port === MEMCACHED_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
+    return { name: name ?? defaultName, weight: this.#weight(weight, node), address };
+  }
+
+  #unixShard(text: string, node: unknown): ShardSettings {
+    const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
+    if (path === "") this.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
+    // Twemproxy leaves out the port alone, and not the colon before it.
+    return {
+      name: name ?? `${path}:`,
+      weight: this.#weight(weight, node),
+      address: { host: "", port: 0, path },
+    };
+  }
+
+  /** `master:weight name`: what sentinels call the master; weight and name may be missing. */
+  #sentinelShard(text: string, node: unknown): ShardSettings {
+    const [, master = "", weight = "1"] = /^([^\s:]+)(?::(\d+))?$/.exec(text) ?? [];
+    if (master === "")
+      this.fail(
+        node,
+        `'${text}' must be a Sentinel master name with an optional weight, such as 'mymaster' or 'mymaster:2'`,
+      );
+    return { name: master, weight: this.#weight(weight, node), address: undefined };
+  }
+
+  #weight(text: string, node: unknown): number {
+    const weight = Number(text);
+    return weight >= 1 && weight <= MAX_SERVER_WEIGHT
+      ? weight
+      : this.fail(node, `a weight must be between 1 and ${MAX_SERVER_WEIGHT}, not ${text}`);
+  }
+}

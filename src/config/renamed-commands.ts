@@ -1,0 +1,33 @@
+// `rename-command GET fetch`: clients call a command by another name, or by none where that is "". Each line renames what
+// the lines before it have left.
+import { lowerAscii } from "../commands/ascii.ts";
+import type { CommandTable } from "../commands/table.ts";
+import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "./lines.ts";
+import { suggestion } from "./nearest.ts";
+
+/** The table with the commands as these lines name them; itself when there are none. */
+export function renameCommands(
+  table: CommandTable,
+  lines: readonly Line[],
+  refuse: ConfigErrorHandler = throwConfigError,
+): CommandTable {
+  if (lines.length === 0) return table;
+  /** By the name it is called by, a command's own name. */
+  const originalNames = new Map(table.commands.map(({ command: { name } }) => [name, name]));
+  for (const line of lines) {
+    const [, from = "", to = ""] = line.words.map(lowerAscii);
+    const originalName = originalNames.get(from);
+    if (originalName === undefined) {
+      refuse(FatalConfigError.at(line, unknownReason(from, originalNames.keys())));
+      continue;
+    }
+    originalNames.delete(from);
+    if (originalNames.has(to)) refuse(FatalConfigError.at(line, "Target command name already exists"));
+    else if (to !== "") originalNames.set(to, originalName);
+  }
+  return table.withNames(new Map(Array.from(originalNames, ([call, originalName]) => [originalName, call])));
+}
+
+function unknownReason(name: string, known: Iterable<string>): string {
+  return `No such command in rename-command${suggestion(name, known)}`;
+}

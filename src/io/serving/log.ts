@@ -1,0 +1,95 @@
+// The log of a node: lines like Redis's, or for programs to read, to standard output or appended to `logfile`.
+import type { LogLevel } from "../../cluster/events.ts";
+import { append } from "../disk.ts";
+import { print, processId } from "../process.ts";
+import { reasonOf } from "../reason.ts";
+import { printableLine } from "../../resp/printable.ts";
+
+const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
+const MARKS: Readonly<Record<LogLevel, string>> = { debug: ".", verbose: "-", notice: "*", warning: "#" };
+const ROLES = { M: "master", S: "replica", X: "sentinel" } as const;
+const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+
+export type LogFormat = "legacy" | "logfmt" | "json";
+
+export class Log {
+  format: LogFormat = "legacy";
+  /** Lines below this are dropped. */
+  level: LogLevel = "notice";
+  /** M = master, S = replica, X = sentinel. */
+  role: "M" | "S" | "X" = "M";
+
+  /** @param file absolute path; undefined = standard output */
+  constructor(
+    private readonly file: string | undefined,
+    private readonly nowMs: () => number,
+  ) {}
+
+  /** Why nothing can be appended to the file; undefined = it can. */
+  checkWritable(): string | undefined {
+    try {
+      if (this.file !== undefined) append(this.file, "");
+      return undefined;
+    } catch (error) {
+      return reasonOf(error);
+    }
+  }
+
+  notice(text: string): void {
+    this.write("notice", text);
+  }
+
+  warn(text: string): void {
+    this.write("warning", text);
+  }
+
+  /** @param text Unicode text: pass bytes from a client or a peer through `toUnicode` first */
+  write(level: LogLevel, text: string): void {
+    if (LEVELS.indexOf(level) < LEVELS.indexOf(this.level)) return;
+    const line = this.formatLine(level, text);
+    if (this.file === undefined) return print(line);
+    try {
+      append(this.file, line);
+    } catch {
+      print(line); // a full disk must not silence the reason for what follows
+    }
+  }
+
+  /** Returns the line that `write` would output, with its line feed. */
+  formatLine(level: LogLevel, text: string): string {
+    return `${this.#lineOf(level, printableLine(text))}\n`;
+  }
+
+  #lineOf(level: LogLevel, message: string): string {
+    const { format, role } = this;
+    const now = this.nowMs();
+    if (format === "legacy") return `${processId}:${role} ${timeOf(now)} ${MARKS[level]} ${message}`;
+    const fields = {
+      pid: processId,
+      role: ROLES[role],
+      timestamp: new Date(now).toISOString(),
+      level,
+      message,
+    };
+    if (format === "json") return JSON.stringify(fields);
+    return Object.entries(fields)
+      .map(([name, value]) => `${name}=${/^\w+$/.test(String(value)) ? value : JSON.stringify(value)}`)
+      .join(" ");
+  }
+}
+
+/** Local time is ahead of UTC by the same all through a quarter of an hour, and asking for it takes long. */
+const OFFSET_CACHE_MS = 900_000;
+let offsetCachedAtMs = -Infinity;
+let utcOffsetMs = 0;
+
+/** `22 Nov 2026 13:07:14.123`, local time. */
+function timeOf(ms: number): string {
+  const since = ms - (ms % OFFSET_CACHE_MS);
+  if (since !== offsetCachedAtMs) {
+    offsetCachedAtMs = since;
+    utcOffsetMs = new Date(ms).getTimezoneOffset() * -60_000;
+  }
+  const [year, month, day, time] = new Date(ms + utcOffsetMs).toISOString().split(/[-T]/);
+  return `${day} ${MONTHS[Number(month) - 1]} ${year} ${time?.slice(0, -1)}`;
+}

@@ -1,0 +1,183 @@
+// `slotmesh check-config redis.conf`: what a start would make of a configuration, without starting anything. All faults are
+// told at once, each where it stands.
+import { commandTable } from "../commands/families.ts";
+import {
+  absolute,
+  checkDirectoryAccess,
+  directoryOf,
+  DiskError,
+  exists,
+  pathAndReasonOf,
+} from "../io/disk.ts";
+import { toUnicode } from "../resp/byte-text.ts";
+import type { Config } from "../config/config.ts";
+import { DESCRIPTIONS } from "../config/descriptions.ts";
+import type { Name } from "../config/directives.ts";
+import { FatalConfigError, type Line, printable } from "../config/lines.ts";
+import { NOT_A_SENTINEL } from "../config/parse.ts";
+import { renameCommands } from "../config/renamed-commands.ts";
+import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "../config/start.ts";
+import { StartError } from "../io/serving/start-error.ts";
+
+interface Entry {
+  readonly text: string;
+  readonly place: string;
+  readonly note?: string;
+}
+
+interface Findings {
+  subject: "node" | "sentinel";
+  /** By directive: later lines override earlier ones. */
+  readonly set: Map<string, Entry>;
+  readonly ignored: Map<string, Entry>;
+  /** Directives that are set to their defaults. */
+  defaultCount: number;
+  readonly errors: FatalConfigError[];
+}
+
+interface CheckResult {
+  readonly report: string;
+  readonly isValid: boolean;
+}
+
+/**
+ * Checks the configuration of a server, of a sentinel (it has `sentinel` lines) or of a proxy (a .yml or .yaml file).
+ * @param args as `slotmesh server` takes them
+ */
+export async function checkConfig(args: readonly string[]): Promise<CheckResult> {
+  if (/\.ya?ml$/i.test(args[0] ?? "")) return await checkProxy(args);
+  let input: string | undefined;
+  const sources = {
+    ...SYSTEM_SOURCES,
+    readStandardInput: () => (input ??= SYSTEM_SOURCES.readStandardInput()),
+  };
+  const asServer = await collectFindings(args, sources, "server");
+  const hasSentinelLines = asServer.errors.some(({ reason }) => reason === NOT_A_SENTINEL);
+  const findings = hasSentinelLines ? await collectFindings(args, sources, "sentinel") : asServer;
+  return { report: describe(findings), isValid: findings.errors.length === 0 };
+}
+
+async function checkProxy([name = "", ...rest]: readonly string[]): Promise<CheckResult> {
+  if (rest.length > 0)
+    return { report: "Flags are not allowed when checking a proxy configuration file.\n", isValid: false };
+  const { readSettingsFile } = await import("../config/proxy-file.ts");
+  try {
+    const pools = readSettingsFile(toUnicode(name)).map((pool) => pool.name);
+    return { report: `Pools: ${pools.join(", ")}\nThe proxy configuration is valid.\n`, isValid: true };
+  } catch (error) {
+    if (!(error instanceof DiskError || error instanceof StartError)) throw error;
+    return {
+      report: `Errors:\n  ${pathAndReasonOf(error)}\n\nThe proxy configuration is invalid.\n`,
+      isValid: false,
+    };
+  }
+}
+
+async function collectFindings(args: readonly string[], sources: Sources, mode: Mode): Promise<Findings> {
+  const findings: Findings = {
+    subject: "node",
+    set: new Map(),
+    ignored: new Map(),
+    defaultCount: 0,
+    errors: [],
+  };
+  try {
+    await examine(args, sources, mode, findings);
+  } catch (error) {
+    if (error instanceof DiskError)
+      findings.errors.push(new FatalConfigError(`${error.path}: ${error.reason}`));
+    else if (error instanceof FatalConfigError) findings.errors.push(error);
+    else throw error;
+  }
+  // Some are taken first and turn out to be wrong with others.
+  for (const { line } of findings.errors) {
+    const { text = "" } = line ?? {};
+    if (line !== undefined && findings.set.get(text)?.place === placeOf(line)) findings.set.delete(text);
+  }
+  return findings;
+}
+
+async function examine(
+  args: readonly string[],
+  sources: Sources,
+  mode: Mode,
+  findings: Findings,
+): Promise<void> {
+  const { set, ignored, errors } = findings;
+  const lines = new Map<Name, Line>();
+  const refuse = (error: FatalConfigError): void => {
+    const isKnown = errors.some(({ message }) => message === error.message); // its file is included twice
+    if (!isKnown) errors.push(error);
+  };
+  const config = configure(args, sources, mode, {
+    refuse,
+    onApplied(line, name) {
+      if (name === undefined) set.set(line.text, { text: printable(line.text), place: placeOf(line) });
+      else lines.set(name, line);
+    },
+    onIgnored: (line, note) =>
+      void ignored.set(line.text, { text: printable(line.text), place: placeOf(line), note }),
+  });
+  if (config.isSentinel) findings.subject = "sentinel";
+  const withoutEffect = config.ignoredDirectives();
+  for (const [name, line] of lines) {
+    const entry = { text: textOf(config, name), place: placeOf(line) };
+    if (withoutEffect.includes(name)) ignored.set(name, { ...entry, note: DESCRIPTIONS[name] });
+    else if (config.isDefault(name)) findings.defaultCount++;
+    else set.set(name, entry);
+  }
+  const directory = absolute(config.path("dir"));
+  const error = checkDirectoryAccess(directory, !config.isSentinel);
+  if (error !== undefined) refuse(new FatalConfigError(`cannot use dir ${directory}: ${error}`));
+  const logfile = config.path("logfile") && absolute(config.path("logfile"), directory);
+  const logError = logfile === "" || exists(logfile) ? undefined : checkDirectoryAccess(directoryOf(logfile));
+  if (logError !== undefined)
+    refuse(new FatalConfigError(`cannot open the log file ${logfile}: ${logError}`));
+  if (!config.isSentinel) return void renameCommands(commandTable, config.renames, refuse);
+  (await import("../server/sentinel/role.ts")).readState(config, refuse);
+}
+
+const placeOf = ({ place, where }: Omit<Line, "words">): string => place ?? where;
+
+/** As CONFIG GET has it; what is secret stays so. */
+function textOf(config: Config, name: Name): string {
+  const text = config.text(name);
+  const isHidden = config.isSecret(name) && text !== "";
+  return `${name} ${isHidden ? "(secret)" : text === "" ? '""' : printable(text)}`;
+}
+
+/** As a reader goes through the files. */
+const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric: true });
+
+function describe({ subject, set, ignored, defaultCount, errors }: Findings): string {
+  const inOrder = errors.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
+  const count = errors.length === 1 ? "1 error" : `${errors.length} errors`;
+  const verdict =
+    errors.length === 0
+      ? `The ${subject} configuration is valid.`
+      : `The ${subject} configuration is invalid: ${count}.`;
+  return [
+    ...table("Set:", [...set.values()]),
+    ...table("Ignored:", [...ignored.values()]),
+    ...(errors.length === 0 ? [] : ["Errors:", ...inOrder.map(describeError), ""]),
+    ...(defaultCount === 0 ? [] : [`Directives set to their default value (not listed): ${defaultCount}`]),
+    verdict,
+    "",
+  ].join("\n");
+}
+
+function table(title: string, entries: readonly Entry[]): readonly string[] {
+  if (entries.length === 0) return [];
+  const width = Math.min(40, Math.max(...entries.map(({ text }) => text.length)));
+  const inOrder = entries.toSorted((a, b) => byPlace(a.place, b.place));
+  const rows = inOrder.map(({ text, place, note }) => {
+    const why = note === undefined ? "" : `  (${note})`;
+    return `  ${text.padEnd(width)}  ${place}${why}`;
+  });
+  return [title, ...rows, ""];
+}
+
+function describeError({ reason, line }: FatalConfigError): string {
+  if (line === undefined) return `  ${reason}`;
+  return `  ${placeOf(line)}: ${printable(line.text)}\n      ${reason}`;
+}
