@@ -7,8 +7,8 @@ import {
   MAX_TOTAL_WEIGHT,
   type WeightedShard,
   type DistributionOptions,
-} from "../proxy/distribution.ts";
-import { HASH_NAMES } from "../proxy/hashes.ts";
+} from "../proxy/routing/distribution.ts";
+import { HASH_NAMES } from "../proxy/routing/hashes.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { parseMemory } from "./kinds.ts";
 import { nearest } from "./nearest.ts";

@@ -27,7 +27,7 @@ const operate =
 
 const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = {
   cluster: async (args) => (await import("./supervisor.ts")).runCluster(args),
-  proxy: async (args) => (await import("../server/proxy/run.ts")).runProxy(args.map(toUnicode)),
+  proxy: async (args) => (await import("../proxy/run.ts")).runProxy(args.map(toUnicode)),
   rebalance: operate("rebalance"),
   "add-node": operate("add-node"),
   drain: operate("drain"),

@@ -496,3 +496,8 @@ export const noGroupToRead = (key: string, group: string): ReplyError =>
   fixed(`${noGroup(key, group).message} in XREADGROUP with GROUP option`);
 export const unknownClaimOption = (option: string): ReplyError =>
   fixed(`ERR Unrecognized XCLAIM option '${upToZero(option)}'`);
+
+export const subscribedModeError = (name: string): ReplyError =>
+  new ReplyError(
+    `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
+  );

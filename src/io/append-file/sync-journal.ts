@@ -28,7 +28,7 @@ import {
 import { attempt, directoryOf, exists, isFile, problemOf, refuseSpecialFile, remove } from "../disk.ts";
 import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
-import { crc32a } from "../../proxy/hashes.ts";
+import { crc32a } from "../../proxy/routing/hashes.ts";
 import { builtin } from "../runtime.ts";
 
 /**

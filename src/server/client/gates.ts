@@ -12,6 +12,7 @@ import {
   OUT_OF_MEMORY,
   READ_ONLY_REPLICA,
   ReplyError,
+  subscribedModeError,
 } from "../../resp/errors.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import type { ClientConnection } from "./client.ts";
@@ -259,11 +260,6 @@ export class Gates {
     );
   }
 }
-
-export const subscribedModeError = (name: string): ReplyError =>
-  new ReplyError(
-    `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
-  );
 
 function needsOf(flags: number): number {
   const writes = (flags & flagBit.write) !== 0;

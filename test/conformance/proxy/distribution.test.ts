@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { Distribution, DISTRIBUTIONS } from "../../../src/proxy/distribution.ts";
-import { HASH_NAMES } from "../../../src/proxy/hashes.ts";
+import { Distribution, DISTRIBUTIONS } from "../../../src/proxy/routing/distribution.ts";
+import { HASH_NAMES } from "../../../src/proxy/routing/hashes.ts";
 import { readSettings } from "../../../src/config/proxy-settings.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { hasNutcracker, poolText, startNutcracker } from "../../support/nutcracker.ts";

@@ -1,7 +1,7 @@
 // Checks that the proxy refuses exactly the commands that docs/proxy/README.md lists.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { commandsWith } from "../../../src/server/proxy/commands.ts";
+import { commandsWith } from "../../../src/proxy/commands.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { serverLines, startProxy } from "../../support/proxy.ts";

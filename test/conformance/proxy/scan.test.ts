@@ -80,7 +80,7 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
       await from!.ok("MIGRATE", "127.0.0.1", nodes[first]!.port, `{${tag}}key-${name}`, 0, 5000);
     for (const each of [from!, to!]) each.close();
   };
-  // The proxy's SCAN has two phases (see src/proxy/slot-scan.ts). First it scans each master. Then it lists
+  // The proxy's SCAN has two phases (see src/proxy/routing/slot-scan.ts). First it scans each master. Then it lists
   // the keys of each slot that has moved since the iteration began, and sets bit 14 of the cursor while doing
   // so.
   //

@@ -1,0 +1,69 @@
+// CLIENT: the connections to this process of the proxy.
+import { type FilterableClients, killClients, listedClients } from "../commands/connection/client-filters.ts";
+import { libraryFields, setClientName, setLibraryInfo } from "../commands/connection/clients.ts";
+import type { Args } from "../engine/args.ts";
+import { nowMs } from "../io/clock.ts";
+import type { Reply } from "../resp/reply.ts";
+import type { ProxyClient } from "./client.ts";
+import type { Pool } from "./pool.ts";
+
+function describe(client: ProxyClient): string {
+  const { connection, profile, subscriptions, transaction } = client;
+  const fields: readonly (readonly [string, string | number])[] = [
+    ["id", client.id],
+    ["addr", client.address],
+    ["laddr", client.localAddress],
+    ["name", client.name],
+    ["age", Math.floor((nowMs() - client.createdAtMs) / 1000)],
+    ["flags", flagsOf(client)],
+    ["db", profile.database],
+    ["sub", subscriptions.channel.size],
+    ["psub", subscriptions.pattern.size],
+    ["ssub", subscriptions.shard.size],
+    ["multi", transaction.queuedCount],
+    ["omem", connection.queuedBytes],
+    ["user", "default"],
+    ["resp", profile.protocol],
+    ...libraryFields(client),
+  ];
+  return `${fields.map(([name, value]) => `${name}=${value}`).join(" ")}\n`;
+}
+
+function flagsOf(client: ProxyClient): string {
+  let flags = "";
+  if (client.kind === "pubsub") flags += "P";
+  if (client.transaction.isOpen) flags += "x";
+  if (client.isBlocking) flags += "b";
+  return flags === "" ? "N" : flags;
+}
+
+const clientsOf = ({ clients }: Pool): FilterableClients<ProxyClient> => ({
+  all: () => clients,
+  get: (id) => [...clients].find((client) => client.id === id),
+});
+
+export function setName(client: ProxyClient, args: Args, reply: Reply): void {
+  setClientName(client, args.bytes(2));
+  reply.ok();
+}
+
+export function setInfo(client: ProxyClient, args: Args, reply: Reply): void {
+  setLibraryInfo(client, args);
+  reply.ok();
+}
+
+export function getName({ name }: ProxyClient, _args: Args, reply: Reply): void {
+  if (name === "") reply.null();
+  else reply.bulk(name);
+}
+
+export const clientId = ({ id }: ProxyClient, _args: Args, reply: Reply): void => reply.integer(id);
+
+export const clientInfo = (client: ProxyClient, _args: Args, reply: Reply): void =>
+  reply.verbatim("txt", describe(client));
+
+export const list = ({ pool }: ProxyClient, args: Args, reply: Reply): void =>
+  reply.verbatim("txt", listedClients(args, clientsOf(pool)).map(describe).join(""));
+
+export const kill = (client: ProxyClient, args: Args, reply: Reply): void =>
+  killClients(args, clientsOf(client.pool), client, reply);

@@ -1,0 +1,136 @@
+// Requests that several shards answer together: a part for each, and one reply from theirs.
+import { wrongArity } from "../commands/refusal.ts";
+import { joinBytes } from "../resp/copies.ts";
+import { type Merge, Merger } from "./routing/merge.ts";
+import { releaseBuffer } from "./buffer-pool.ts";
+import { type Parts, writeParts } from "./routing/split.ts";
+import { ReplyError } from "../resp/errors.ts";
+import { type PendingReply } from "./pending-reply.ts";
+import type { ProxyClient } from "./client.ts";
+import type { ReplyReceiver } from "./shards/link.ts";
+import { errorBytes } from "./shards/reply-collector.ts";
+
+/** Of what every shard is asked whole. */
+const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
+
+/** Sends each shard the part of the request at hand that concerns its keys. */
+export function split(client: ProxyClient, id: number, merge: Merge): void {
+  const { args, commands, requests } = client.pool;
+  const { table } = commands;
+  const flags = table.flags[id]!;
+  const run = { first: table.firstKey[id]!, step: table.keyStep[id]! };
+  const count = (args.count - run.first) / run.step;
+  // A key whose value is missing: nothing of it may happen.
+  if (!Number.isInteger(count)) throw wrongArity(table, id);
+  /** The part of each place, and the place of each part. */
+  const partAt: (number | undefined)[] = [];
+  const partitions: number[] = [];
+  const ofKey: number[] = [];
+  const keyCounts: number[] = [];
+  for (let n = 0; n < count; n++) {
+    const partition = client.partitionOfArg(run.first + n * run.step);
+    let part = partAt[partition];
+    if (part === undefined) {
+      part = partAt[partition] = partitions.push(partition) - 1;
+      keyCounts.push(0);
+    }
+    ofKey.push(part);
+    keyCounts[part]!++;
+  }
+  if (partitions.length === 1) return client.forward(partitions[0]!, client.reserveReply(), flags);
+  client.pool.fragmentCount += partitions.length;
+  const parts = { ofKey, keyCounts };
+  const fanOut = new FanOutReply(client.reserveReply(), merge, partitions.length, parts);
+  const links = client.linksFor(flags);
+  for (const [part, buffer] of writeParts(requests, run, parts).entries()) {
+    client.sendOn(links, partitions[part]!, fanOut.part(part), buffer.bytes, 0, buffer.end);
+    releaseBuffer(buffer);
+  }
+}
+
+/** Sends the request at hand to every shard, if the configuration allows it; throws a ReplyError otherwise. */
+export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
+  if (!client.pool.settings.fansOut)
+    throw new ReplyError(
+      "ERR this command runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it",
+    );
+  sendToAllShards(client, merge);
+}
+
+/**
+ * Sends the request at hand to every shard.
+ * @param skipsUnreachable those that cannot be reached are left out, as long as there is another; not for merges that heed the order
+ */
+export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
+  const bytes = client.request();
+  const { all } = client.links;
+  const fanOut = new FanOutReply(client.reserveReply(), merge, all.length, NO_KEYS, skipsUnreachable);
+  for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
+}
+
+/** Answers once all parts are there. */
+class FanOutReply {
+  readonly #merger = new Merger();
+
+  constructor(
+    private readonly pendingReply: PendingReply,
+    private readonly merge: Merge,
+    private count: number,
+    private readonly keys: Parts,
+    private readonly skipsUnreachable = false,
+  ) {}
+
+  /** Who waits for the part of this number. */
+  part(part: number): ReplyReceiver {
+    return new PartReceiver(this, part);
+  }
+
+  add(reply: Uint8Array, from: number, to: number, part: number): void {
+    const merger = this.#merger;
+    merger.add(reply, from, to, this.skipsUnreachable ? merger.count : part);
+    if (merger.count === this.count) this.#merge();
+  }
+
+  /** There is no reply from a shard. */
+  failPart(error: ReplyError, part: number): void {
+    if (!this.skipsUnreachable || this.count === 1) {
+      const bytes = errorBytes(error);
+      return this.add(bytes, 0, bytes.length, part);
+    }
+    this.count--;
+    if (this.#merger.count === this.count) this.#merge();
+  }
+
+  #merge(): void {
+    const merger = this.#merger;
+    try {
+      const [start, end] = merger.merge(this.merge, this.keys);
+      this.pendingReply.take(merger.bytes, start, end, true);
+    } catch (error) {
+      this.pendingReply.fail(new ReplyError(`ERR ${error instanceof Error ? error.message : String(error)}`));
+    }
+    merger.release();
+  }
+}
+
+class PartReceiver implements ReplyReceiver {
+  /** Of a reply that comes in pieces. */
+  #pieces: Uint8Array[] | undefined;
+
+  constructor(
+    private readonly fanOut: FanOutReply,
+    private readonly part: number,
+  ) {}
+
+  take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
+    if (isLast && this.#pieces === undefined) return this.fanOut.add(bytes, from, to, this.part);
+    (this.#pieces ??= []).push(bytes.slice(from, to));
+    if (!isLast) return;
+    const whole = joinBytes(this.#pieces);
+    this.fanOut.add(whole, 0, whole.length, this.part);
+  }
+
+  fail(error: ReplyError): void {
+    this.fanOut.failPart(error, this.part);
+  }
+}

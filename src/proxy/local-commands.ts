@@ -1,0 +1,198 @@
+// What the proxy answers by itself: all that is about the connection.
+import { setClientName } from "../commands/connection/clients.ts";
+import { constantTimeEquals } from "../commands/connection/session.ts";
+import type { Args } from "../engine/args.ts";
+import { REDIS_VERSION } from "../resp/compatibility.ts";
+import type { Merge } from "./routing/merge.ts";
+import {
+  HELLO_NO_AUTH,
+  NO_PASSWORD,
+  NO_SUCH_PROTOCOL,
+  NOT_IN_TRANSACTION,
+  PROTOCOL_NOT_INTEGER,
+  ReplyError,
+  SYNTAX,
+  WRONG_PASSWORD,
+  wrongArgumentCount,
+} from "../resp/errors.ts";
+import type { Reply } from "../resp/reply.ts";
+import { getName, kill, list, setInfo, setName, clientInfo, clientId } from "./client-commands.ts";
+import { sendToAllShards } from "./fan-out.ts";
+import type { ProxyClient } from "./client.ts";
+import { info } from "./info.ts";
+import { randomKey } from "./random-key.ts";
+import { scan } from "./scanning.ts";
+import { select } from "./selecting.ts";
+import { unsubscribeAll, pubSubHandlers } from "./subscribing.ts";
+
+/** Answers the request at hand; throws a ReplyError. */
+export type LocalHandler = (client: ProxyClient, args: Args) => void;
+
+type Writer = (client: ProxyClient, args: Args, reply: Reply) => void;
+
+/** It does nothing that a transaction could hold. */
+const outsideTransaction =
+  (write: Writer): LocalHandler =>
+  (client, args) => {
+    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
+    client.reply((reply) => write(client, args, reply));
+  };
+
+/** A transaction takes it along. */
+const queued =
+  (write: Writer): LocalHandler =>
+  (client, args) => {
+    if (client.transaction.isOpen) return client.transaction.add(undefined);
+    client.reply((reply) => write(client, args, reply));
+  };
+
+function ping(client: ProxyClient, args: Args, reply: Reply): void {
+  if (args.count > 2) throw wrongArgumentCount("ping");
+  if (client.isInSubscribedMode) {
+    // In the shape of a message, which is all such a client reads.
+    reply.array(2);
+    reply.bulk("pong");
+    return reply.bulk(args.count === 2 ? args.bytes(1) : "");
+  }
+  if (args.count === 2) reply.bulk(args.bytes(1));
+  else reply.simple("PONG");
+}
+
+function auth(client: ProxyClient, args: Args, reply: Reply): void {
+  if (args.count > 3) throw SYNTAX;
+  if (args.count === 2 && client.pool.settings.password === "") throw NO_PASSWORD;
+  authenticate(client, args.count === 3 ? args.text(1) : "default", args.bytes(args.count - 1));
+  reply.ok();
+}
+
+function authenticate(client: ProxyClient, user: string, given: Uint8Array): void {
+  const { password } = client.pool.settings;
+  const isValid = password === "" || constantTimeEquals(new TextEncoder().encode(password), given);
+  if (user !== "default" || !isValid) throw WRONG_PASSWORD;
+  client.isAuthenticated = true;
+}
+
+function hello(client: ProxyClient, args: Args, reply: Reply): void {
+  const version = args.count > 1 ? args.integer(1) : BigInt(client.profile.protocol);
+  if (version === undefined) throw PROTOCOL_NOT_INTEGER;
+  if (version !== 2n && version !== 3n) throw NO_SUCH_PROTOCOL;
+  for (let i = 2; i < args.count; i++) {
+    const more = args.count - 1 - i;
+    if (more >= 2 && args.is(i, "AUTH")) {
+      authenticate(client, args.text(i + 1), args.bytes(i + 2));
+      i += 2;
+    } else if (more >= 1 && args.is(i, "SETNAME")) {
+      setClientName(client, args.bytes(i + 1));
+      i += 1;
+    } else throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
+  }
+  if (!client.isAuthenticated) throw HELLO_NO_AUTH;
+  const protocol = version === 3n ? 3 : 2;
+  if (protocol !== client.profile.protocol) client.changeProfile({ ...client.profile, protocol });
+  reply.protocol = protocol;
+  reply.map(7);
+  for (const [name, value] of [
+    ["server", "redis"],
+    ["version", REDIS_VERSION],
+    ["proto", protocol],
+    ["id", client.id],
+    ["mode", "standalone"],
+    ["role", "master"],
+  ] as const) {
+    reply.bulk(name);
+    if (typeof value === "number") reply.integer(value);
+    else reply.bulk(value);
+  }
+  reply.bulk("modules");
+  reply.array(0);
+}
+
+/**
+ * Every shard is to know the script, since its keys may be anywhere: that is cheap, and needs no leave of the configuration. One that
+ * cannot be reached will say NOSCRIPT when it is back, as one that was restarted does.
+ */
+const onAllShards =
+  (merge: Merge): LocalHandler =>
+  (client) => {
+    if (client.transaction.isOpen) client.transaction.abortWith(NOT_IN_TRANSACTION);
+    else sendToAllShards(client, merge, true);
+  };
+
+/** Any shard can tell. */
+const forwardToFirstShard: LocalHandler = (client) => {
+  if (client.transaction.isOpen) client.transaction.add(undefined);
+  else client.forward(0, client.reserveReply());
+};
+
+function quit(client: ProxyClient): void {
+  client.reply((reply) => reply.ok());
+  client.finish();
+}
+
+function reset(client: ProxyClient): void {
+  const { settings } = client.pool;
+  client.transaction.reset();
+  unsubscribeAll(client);
+  client.name = "";
+  client.isAuthenticated = settings.password === "";
+  client.changeProfile({ protocol: 2, database: settings.database });
+  client.reply((reply) => reply.simple("RESET"));
+}
+
+const idOf = (client: ProxyClient, name: string): number => client.pool.commands.table.named(name)!.id;
+
+/** They change what other requests mean, or come on a connection of the client's own: nothing may overtake them. */
+export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
+  "hello",
+  "select",
+  "reset",
+  "watch",
+  "exec",
+  ...pubSubHandlers.map(([name]) => name).filter((name) => name.endsWith("subscribe")),
+]);
+
+const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
+  ["ping", queued(ping)],
+  ["echo", queued((_client, args, reply) => reply.bulk(args.bytes(1)))],
+  ["auth", outsideTransaction(auth)],
+  ["hello", outsideTransaction(hello)],
+  ["select", select],
+  ["quit", quit],
+  ["reset", reset],
+  ["info", outsideTransaction(info)],
+  ["scan", scan],
+  ["client|id", outsideTransaction(clientId)],
+  ["client|getname", outsideTransaction(getName)],
+  ["client|setinfo", outsideTransaction(setInfo)],
+  ["client|setname", outsideTransaction(setName)],
+  ["client|info", outsideTransaction(clientInfo)],
+  ["client|list", outsideTransaction(list)],
+  ["client|kill", outsideTransaction(kill)],
+  ["script|load", onAllShards("any")],
+  ["script|exists", onAllShards("every")],
+  ["randomkey", randomKey],
+  ["time", forwardToFirstShard],
+  ["command", forwardToFirstShard],
+  ["command|count", forwardToFirstShard],
+  ["command|docs", forwardToFirstShard],
+  ["command|getkeys", forwardToFirstShard],
+  ["command|getkeysandflags", forwardToFirstShard],
+  ["command|info", forwardToFirstShard],
+  ["command|list", forwardToFirstShard],
+  ...pubSubHandlers,
+  ["multi", (client) => client.transaction.begin()],
+  ["exec", (client) => client.transaction.execute()],
+  ["discard", (client) => client.transaction.discard()],
+  ["watch", (client) => client.transaction.watch(idOf(client, "watch"))],
+  [
+    "unwatch",
+    queued((client, _args, reply) => {
+      client.transaction.unwatch();
+      reply.ok();
+    }),
+  ],
+]);
+
+/** @returns undefined = the proxy does not answer it by itself */
+export const localHandler = (fullName: string): LocalHandler | undefined =>
+  LOCAL_HANDLERS.get(fullName) ?? (fullName.endsWith("|help") ? forwardToFirstShard : undefined);

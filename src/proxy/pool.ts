@@ -1,0 +1,227 @@
+// A pool: one port for clients, and the shards behind it.
+import { KeyPositions } from "../commands/getkeys.ts";
+import { Args } from "../engine/args.ts";
+import { isTetheredChild } from "../io/children.ts";
+import { after, monotonicMs, nowMs, pause } from "../io/clock.ts";
+import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
+import type { StatsTree } from "./stats-tree.ts";
+import { encodeRequest } from "../resp/encode.ts";
+import { ReplyError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
+import { Reply } from "../resp/reply.ts";
+import { formatAddress } from "../io/serving/addresses.ts";
+import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
+import type { ListenSettings, PoolSettings } from "../config/proxy-settings.ts";
+import type { Log } from "../io/serving/log.ts";
+import { ProxyClient } from "./client.ts";
+import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
+import { PubSubHub } from "./pubsub-hub.ts";
+import { GrowingBytes } from "../resp/growing-bytes.ts";
+import { RequestTable } from "./request-table.ts";
+import { ClusterShards } from "./shards/cluster-shards.ts";
+import { FixedShards } from "./shards/fixed-shards.ts";
+import type { ShardSet } from "./shards/shard-set.ts";
+import { errorBytes, ReplyCollector } from "./shards/reply-collector.ts";
+import { StatsServer } from "./stats.ts";
+
+/** So long clients wait for a shard to tell which commands it knows: reading that holds up the event loop for some 50 ms. */
+const COMMAND_DISCOVERY_WAIT_MS = 500;
+/** A shard that does not tell is asked again after so long, while clients wait and later. */
+const STARTUP_DISCOVERY_RETRY_MS = 20;
+const DISCOVERY_RETRY_MS = 1000;
+/** How long clients wait until it is known where the shards are. */
+const LOCATE_TIMEOUT_MS = 5000;
+const POLL_INTERVAL_MS = 5;
+/** After so many seconds of silence the system asks whether a client is still there: as redis-server has it. */
+const KEEP_ALIVE_S = 300;
+const COMMAND = encodeRequest(["COMMAND"]);
+
+export class Pool {
+  readonly startedAtMs = nowMs();
+  commands: ProxyCommands = knownCommands;
+  set: ShardSet;
+  readonly hub: PubSubHub;
+  readonly requests = new RequestTable();
+  readonly args = new Args(this.requests);
+  readonly places = new KeyPositions();
+  /** Those that the shards were found to have. */
+  readonly databases = new Set<number>();
+  readonly clients = new Set<ProxyClient>();
+  readonly #stats: StatsServer;
+  readonly #buffer = new GrowingBytes();
+  readonly #reply = new Reply(this.#buffer);
+  #listeners: readonly Listener[] = [];
+  #hasStopped = false;
+  acceptedCount = 0;
+  /** Parts of requests that several shards have answered. */
+  fragmentCount = 0;
+  /** Connections that clients have ended, and those that ended otherwise. */
+  #endedCount = 0;
+  #failedCount = 0;
+
+  constructor(
+    settings: PoolSettings,
+    private readonly log: Log,
+    workerCounters: (pool: string) => Promise<readonly StatsTree[]>,
+  ) {
+    this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
+    this.set = this.#createShardSet(settings);
+    this.hub = new PubSubHub(this.set);
+  }
+
+  get settings(): PoolSettings {
+    return this.set.settings;
+  }
+
+  get port(): number {
+    return this.#listeners[0]?.port ?? this.settings.listen.port;
+  }
+
+  /** Rejects with a StartError when it cannot listen. */
+  async start(): Promise<void> {
+    const { listen, statsPort } = this.settings;
+    this.#listeners = await listenTo(listen);
+    if (statsPort !== 0 && !isTetheredChild()) await this.#stats.start(statsPort);
+    await Promise.race([
+      new Promise<void>((onDiscovered) => this.#discoverCommands(onDiscovered)),
+      pause(COMMAND_DISCOVERY_WAIT_MS),
+    ]);
+    await waitUntilLocated(this.set);
+    this.#serve();
+  }
+
+  /** Clients come by these from now on; those that are here stay. */
+  replaceListeners(listeners: readonly Listener[]): void {
+    for (const listener of this.#listeners) listener.stop();
+    this.#listeners = listeners;
+    this.#serve();
+  }
+
+  #serve(): void {
+    for (const listener of this.#listeners) listener.serve((connection) => this.#accept(connection));
+  }
+
+  /** All clients stay; what they ask goes to the new shards once it is known where those are. */
+  async reconfigure(settings: PoolSettings): Promise<void> {
+    const before = this.set;
+    const next = this.#createShardSet(settings);
+    // The sentinels may be away just now: masters are where they were until somebody says otherwise.
+    if (JSON.stringify(settings.sentinels) === JSON.stringify(before.settings.sentinels))
+      for (const shard of next.shards)
+        shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
+    await waitUntilLocated(next);
+    if (this.#hasStopped) return next.stop();
+    this.set = next;
+    this.databases.clear();
+    this.hub.reroute(this.set);
+    before.retire();
+  }
+
+  #createShardSet(settings: PoolSettings): ShardSet {
+    const Shards = settings.cluster.length === 0 ? FixedShards : ClusterShards;
+    return new Shards(settings, this.log, () => this.hub.reroute(this.set));
+  }
+
+  stop(): void {
+    this.#hasStopped = true;
+    for (const listener of this.#listeners) listener.stop();
+    this.#stats.stop();
+    for (const client of this.clients) client.connection.close();
+    this.hub.close();
+    this.set.stop();
+  }
+
+  /** @param unread bytes it was sent and has not read */
+  closeForOutputLimit({ id, connection }: ProxyClient, unread: number): void {
+    if (connection.isClosed) return;
+    const address = formatAddress(connection.remoteAddress, connection.remotePort);
+    this.log.warn(
+      `Closing client ${id} at ${address}: output buffer limit exceeded with ${unread} unread bytes`,
+    );
+    connection.close();
+  }
+
+  /** @param isCleanClose it was the client's will */
+  onClientClosed(client: ProxyClient, isCleanClose: boolean): void {
+    if (!this.clients.delete(client)) return;
+    if (isCleanClose) this.#endedCount++;
+    else this.#failedCount++;
+  }
+
+  /** What this process knows of the pool, as Twemproxy names it. */
+  counters(): StatsTree {
+    const { nodes, refusedCount } = this.set;
+    return {
+      total_connections: this.acceptedCount,
+      curr_connections: this.clients.size,
+      [this.settings.name]: {
+        client_eof: this.#endedCount,
+        client_err: this.#failedCount,
+        client_connections: this.clients.size,
+        server_ejects: nodes.reduce((sum, { ejectionCount }) => sum + ejectionCount, 0),
+        forward_error: refusedCount,
+        fragments: this.fragmentCount,
+        ...Object.fromEntries(nodes.map((shard) => [shard.name, shard.counters()])),
+      },
+    };
+  }
+
+  /** What `write` writes, as bytes that are used again for the next. A ReplyError it throws is what is written. */
+  encodeReply(protocol: 2 | 3, write: (reply: Reply) => void): Uint8Array {
+    const buffer = this.#buffer;
+    const reply = this.#reply;
+    buffer.end = 0;
+    reply.protocol = protocol;
+    try {
+      write(reply);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      buffer.end = 0;
+      reply.error(error);
+    }
+    return buffer.bytes.subarray(0, buffer.end);
+  }
+
+  /** Asks shards, one after the other, which commands they know. */
+  #discoverCommands(onDiscovered: () => void, index = 0): void {
+    const { shards, settings } = this.set;
+    const receiver = new ReplyCollector((reply) => {
+      try {
+        this.commands = commandsWith(reply);
+        onDiscovered();
+      } catch {
+        const areClientsWaiting = nowMs() - this.startedAtMs < COMMAND_DISCOVERY_WAIT_MS;
+        after(areClientsWaiting ? STARTUP_DISCOVERY_RETRY_MS : DISCOVERY_RETRY_MS, () =>
+          this.#discoverCommands(onDiscovered, index + 1),
+        );
+      }
+    });
+    const link = shards[index % shards.length]!.link({ protocol: 2, database: settings.database }, 0);
+    link.send(receiver, COMMAND);
+  }
+
+  #accept(connection: Connection): ProxyClient | undefined {
+    const { maxClients, keepsAlive } = this.settings;
+    if (openSockets.isAtLimit || (maxClients > 0 && this.clients.size >= maxClients)) {
+      connection.send(errorBytes(TOO_MANY_CLIENTS));
+      return undefined;
+    }
+    if (keepsAlive) connection.keepAlive(KEEP_ALIVE_S);
+    const client = new ProxyClient(++this.acceptedCount, connection, this);
+    this.clients.add(client);
+    return client;
+  }
+}
+
+/** Rejects with a StartError. */
+export async function listenTo(listen: ListenSettings): Promise<readonly Listener[]> {
+  const { host, port, path, mode } = listen;
+  return path === undefined
+    ? listenOnAll([host], port, listen)
+    : [await listenOnPath(path, path, mode, listen)];
+}
+
+/** Waits until it is known where the shards are, though not for ever: there may be none. */
+async function waitUntilLocated(set: ShardSet): Promise<void> {
+  for (const endMs = monotonicMs() + LOCATE_TIMEOUT_MS; !set.isLocated && monotonicMs() < endMs;)
+    await pause(POLL_INTERVAL_MS);
+}

@@ -1,0 +1,69 @@
+// The pools of a configuration file. When the file changes, they change with it, and no client is sent away that need not be.
+import { Sequence } from "../io/clock.ts";
+import type { Listener } from "../io/sockets.ts";
+import type { StatsTree } from "./stats-tree.ts";
+import { isSameAddress, type PoolSettings } from "../config/proxy-settings.ts";
+import type { Log } from "../io/serving/log.ts";
+import { listenTo, Pool } from "./pool.ts";
+
+export class Proxy {
+  pools: readonly Pool[] = [];
+  readonly #changes = new Sequence();
+
+  /** @param workerCounters what other processes know of the pool of this name */
+  constructor(
+    private readonly log: Log,
+    private readonly workerCounters: (pool: string) => Promise<readonly StatsTree[]> = () =>
+      Promise.resolve([]),
+  ) {}
+
+  /** What this process knows, by pool. */
+  counters(): Readonly<Record<string, StatsTree>> {
+    return Object.fromEntries(this.pools.map((pool) => [pool.settings.name, pool.counters()]));
+  }
+
+  /** Rejects with a StartError when a pool cannot listen, and then all is as it was. One change comes after the other. */
+  apply(all: readonly PoolSettings[]): Promise<void> {
+    return this.#changes.run(() => this.#apply(all));
+  }
+
+  async #apply(all: readonly PoolSettings[]): Promise<void> {
+    const before = this.pools;
+    const added: Pool[] = [];
+    const moved = new Map<Pool, readonly Listener[]>();
+    const pools: Pool[] = [];
+    const listensAt = (pool: Pool, { listen }: PoolSettings): boolean =>
+      isSameAddress(pool.settings.listen, listen);
+    try {
+      for (const settings of all) {
+        const sameAddress = before.find((pool) => listensAt(pool, settings));
+        const sameName = before.find(
+          (pool) => pool.settings.name === settings.name && !all.some((other) => listensAt(pool, other)),
+        );
+        const known = sameAddress ?? sameName;
+        if (sameAddress === undefined && sameName !== undefined)
+          moved.set(sameName, await listenTo(settings.listen));
+        const pool = known ?? new Pool(settings, this.log, this.workerCounters);
+        pools.push(pool);
+        if (known !== undefined) continue;
+        added.push(pool);
+        await pool.start();
+      }
+    } catch (error) {
+      for (const pool of added) pool.stop();
+      for (const listener of [...moved.values()].flat()) listener.stop();
+      throw error;
+    }
+    this.pools = pools;
+    for (const [pool, listeners] of moved) pool.replaceListeners(listeners);
+    for (const pool of before) if (!pools.includes(pool)) pool.stop();
+    for (const [i, pool] of pools.entries()) {
+      const settings = all[i]!;
+      if (JSON.stringify(settings) !== JSON.stringify(pool.settings)) await pool.reconfigure(settings);
+    }
+  }
+
+  stop(): void {
+    for (const pool of this.pools) pool.stop();
+  }
+}

@@ -1,0 +1,32 @@
+// RANDOMKEY: all keys behind the proxy are as likely, however they are spread.
+import type { Args } from "../engine/args.ts";
+import { randomFraction } from "../io/random.ts";
+import { encodeRequest } from "../resp/encode.ts";
+import { NOT_IN_TRANSACTION, ReplyError } from "../resp/errors.ts";
+import { readReply } from "../resp/reply-reader.ts";
+import type { ProxyClient } from "./client.ts";
+import type { Link } from "./shards/link.ts";
+import { sendRequest } from "./shards/reply-collector.ts";
+
+const DBSIZE = encodeRequest(["DBSIZE"]);
+
+/** A shard is chosen by the number of its keys, and then tells one of them. */
+export function randomKey(client: ProxyClient, _args: Args): void {
+  if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
+  const { all } = client.links;
+  const request = client.request();
+  const pendingReply = client.reserveReply();
+  client.waitForReply(pendingReply);
+  void Promise.all(all.map(sizeOf)).then((sizes) => {
+    const error = sizes.find((size) => size instanceof ReplyError);
+    if (error !== undefined) return pendingReply.fail(error);
+    let remaining = randomFraction() * sizes.reduce<number>((sum, size) => sum + Number(size), 0);
+    const chosen = sizes.findIndex((size) => (remaining -= Number(size)) < 0);
+    all[Math.max(0, chosen)]!.send(pendingReply, request);
+  });
+}
+
+async function sizeOf(link: Link): Promise<number | ReplyError> {
+  const size = readReply(await sendRequest(link, DBSIZE));
+  return typeof size === "number" || size instanceof ReplyError ? size : 0;
+}

@@ -1,0 +1,38 @@
+// Where the requests of all clients are decoded, one after the other: the bytes are those of the client at hand, and the
+// argv table has the shape of the engine's, so that whatever reads arguments reads these too.
+import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
+import type { ArgsMemory } from "../engine/args.ts";
+import type { RequestMemory } from "../resp/decoder.ts";
+
+const ARGC = STATE_ARGC >>> 2;
+const ARGV = STATE_ARGV >>> 2;
+/** Words before the argv table. */
+const HEADER_WORDS = 64;
+const FIRST_CAPACITY = 1024;
+
+export class RequestTable implements RequestMemory, ArgsMemory {
+  bytes: Uint8Array = new Uint8Array(0);
+  u32 = new Uint32Array(HEADER_WORDS + FIRST_CAPACITY * 2);
+  readonly argv = HEADER_WORDS;
+
+  constructor() {
+    this.u32[ARGV] = HEADER_WORDS * 4;
+  }
+
+  get count(): number {
+    return this.u32[ARGC]!;
+  }
+
+  set count(count: number) {
+    this.u32[ARGC] = count;
+  }
+
+  reserveArgv(count: number): boolean {
+    const needed = HEADER_WORDS + count * 2;
+    if (needed <= this.u32.length) return true;
+    const larger = new Uint32Array(Math.max(needed, this.u32.length * 2));
+    larger.set(this.u32);
+    this.u32 = larger;
+    return true;
+  }
+}

@@ -1,0 +1,218 @@
+// SCAN as a client of the proxy sees it: one cursor for the keys of all shards. proxy/routing/shard-scan.ts and proxy/routing/slot-scan.ts say what
+// it holds, and why no key is passed over.
+import { cursorAt, readOptions } from "../commands/generic/scan.ts";
+import type { Args } from "../engine/args.ts";
+import { monotonicMs, nowMs, pause } from "../io/clock.ts";
+import { ShardOrder } from "./routing/shard-scan.ts";
+import {
+  cursorAfter,
+  cursorOf,
+  hasMoved,
+  type OwnSlots,
+  readOwnSlots,
+  type SlotHistory,
+  type SlotScanPosition,
+  slotPositionAt,
+} from "./routing/slot-scan.ts";
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { byteText, bytesOf } from "../resp/byte-text.ts";
+import { joinBytes } from "../resp/copies.ts";
+import { encodeRequest, type Part } from "../resp/encode.ts";
+import { ReplyError } from "../resp/errors.ts";
+import type { Reply } from "../resp/reply.ts";
+import { readReply } from "../resp/reply-reader.ts";
+import type { ProxyClient } from "./client.ts";
+import { deliverReply, type ConnectionProfile, type Link } from "./shards/link.ts";
+import type { ShardSet } from "./shards/shard-set.ts";
+import type { Shard } from "./shards/shard.ts";
+import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
+import { addressText } from "./shards/address.ts";
+
+const CURSOR_LIMIT = 2n ** 64n;
+/** Slots that are listed in one step, at most, and those asked for together. */
+const MAX_SLOTS_PER_STEP = 1024;
+const SLOT_BATCH_SIZE = 16;
+const ALL_KEYS = 1_000_000_000;
+/** How long a slot that has gone is looked for, and how often. */
+const TOPOLOGY_WAIT_MS = 1000;
+const POLL_INTERVAL_MS = 20;
+const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
+
+export function scan(client: ProxyClient, args: Args): void {
+  if (client.transaction.isOpen)
+    return client.transaction.abortWith(
+      new ReplyError("ERR the proxy does not support SCAN inside a transaction"),
+    );
+  const cursor = cursorAt(args, 1);
+  const { slots, shards } = client.shardSet;
+  if (slots !== undefined) {
+    const stop = slotPositionAt(cursor, slots, nowMs());
+    if (stop.isListing) return listMoved(client, args, slots, stop);
+    const link = client.links.writes[stop.slot]!;
+    return step(client, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
+  }
+  const order = new ShardOrder(
+    shards.map(({ name, address }) => ({
+      name,
+      address: address === undefined ? "" : addressText(address),
+    })),
+  );
+  const stop = order.positionAt(cursor);
+  if (stop === undefined) return client.reply((reply) => writeKeys(reply, 0n, []));
+  step(client, args, client.links.all[stop.index]!, stop.shardCursor, (local) =>
+    order.cursorAfter(stop, local),
+  );
+}
+
+/** One step of a shard's own SCAN. @param after the client's cursor, from the one the shard has told */
+function step(
+  client: ProxyClient,
+  args: Args,
+  link: Link,
+  local: bigint,
+  after: (local: bigint) => bigint,
+): void {
+  const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
+  words[1] = bytesOf(String(local));
+  const pendingReply = client.reserveReply();
+  const receiver = new ReplyCollector((reply) => {
+    // `*2`, the cursor as a bulk, and the keys.
+    const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
+    if (head === null) return deliverReply(pendingReply, reply);
+    const cursor = after(BigInt(head[1]!));
+    if (cursor >= CURSOR_LIMIT)
+      return pendingReply.fail(
+        new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"),
+      );
+    const text = String(cursor);
+    const cursorBytes = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
+    deliverReply(pendingReply, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
+  });
+  link.send(receiver, encodeRequest(words));
+}
+
+function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void {
+  reply.array(2);
+  reply.bulk(String(cursor));
+  reply.array(keys.length);
+  for (const key of keys) reply.bulk(bytesOf(key));
+}
+
+/** Lists the keys of slots that have moved since the iteration began. */
+function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotScanPosition): void {
+  const { glob, type, count } = readOptions(args);
+  const pendingReply = client.reserveReply();
+  const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
+  void movedKeys(client, slots, stop, count)
+    .then(async ({ keys, next }) => {
+      const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
+      const chosen = type === undefined ? matching : await filterByType(client, type, matching);
+      sendReply(client.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
+    })
+    .catch((error: unknown) => {
+      if (!(error instanceof ReplyError)) throw error;
+      pendingReply.fail(error);
+    });
+}
+
+interface Moved {
+  readonly keys: readonly string[];
+  /** The client's cursor. */
+  readonly next: bigint;
+}
+
+/**
+ * Masters are asked what they have right now: ours may be the news of some seconds ago, and the keys of a slot that is just moving
+ * are at two of them.
+ */
+async function movedKeys(
+  { shardSet }: ProxyClient,
+  slots: SlotHistory<Shard>,
+  stop: SlotScanPosition,
+  count: number,
+): Promise<Moved> {
+  const { shards, redirects } = shardSet;
+  const masters = await Promise.all(shards.map(fetchMasterSlots));
+  const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
+  for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
+  const isLost = (_: unknown, slot: number): boolean =>
+    slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
+  // What nobody has may have gone to a master that is not known yet: the next step will know it.
+  if (owners.some(isLost) && (await waitForTopologyChange(shardSet)))
+    return { keys: [], next: cursorOf(stop) };
+  const keys: string[] = [];
+  let slot = stop.slot;
+  for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < MAX_SLOTS_PER_STEP;) {
+    const listings: Promise<readonly string[]>[] = [];
+    for (; slot < SLOT_COUNT && listings.length < SLOT_BATCH_SIZE; slot++) {
+      const owner = owners[slot];
+      if (owner === undefined) continue;
+      const { shard, local } = owner;
+      const to = local.migrating.get(slot);
+      if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.startedAtSeconds))
+        continue;
+      const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
+      listings.push(keysOf(slot, [shard, target]));
+    }
+    queriedCount += listings.length;
+    for (const key of (await Promise.all(listings)).flat()) keys.push(key);
+  }
+  return { keys, next: slot === SLOT_COUNT ? 0n : cursorOf({ ...stop, slot }) };
+}
+
+/** Looks for changed masters, though not for ever: slots may be without any. */
+async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
+  const { revision } = set;
+  set.redirects?.refreshTopology();
+  for (const endMs = monotonicMs() + TOPOLOGY_WAIT_MS; set.revision === revision && monotonicMs() < endMs;)
+    await pause(POLL_INTERVAL_MS);
+  return set.revision !== revision;
+}
+
+interface MasterSlots {
+  readonly shard: Shard;
+  readonly local: OwnSlots;
+}
+
+async function fetchMasterSlots(shard: Shard): Promise<MasterSlots> {
+  return { shard, local: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
+}
+
+/** @param shards first the one that keys leave, then the one where they arrive: none can slip through between */
+async function keysOf(slot: number, shards: readonly (Shard | undefined)[]): Promise<readonly string[]> {
+  const keys: string[] = [];
+  for (const shard of shards)
+    if (shard !== undefined)
+      for (const key of bulksOf(await query(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)))
+        keys.push(key);
+  return keys;
+}
+
+async function filterByType(
+  client: ProxyClient,
+  type: string,
+  keys: readonly string[],
+): Promise<readonly string[]> {
+  const types = await Promise.all(
+    keys.map(
+      (key) =>
+        new Promise<string>((resolve) => {
+          const bytes = bytesOf(key);
+          client.sendOn(
+            client.links.writes,
+            client.shardSet.partitionOf(bytes, 0, bytes.length),
+            new ReplyCollector((reply) => resolve(errorText(reply))),
+            encodeRequest(["TYPE", bytes]),
+          );
+        }),
+    ),
+  );
+  return keys.filter((_, i) => types[i] === type);
+}
+
+/** Rejects with a ReplyError when that is the reply. */
+async function query(shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> {
+  const reply = await sendRequest(shard.link(DEFAULT_PROFILE, 0), encodeRequest(request));
+  if (isError(reply)) throw new ReplyError(errorText(reply));
+  return reply;
+}

@@ -1,0 +1,244 @@
+// The masters of a cluster and the slots they serve, as its nodes tell: clients behind the proxy need not know that it is one.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { after, monotonicMs, nowMs } from "../../io/clock.ts";
+import { readSlots, type SlotOwners, slotOf } from "../routing/slots.ts";
+import type { SlotHistory } from "../routing/slot-scan.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { readReply } from "../../resp/reply-reader.ts";
+import { formatAddress } from "../../io/serving/addresses.ts";
+import type { Address, PoolSettings } from "../../config/proxy-settings.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { RETIRED_MS } from "./fixed-shards.ts";
+import type { ConnectionProfile, Link } from "./link.ts";
+import type { Links, Redirects, ShardSet } from "./shard-set.ts";
+import { ShardClock } from "./shard-clock.ts";
+import { Shard } from "./shard.ts";
+import { ReplyCollector } from "./reply-collector.ts";
+
+/** The slots are asked for so often, and at once when something does not fit; not more often than this, though. */
+const REFRESH_INTERVAL_MS = 5000;
+const MIN_REFRESH_INTERVAL_MS = 100;
+/** A node that is silent for so long is not waited for, and may soon be replaced: the slots are asked for more often. */
+const REPLY_TIMEOUT_MS = 1000;
+const FAST_REFRESH_INTERVAL_MS = 500;
+const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
+const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
+
+const nameOf = ({ host, port }: Address): string => formatAddress(host, port);
+
+export class ClusterShards implements ShardSet, Redirects {
+  shards: readonly Shard[] = [];
+  revision = 0;
+  readonly broadcastsMessages = true;
+  readonly redirects = this;
+  readonly slots: SlotHistory<Shard> = {
+    masterOf: (slot) => {
+      const master = this.shardAt(slot);
+      return master === this.#unassigned ? undefined : master;
+    },
+    movedAtMs: new Float64Array(SLOT_COUNT),
+  };
+  /** All nodes, by address. */
+  readonly #nodes = new Map<string, Shard>();
+  /** Who serves a slot: its master, then its replicas. */
+  #owners: readonly (readonly Shard[])[];
+  /** Stands for the master of slots that nobody serves. */
+  readonly #unassigned: Shard;
+  readonly #links = new Map<string, Links>();
+  readonly #clock = new ShardClock(() => this.#tick());
+  #refreshedAtMs = -Infinity;
+  #isRefreshing = false;
+  #next = 0;
+  /** Nodes in a row that have said they are alone. */
+  #isolatedReplyCount = 0;
+
+  /** @param changed told when slots or nodes are others than before */
+  constructor(
+    readonly settings: PoolSettings,
+    private readonly log: Log,
+    private readonly changed: () => void,
+  ) {
+    this.#unassigned = this.#create("for this slot", undefined);
+    this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
+    this.shards = settings.cluster.map((address) => this.#node(address));
+    this.#refresh();
+  }
+
+  get nodes(): readonly Shard[] {
+    return [...this.#nodes.values()];
+  }
+
+  get refusedCount(): number {
+    return [...this.nodes, this.#unassigned].reduce((sum, { counts }) => sum + counts.refused, 0);
+  }
+
+  get isLocated(): boolean {
+    return this.revision > 0;
+  }
+
+  partitionOf(bytes: Uint8Array, from: number, to: number): number {
+    return slotOf(bytes, from, to);
+  }
+
+  shardAt(partition: number): Shard {
+    return this.#owners[partition]![0]!;
+  }
+
+  linksOf(profile: ConnectionProfile, n: number): Links {
+    const connectionIndex = n % this.settings.connectionCount;
+    const key = `${profile.protocol} ${profile.database} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
+    const known = this.#links.get(key);
+    if (known !== undefined) return known;
+    const linkTo = (node: Shard): Link => node.link(profile, connectionIndex);
+    const readProfile = { ...profile, readsReplicas: true } as const;
+    const writes = this.#owners.map(([master]) => linkTo(master!));
+    const reads =
+      this.settings.readFrom === "master"
+        ? writes
+        : this.#owners.map((nodes) => this.#chooseReadNode(nodes, n).link(readProfile, connectionIndex));
+    const links = { writes, reads, all: this.shards.map(linkTo) };
+    this.#links.set(key, links);
+    return links;
+  }
+
+  followRedirect(error: string): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
+    const [, kind, slot, host, port] = /^(MOVED|ASK) (\d+) (.*):(\d+)$/.exec(error) ?? [];
+    if (kind === undefined || Number(slot) >= SLOT_COUNT) return undefined;
+    const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port: Number(port) });
+    if (kind === "MOVED") this.#refresh();
+    return { shard, isAsking: kind === "ASK" };
+  }
+
+  refreshTopology(): void {
+    this.#refresh();
+  }
+
+  retire(): void {
+    for (const node of this.#nodes.values()) node.retire();
+    after(RETIRED_MS, () => this.stop());
+  }
+
+  stop(): void {
+    this.#clock.stop();
+    for (const node of this.#nodes.values()) node.close();
+  }
+
+  #tick(): void {
+    const nodes = [...this.#nodes.values()];
+    for (const node of nodes) node.checkTimeout();
+    const isAnyUnresponsive = nodes.some((node) => node.isUnresponsive(REPLY_TIMEOUT_MS));
+    if (
+      monotonicMs() - this.#refreshedAtMs >=
+      (isAnyUnresponsive ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS)
+    )
+      this.#refresh();
+  }
+
+  #chooseReadNode(nodes: readonly Shard[], n: number): Shard {
+    const [master, ...replicas] = nodes;
+    const readers = this.settings.readFrom === "any" || replicas.length === 0 ? nodes : replicas;
+    return readers[n % readers.length] ?? master!;
+  }
+
+  #node(address: Address): Shard {
+    const name = nameOf(address);
+    let node = this.#nodes.get(name);
+    if (node === undefined) {
+      node = this.#create(name, address);
+      this.#nodes.set(name, node);
+    }
+    return node;
+  }
+
+  #create(name: string, address: Address | undefined): Shard {
+    const now = (): number => this.#clock.nowMs;
+    return new Shard({ name, weight: 1, address }, this.settings, now, () => this.#refresh());
+  }
+
+  /** Asks a node for the slots, each time another one, and none that owes others an answer if there is a choice. */
+  #refresh(): void {
+    if (this.#isRefreshing) return;
+    this.#isRefreshing = true;
+    const waitMs = Math.max(0, this.#refreshedAtMs + MIN_REFRESH_INTERVAL_MS - monotonicMs());
+    after(waitMs, () => {
+      this.#refreshedAtMs = monotonicMs();
+      const all = [...this.#nodes.values()];
+      const responsive = all.filter((node) => !node.isUnresponsive(REPLY_TIMEOUT_MS));
+      const nodes = responsive.length === 0 ? all : responsive;
+      const node = nodes[this.#next++ % nodes.length]!;
+      let hasTimedOut = false;
+      const timeout = after(REPLY_TIMEOUT_MS, () => {
+        hasTimedOut = true;
+        this.#isRefreshing = false;
+        this.#refresh();
+      });
+      const receiver = new ReplyCollector((reply) => {
+        if (hasTimedOut) return;
+        timeout.stop();
+        this.#isRefreshing = false;
+        try {
+          this.#handleSlots(readSlots(readReply(reply), node.address?.host ?? ""), node);
+        } catch (error) {
+          this.log.write("verbose", `CLUSTER SLOTS failed on node ${node.name}: ${String(error)}`);
+          this.#refresh();
+        }
+      });
+      node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
+    });
+  }
+
+  /**
+   * A node that was taken out of its cluster, or has lost its files, says that all slots are its own. It is believed when nobody
+   * else says anything else.
+   */
+  #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
+    const listsOtherNodes = ranges.some(({ nodes }) =>
+      nodes.some((address) => nameOf(address) !== sender.name),
+    );
+    const isSuspect = !listsOtherNodes && this.revision > 0 && this.shards.some((shard) => shard !== sender);
+    this.#isolatedReplyCount = isSuspect ? this.#isolatedReplyCount + 1 : 0;
+    if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
+    if (this.#isolatedReplyCount > 0) return this.#refresh();
+    this.#applySlots(ranges);
+    this.#removeUnusedNodes();
+  }
+
+  /** Nodes that serve no slot any more are asked nothing, unless the configuration names them. */
+  #removeUnusedNodes(): void {
+    const used = new Set(this.#owners.flat());
+    for (const address of this.settings.cluster) used.add(this.#node(address));
+    for (const [name, node] of this.#nodes) {
+      if (used.has(node)) continue;
+      this.#nodes.delete(name);
+      node.retire();
+      after(RETIRED_MS, () => node.close());
+    }
+  }
+
+  #applySlots(ranges: readonly SlotOwners[]): void {
+    const owners: (readonly Shard[])[] = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
+    const masters = new Set<Shard>();
+    for (const { first, last, nodes } of ranges) {
+      const known = nodes.map((address) => this.#node(address));
+      if (known.length === 0) continue;
+      masters.add(known[0]!);
+      owners.fill(known, first, last + 1);
+    }
+    const isSame = owners.every((nodes, slot) => {
+      const before = this.#owners[slot]!;
+      return nodes.length === before.length && nodes.every((node, i) => node === before[i]);
+    });
+    if (isSame || masters.size === 0) return;
+    for (const [slot, [master]] of owners.entries())
+      if (master !== this.#owners[slot]![0]) this.slots.movedAtMs[slot] = nowMs();
+    const serving = new Set(owners.flat());
+    for (const node of new Set(this.#owners.flat()))
+      if (!serving.has(node) || (this.shards.includes(node) && !masters.has(node))) node.onDemoted();
+    this.#owners = owners;
+    this.shards = [...masters];
+    this.#links.clear();
+    if (this.settings.preconnects) for (const master of masters) master.link(DEFAULT_PROFILE, 0).open();
+    this.revision++;
+    this.changed();
+  }
+}

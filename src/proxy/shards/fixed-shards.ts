@@ -1,0 +1,114 @@
+// Shards that the configuration names. They are independent of each other; sentinels may tell where their masters are.
+import { after, nowMs, type Timer } from "../../io/clock.ts";
+import { md5 } from "../../io/hash.ts";
+import { randomFraction } from "../../io/random.ts";
+import { Distribution } from "../routing/distribution.ts";
+import type { PoolSettings } from "../../config/proxy-settings.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { ConnectionProfile } from "./link.ts";
+import { SentinelDiscovery } from "./sentinel-discovery.ts";
+import type { Links, ShardSet } from "./shard-set.ts";
+import { ShardClock } from "./shard-clock.ts";
+import { Shard } from "./shard.ts";
+
+/** Who uses a set that was replaced has so long to finish. */
+export const RETIRED_MS = 60_000;
+
+export class FixedShards implements ShardSet {
+  readonly shards: readonly Shard[];
+  readonly revision = 0;
+  readonly broadcastsMessages = false;
+  readonly redirects = undefined;
+  readonly slots = undefined;
+  readonly #distribution: Distribution;
+  /** By shard: when one that was ejected is tried again. */
+  readonly #retries: (Timer | undefined)[];
+  readonly #discovery: SentinelDiscovery | undefined;
+  readonly #clock = new ShardClock(() => {
+    for (const shard of this.shards) shard.checkTimeout();
+  });
+
+  /** @param changed told when keys and channels belong to other shards than before */
+  constructor(
+    readonly settings: PoolSettings,
+    private readonly log: Log,
+    private readonly changed: () => void,
+  ) {
+    const { shards, spread, sentinels, preconnects, database } = settings;
+    this.#distribution = new Distribution(shards, spread, md5, randomFraction);
+    this.#retries = shards.map(() => undefined);
+    const now = (): number => this.#clock.nowMs;
+    this.shards = shards.map((shard, i) => new Shard(shard, settings, now, () => this.#eject(i)));
+    for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // another server may do better
+    this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
+    this.#discovery?.start();
+    if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
+  }
+
+  get nodes(): readonly Shard[] {
+    return this.shards;
+  }
+
+  get refusedCount(): number {
+    return this.shards.reduce((sum, { counts }) => sum + counts.refused, 0);
+  }
+
+  get isLocated(): boolean {
+    return this.shards.every(({ address }) => address !== undefined);
+  }
+
+  partitionOf(bytes: Uint8Array, from: number, to: number): number {
+    return this.#distribution.shardOf(bytes, from, to);
+  }
+
+  shardAt(partition: number): Shard {
+    return this.shards[partition]!;
+  }
+
+  linksOf(profile: ConnectionProfile, n: number): Links {
+    const all = this.shards.map((shard) => shard.link(profile, n));
+    return { all, writes: all, reads: all };
+  }
+
+  retire(): void {
+    this.#discovery?.stop();
+    for (const shard of this.shards) shard.retire();
+    after(RETIRED_MS, () => this.stop());
+  }
+
+  stop(): void {
+    this.#clock.stop();
+    for (const retry of this.#retries) retry?.stop();
+    this.#discovery?.stop();
+    for (const shard of this.shards) shard.close();
+  }
+
+  /** A shard has failed too often: its keys go to others for a while. */
+  #eject(index: number): void {
+    const { ejectsShards, retryAfterMs } = this.settings;
+    if (!ejectsShards || this.#retries[index] !== undefined) return;
+    const shard = this.shards[index]!;
+    const { name } = shard;
+    shard.ejectionCount++;
+    shard.ejectedAtMs = nowMs();
+    this.log.warn(
+      `Shard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
+    );
+    this.#retries[index] = after(retryAfterMs, () => this.#readmit(index));
+    this.#redistribute();
+  }
+
+  #readmit(index: number): void {
+    const retry = this.#retries[index];
+    if (retry === undefined) return;
+    retry.stop();
+    this.#retries[index] = undefined;
+    this.log.notice(`Shard ${this.shards[index]!.name} added back to the pool`);
+    this.#redistribute();
+  }
+
+  #redistribute(): void {
+    this.#distribution.include(this.#retries.map((retry) => retry === undefined));
+    this.changed();
+  }
+}

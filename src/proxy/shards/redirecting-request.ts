@@ -1,0 +1,83 @@
+// A request to a cluster whose key may be elsewhere by now: it is sent on until somebody has it.
+import { after } from "../../io/clock.ts";
+import { joinBytes } from "../../resp/copies.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import type { ReplyError } from "../../resp/errors.ts";
+import { type ReplyReceiver, type Link, deliverReply } from "./link.ts";
+import type { Redirects } from "./shard-set.ts";
+import type { Shard } from "./shard.ts";
+import { errorText, ignoreReply } from "./reply-collector.ts";
+
+export const MAX_REDIRECTS = 16;
+/** Keys of one request may be on both sides of a slot that moves: that is soon over. */
+export const TRY_AGAIN_MS = 10;
+export const ASKING = encodeRequest(["ASKING"]);
+const MINUS = "-".charCodeAt(0);
+
+/** Where a request goes next. */
+export interface RetryContext {
+  readonly redirects: Redirects;
+  /** A connection to a shard that was not the one first asked. */
+  linkTo(shard: Shard): Link;
+  /** Whether it overtakes nothing when it is sent again later. */
+  claimRetry(): boolean;
+  /** Of what changes nothing: answers when the replica asked for it cannot. */
+  readonly master?: Link | undefined;
+}
+
+export class RedirectingRequest implements ReplyReceiver {
+  /** Undefined = what comes is no error, and passed on as it comes. */
+  #error: Uint8Array[] | undefined = [];
+  #redirects = 0;
+
+  constructor(
+    private readonly request: Uint8Array,
+    private readonly receiver: ReplyReceiver,
+    private readonly retryContext: RetryContext,
+    private link: Link,
+  ) {}
+
+  send(): void {
+    this.link.send(this, this.request);
+  }
+
+  take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
+    if (this.#error?.length === 0 && bytes[from] !== MINUS) this.#error = undefined;
+    if (this.#error === undefined) return this.receiver.take(bytes, from, to, isLast);
+    this.#error.push(bytes.slice(from, to));
+    if (!isLast) return;
+    const error = joinBytes(this.#error.splice(0));
+    if (!this.#follow(errorText(error))) deliverReply(this.receiver, error);
+  }
+
+  fail(error: ReplyError): void {
+    if (this.#error === undefined || !this.#retryOnMaster()) this.receiver.fail(error);
+  }
+
+  /** @returns whether that is of use, and was not done before */
+  #retryOnMaster(): boolean {
+    const { master } = this.retryContext;
+    if (master === undefined || master === this.link) return false;
+    this.#error = [];
+    this.link = master;
+    this.send();
+    return true;
+  }
+
+  /** @returns whether it was sent again */
+  #follow(error: string): boolean {
+    if (++this.#redirects > MAX_REDIRECTS) return false;
+    if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#retryOnMaster();
+    if (error.startsWith("TRYAGAIN ")) {
+      if (!this.retryContext.claimRetry()) return false;
+      after(TRY_AGAIN_MS, () => this.send());
+      return true;
+    }
+    const found = this.retryContext.redirects.followRedirect(error);
+    if (found === undefined) return false;
+    this.link = this.retryContext.linkTo(found.shard);
+    if (found.isAsking) this.link.send(ignoreReply, ASKING);
+    this.send();
+    return true;
+  }
+}

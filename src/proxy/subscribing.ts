@@ -1,0 +1,110 @@
+// SUBSCRIBE, PUBLISH and their kin as a client of the proxy sees them.
+import type { Args } from "../engine/args.ts";
+import { bytesOf } from "../resp/byte-text.ts";
+import type { ReplyError } from "../resp/errors.ts";
+import { NOT_IN_TRANSACTION } from "../resp/errors.ts";
+import type { ProxyClient } from "./client.ts";
+import { type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
+
+/** What a client is subscribed to, by kind. */
+export type Subscriptions = Readonly<Record<TopicKind, Set<string>>>;
+
+export const noSubscriptions = (): Subscriptions => ({
+  channel: new Set(),
+  pattern: new Set(),
+  shard: new Set(),
+});
+
+/** As confirmations count: sharded channels by themselves. */
+const countOf = ({ channel, pattern, shard }: Subscriptions, kind: TopicKind): number =>
+  kind === "shard" ? shard.size : channel.size + pattern.size;
+
+function confirmation(
+  client: ProxyClient,
+  verb: string,
+  name: string | undefined,
+  count: number,
+): Uint8Array {
+  return client.pool
+    .encodeReply(client.profile.protocol, (reply) => {
+      reply.push(3);
+      reply.bulk(verb);
+      if (name === undefined) reply.null();
+      else reply.bulk(bytesOf(name));
+      reply.integer(count);
+    })
+    .slice();
+}
+
+const subscribe =
+  (kind: TopicKind) =>
+  (client: ProxyClient, args: Args): void => {
+    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
+    const names = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
+    const { subscriptions } = client;
+    const confirmations = names.map((name) => {
+      if (!subscriptions[kind].has(name)) client.subscriptionCount++;
+      subscriptions[kind].add(name);
+      return confirmation(client, VERBS[kind][0], name, countOf(subscriptions, kind));
+    });
+    const pendingReply = client.reserveReply();
+    client.waitForReply(pendingReply);
+    client.isSubscribing = true;
+    let remaining = names.length;
+    let firstError: ReplyError | undefined;
+    const done = (reason: ReplyError | undefined): void => {
+      firstError ??= reason;
+      if (--remaining > 0) return;
+      client.isSubscribing = false;
+      if (firstError !== undefined) {
+        for (const name of names) removeSubscription(client, kind, name);
+        return pendingReply.fail(firstError);
+      }
+      for (const [i, bytes] of confirmations.entries())
+        pendingReply.take(bytes, 0, bytes.length, i === confirmations.length - 1);
+    };
+    for (const name of names) client.pool.hub.subscribe(client, kind, name, done);
+  };
+
+function removeSubscription(client: ProxyClient, kind: TopicKind, name: string): void {
+  if (!client.subscriptions[kind].delete(name)) return;
+  client.subscriptionCount--;
+  client.pool.hub.unsubscribe(client, kind, name);
+}
+
+const unsubscribe =
+  (kind: TopicKind) =>
+  (client: ProxyClient, args: Args): void => {
+    if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
+    const { subscriptions } = client;
+    const requested = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
+    const names = requested.length > 0 ? requested : [...subscriptions[kind]];
+    const pendingReply = client.reserveReply();
+    const confirmations = (names.length === 0 ? [undefined] : names).map((name) => {
+      if (name !== undefined) removeSubscription(client, kind, name);
+      return confirmation(client, VERBS[kind][1], name, countOf(subscriptions, kind));
+    });
+    for (const [i, bytes] of confirmations.entries())
+      pendingReply.take(bytes, 0, bytes.length, i === confirmations.length - 1);
+  };
+
+/** It is subscribed to nothing any more. */
+export function unsubscribeAll(client: ProxyClient): void {
+  for (const kind of TOPIC_KINDS)
+    for (const name of client.subscriptions[kind]) removeSubscription(client, kind, name);
+}
+
+/** To the shard the channel belongs to: whoever is subscribed behind the proxy is so there. */
+function publish(client: ProxyClient): void {
+  if (client.transaction.isOpen) return client.transaction.abortWith(NOT_IN_TRANSACTION);
+  client.forward(client.partitionOfArg(1), client.reserveReply());
+}
+
+export const pubSubHandlers = [
+  ...TOPIC_KINDS.flatMap((kind) => [
+    [VERBS[kind][0], subscribe(kind)] as const,
+    [VERBS[kind][1], unsubscribe(kind)] as const,
+  ]),
+  ["publish", publish],
+  ["spublish", publish],
+] as const;
