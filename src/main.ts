@@ -14,7 +14,7 @@ import { hasFlag, readArguments } from "./config/arguments.ts";
 import { FatalConfigError } from "./config/lines.ts";
 import { SYSTEM_SOURCES, describeFatal, type Mode } from "./config/start.ts";
 import { StartError } from "./io/serving/start-error.ts";
-import { configureOrLogError, logAndRethrow } from "./server/node/startup-errors.ts";
+import { configureOrLogError, logAndRethrow } from "./server/lifecycle/startup-errors.ts";
 import { VERSION } from "./config/version.ts";
 
 /** Matches the program name `redis-server` or `redis-sentinel`, with or without a directory. */

@@ -52,7 +52,7 @@ const SLOW = new Set([
   "server/replication/full-sync-scheduler",
   "server/replication/replica",
   "server/writes/eviction",
-  "server/writes/stepped-restores",
+  "server/execution/stepped-restores",
 ]);
 
 /** The test file that simulates hundreds of clusters. The `fast` group skips this file. */

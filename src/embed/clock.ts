@@ -1,7 +1,7 @@
 // The clock that all embedded nodes of a process share. Tests can advance it.
 import { advance, restoreWallClock } from "../io/clock.ts";
 import { replaceClocks } from "../io/time/real-time.ts";
-import type { Node } from "../server/node/node.ts";
+import type { Node } from "../server/node.ts";
 import type { EmbeddedClock } from "./api.ts";
 import { readAmount } from "./arguments.ts";
 import { createRealClocks } from "./real-clocks.ts";

@@ -4,7 +4,7 @@
 import { DiskError, pathAndReasonOf } from "../io/disk.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
-import type { RequestFault } from "../server/client/faults.ts";
+import type { RequestFault } from "../server/execution/faults.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type { BreakableNode, EmbeddedServer } from "./api.ts";
 import {

@@ -10,7 +10,7 @@ import { newNodesConfs } from "../launch/new-cluster.ts";
 import { listenOnAll } from "../io/serving/listen.ts";
 import type { Config } from "../config/config.ts";
 import { PortInUseError } from "../io/serving/start-error.ts";
-import type { Node } from "../server/node/node.ts";
+import type { Node } from "../server/node.ts";
 import type { ClusterOptions, Directives } from "./api.ts";
 import {
   MAX_PORT_ATTEMPTS,

@@ -3,10 +3,10 @@
 // commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
 import { after, untilSoon } from "../io/clock.ts";
 import { ReplyError } from "../resp/errors.ts";
-import type { ClientConnection } from "../server/client/client.ts";
+import type { ClientConnection } from "../server/connections/client.ts";
 import type { Config } from "../config/config.ts";
 import { DIRECTIVES, type Name } from "../config/directives.ts";
-import type { Node } from "../server/node/node.ts";
+import type { Node } from "../server/node.ts";
 
 /** The value of each directive, as CONFIG GET shows it. */
 export type Settings = ReadonlyMap<Name, string>;

@@ -16,7 +16,7 @@ import { FatalConfigError, type Line } from "../config/lines.ts";
 import { applyLines } from "../config/parse.ts";
 import { PortInUseError, StartError } from "../io/serving/start-error.ts";
 import { configure } from "../config/start.ts";
-import { Node } from "../server/node/node.ts";
+import { Node } from "../server/node.ts";
 import type { Directives, DirectiveValue, OnCrash, ServerOptions } from "./api.ts";
 import { EmbeddedNode } from "./node.ts";
 

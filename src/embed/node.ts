@@ -9,7 +9,7 @@ import { writeBatch } from "../io/write-batch.ts";
 import { passwordOf, reachableHost } from "../launch/cluster-plan.ts";
 import type { LinkTarget } from "../launch/command-link.ts";
 import type { Cluster } from "../server/cluster/cluster.ts";
-import type { Node } from "../server/node/node.ts";
+import type { Node } from "../server/node.ts";
 import type { OnCrash } from "./api.ts";
 import { trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";

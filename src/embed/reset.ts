@@ -4,7 +4,7 @@
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { pause } from "../io/clock.ts";
 import { removeDirectory } from "../io/disk.ts";
-import type { Node } from "../server/node/node.ts";
+import type { Node } from "../server/node.ts";
 import type { Member } from "./cluster-handle.ts";
 import type { Conditions } from "./conditions.ts";
 import {

@@ -53,7 +53,7 @@ const BLOCK_BYTES = 16_384;
 /** Counts the sockets of this process, including listeners. */
 export const openSockets = {
   count: 0,
-  /** New connections are rejected once this many sockets are open. See server/client/limit.ts. */
+  /** New connections are rejected once this many sockets are open. See server/connections/limit.ts. */
   limit: Infinity,
   get isAtLimit(): boolean {
     return this.count >= this.limit;

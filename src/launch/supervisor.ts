@@ -34,7 +34,7 @@ import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
 import { CommandLink, retryWhileLoading, type LinkTarget } from "./command-link.ts";
 import { listenForControl } from "./chaos/control-socket.ts";
-import { CRASH_EXIT_CODE } from "../server/node/crash-report.ts";
+import { CRASH_EXIT_CODE } from "../server/introspection/crash-report.ts";
 import { describeExit } from "./describe-exit.ts";
 import { provideEngine } from "./engine-build.ts";
 import { Faults, type Supervised } from "./chaos/faults.ts";

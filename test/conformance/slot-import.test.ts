@@ -7,7 +7,7 @@
 import { cpSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../assembly/abi.ts";
-import type { Node } from "../../src/server/node/node.ts";
+import type { Node } from "../../src/server/node.ts";
 import { mixedKeys, rdbOf, runAll, streamTo } from "../support/slot-import.ts";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

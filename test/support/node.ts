@@ -3,7 +3,7 @@
 import type { Connection, ConnectionHandler } from "../../src/io/sockets.ts";
 import { Config } from "../../src/config/config.ts";
 import { applyLines } from "../../src/config/parse.ts";
-import { Node } from "../../src/server/node/node.ts";
+import { Node } from "../../src/server/node.ts";
 import type { Scope } from "./cleanup.ts";
 import { type Argument, encodeRequest } from "./resp.ts";
 import { tempDir } from "./temp.ts";

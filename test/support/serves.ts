@@ -2,7 +2,7 @@
 // file.
 import { copyFileSync } from "node:fs";
 import { expect } from "bun:test";
-import type { Node } from "../../src/server/node/node.ts";
+import type { Node } from "../../src/server/node.ts";
 import type { Scope } from "./cleanup.ts";
 import { bareNode, loadDump, Peer } from "./node.ts";
 

@@ -19,11 +19,13 @@ const SRC = [
   "scripting",
   "commands",
   "sentinel",
-  "proxy",
   "io",
+  "config",
+  "proxy",
   "server",
   "launch",
   "embed",
+  "tooling",
 ];
 const ASSEMBLY =
   "base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch string bitmap hyperloglog keys list hash set zset geo stream rdb host debug lua".split(
@@ -40,7 +42,6 @@ const PURE = new Set([
   "scripting",
   "commands",
   "sentinel",
-  "proxy",
 ]);
 const IMPURE_API =
   /\b(Date\.now|new Date|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;

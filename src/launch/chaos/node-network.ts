@@ -3,7 +3,7 @@
 // the first fault arrives.
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { Network, type NetworkNode } from "../../io/network.ts";
-import type { Node } from "../../server/node/node.ts";
+import type { Node } from "../../server/node.ts";
 
 /** A network fault. Nodes are identified by their client ports. */
 export type NetworkFault =

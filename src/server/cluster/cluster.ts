@@ -26,13 +26,13 @@ import { ReplyError } from "../../resp/errors.ts";
 import { ClusterBus } from "../../cluster/bus/bus.ts";
 import { SignedTransport } from "../../cluster/bus/signed/transport.ts";
 import { BusPort, sockets } from "./sockets.ts";
-import type { NodeMigration } from "../migration/migration.ts";
+import type { NodeMigration } from "../migration/migrate/migration.ts";
 import { ClusterEffects, type EffectParts } from "./effects.ts";
 import type { Config } from "../../config/config.ts";
 import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { NodeScripting } from "../scripting/scripting.ts";
-import type { SlotOwnership } from "../subscribe/pubsub.ts";
+import type { NodeScripting } from "../execution/scripting/scripting.ts";
+import type { SlotOwnership } from "../pubsub/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 
 /** What the cluster asks of the rest of the node. */

@@ -12,10 +12,10 @@ import type { CommandTable } from "../../commands/table.ts";
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { ClientConnection } from "../client/client.ts";
-import { POSTPONE } from "../client/gates.ts";
-import { PostponedClients } from "../client/postponed-clients.ts";
-import type { RouteRejection, SlotAuthority, SlotRequest } from "../request/router.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import { POSTPONE } from "../base/gates.ts";
+import { PostponedClients } from "../connections/postponed-clients.ts";
+import type { RouteRejection, SlotAuthority, SlotRequest } from "../execution/router.ts";
 
 export interface SlotRoutingParts {
   readonly table: CommandTable;

@@ -3,7 +3,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { SlotMetric, SlotStats } from "../../commands/cluster/slot-stats.ts";
-import type { ClientConnection } from "../client/client.ts";
+import type { ClientConnection } from "../connections/client.ts";
 import type { SlotCount } from "../../config/lists.ts";
 import type { Cluster } from "./cluster.ts";
 import { BYTES_IN, BYTES_OUT, CPU_US, SlotCounters } from "./slot-counters.ts";

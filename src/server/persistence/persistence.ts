@@ -7,12 +7,12 @@ import { absolute, checkDirectoryAccess, DiskError, exists, removeLater } from "
 import { keyText, RdbError, type RdbKey } from "../../rdb/reader.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import { LOADING, SNAPSHOT_ABORTED } from "../../resp/errors.ts";
-import type { Gates } from "../client/gates.ts";
+import type { Gates } from "../base/gates.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { NodeDatabases } from "../writes/databases.ts";
+import type { NodeDatabases } from "./databases.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import { AofLoad } from "./aof/aof-loader.ts";
 import { DataFileName, type DataFileNameHost } from "./data-file-name.ts";
@@ -20,7 +20,7 @@ import { type LoadOptions, readAofFingerprint, openDump, verifiesRdb } from "./d
 import { DataFileLock } from "./data-file-lock.ts";
 import { cannotLoad } from "./load-errors.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
-import type { PersistenceFacts } from "../node/info.ts";
+import type { PersistenceFacts } from "../introspection/info.ts";
 import { dataErrorText, SnapshotFile, type SnapshotFileHost } from "./snapshot-file.ts";
 
 /** After a background save failed, save points wait this long before the next. */

@@ -11,12 +11,12 @@ import { RdbReader } from "../../rdb/reader.ts";
 import { Snapshot } from "../../rdb/snapshot.ts";
 import { RdbWriter, type RdbOrigin } from "../../rdb/writer.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { NodeFunctions } from "../scripting/functions.ts";
+import type { NodeFunctions } from "../execution/scripting/functions.ts";
 import type { Config } from "../../config/config.ts";
-import type { Stats } from "../node/stats.ts";
+import type { Stats } from "../base/stats.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Snapshots } from "./snapshots.ts";
-import { StepPacer } from "./step-pacer.ts";
+import { StepPacer } from "../base/step-pacer.ts";
 
 /** Microseconds the background may take of the event loop at a time. */
 const BUDGET_US = 500;

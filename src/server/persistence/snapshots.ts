@@ -9,12 +9,12 @@ import { monotonicUs, soon } from "../../io/clock.ts";
 import type { Snapshot, SnapshotSource } from "../../rdb/snapshot.ts";
 import { SNAPSHOT_ABORTED } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
-import type { ClientConnection } from "../client/client.ts";
-import { NEEDS_SNAPSHOT, type Gates } from "../client/gates.ts";
-import { PostponedClients } from "../client/postponed-clients.ts";
-import type { ExecutionFrame } from "../request/frame.ts";
-import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
-import type { Router } from "../request/router.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import { NEEDS_SNAPSHOT, type Gates } from "../base/gates.ts";
+import { PostponedClients } from "../connections/postponed-clients.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
+import type { Router } from "../execution/router.ts";
 
 const FLUSH_BUDGET_US = 10_000;
 

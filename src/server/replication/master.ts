@@ -13,7 +13,7 @@ import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import type { Part } from "../../resp/encode.ts";
 import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { ClientConnection } from "../client/client.ts";
+import type { ClientConnection } from "../connections/client.ts";
 import { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";

@@ -6,9 +6,9 @@ import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
 import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
-import type { ClientConnection } from "../client/client.ts";
+import type { ClientConnection } from "../connections/client.ts";
 import type { FullSyncReader } from "./full-sync.ts";
-import type { Totals } from "../node/stats.ts";
+import type { Totals } from "../base/stats.ts";
 
 /** A replica whose socket has taken nothing for so long is not waited for. */
 const STUCK_MS = 1000;

@@ -12,7 +12,7 @@ import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-s
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { isDataError } from "../persistence/load-errors.ts";
-import { StepPacer } from "../persistence/step-pacer.ts";
+import { StepPacer } from "../base/step-pacer.ts";
 import { SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
 import type { ReplicationHost } from "./host.ts";
 

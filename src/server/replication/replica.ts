@@ -17,9 +17,9 @@ import {
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import type { ClientConnection } from "../client/client.ts";
+import type { ClientConnection } from "../connections/client.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
-import { createStreamClient } from "../request/stream-client.ts";
+import { createStreamClient } from "../execution/stream-client.ts";
 import { ReplicaLoader } from "./replica-loader.ts";
 import type { ReplicationHost } from "./host.ts";
 import { SyncedOffset } from "./synced-offset.ts";

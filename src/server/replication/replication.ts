@@ -10,7 +10,7 @@ import { PSYNC_FAILOVER_TO_MASTER, PSYNC_FAILOVER_WRONG_REPLID } from "../../res
 import type { Field } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AckedWrites } from "../../cluster/state.ts";
-import { connectionOf } from "../client/client.ts";
+import { connectionOf } from "../connections/client.ts";
 import { CoordinatedFailover } from "./coordinated-failover.ts";
 import type { ReplicationHost } from "./host.ts";
 import { ReplicationMaster } from "./master.ts";

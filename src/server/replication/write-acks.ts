@@ -9,15 +9,15 @@ import {
   CommitTracker,
   type InSyncReplicas,
 } from "../../replication/in-sync-replicas.ts";
-import type { ClientConnection } from "../client/client.ts";
-import { type Clients, outputOf } from "../client/clients.ts";
-import type { Gates } from "../client/gates.ts";
-import { BufferedReplies } from "../client/buffered-replies.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import { type Clients, outputOf } from "../connections/clients.ts";
+import type { Gates } from "../base/gates.ts";
+import { BufferedReplies } from "../connections/buffered-replies.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { Pauses } from "../node/pauses.ts";
+import type { Pauses } from "../writes/pauses.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicationMaster } from "./master.ts";

@@ -26,7 +26,7 @@ import { nearest } from "../../config/nearest.ts";
 import { rewriteConfiguration } from "../../config/rewrite.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { NodePubSub } from "../subscribe/pubsub.ts";
+import type { NodePubSub } from "../pubsub/pubsub.ts";
 import { Channels } from "./channels.ts";
 
 const TICK_MS = 50;

@@ -15,12 +15,12 @@ import {
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
-import type { SlotDeletions } from "../migration/slot-deletions.ts";
-import type { ImportStaging } from "../migration/import-staging.ts";
-import type { LatencyMonitor } from "../node/latency-monitor.ts";
-import type { Pauses } from "../node/pauses.ts";
+import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
+import type { ImportStaging } from "../migration/atomic/import-staging.ts";
+import type { LatencyMonitor } from "../base/latency-monitor.ts";
+import type { Pauses } from "./pauses.ts";
 import type { NodeReplication } from "../replication/replication.ts";
-import type { Cron } from "../background/cron.ts";
+import type { Cron } from "../lifecycle/cron.ts";
 import type { Changes } from "./changes.ts";
 import type { Config } from "../../config/config.ts";
 

@@ -4,10 +4,10 @@ import { EXPIRED_ALIVE, EXPIRED_DELETED } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import type { Clients } from "../client/clients.ts";
+import type { Clients } from "../connections/clients.ts";
 import type { Config } from "../../config/config.ts";
 import type { NodeReplication } from "../replication/replication.ts";
-import type { KeyFeed, KeyListener } from "../request/key-feed.ts";
+import type { KeyFeed, KeyListener } from "./key-feed.ts";
 
 /** Keys looked at in a round of the cron. */
 const KEYS_PER_CYCLE = 256;

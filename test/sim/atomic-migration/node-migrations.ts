@@ -1,5 +1,5 @@
 // Manages the atomic slot migrations of one simulated node, as source and as target. This is the simulator's
-// counterpart of src/server/migration/slot-migrations.ts.
+// counterpart of src/server/migration/atomic/slot-migrations.ts.
 import {
   outcomeOf,
   checkCanExport,

@@ -1,5 +1,5 @@
 // Drives the production export state machine (`SlotExport`) on the simulated source of an atomic slot
-// migration. This is the simulator's counterpart of src/server/migration/slot-source.ts.
+// migration. This is the simulator's counterpart of src/server/migration/atomic/slot-source.ts.
 import { transferStatusOf, checkCanExport } from "../../../src/cluster/requests/ownership-transfer.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import {

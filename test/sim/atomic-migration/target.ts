@@ -1,5 +1,5 @@
 // Drives the production import state machine (`SlotImport`) on the simulated target of an atomic slot
-// migration. This is the simulator's counterpart of src/server/migration/slot-target.ts.
+// migration. This is the simulator's counterpart of src/server/migration/atomic/slot-target.ts.
 import { checkCanImport } from "../../../src/cluster/requests/ownership-transfer.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { SimNode } from "../sim-node.ts";

@@ -7,7 +7,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StartError } from "../../../src/io/serving/start-error.ts";
-import type { Node } from "../../../src/server/node/node.ts";
+import type { Node } from "../../../src/server/node.ts";
 import { Scope } from "../cleanup.ts";
 import { bareNode, Peer } from "../node.ts";
 import { Random } from "../random.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { NO_SLOT } from "../../../assembly/abi.ts";
 import { MutationLog, type LogRecord, type RecordReader } from "../../../src/log/mutation-log.ts";
-import type { Node } from "../../../src/server/node/node.ts";
+import type { Node } from "../../../src/server/node.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { bareNode, Peer } from "../../support/node.ts";
 import { type Random, seeded } from "../../support/random.ts";

@@ -7,14 +7,14 @@ import type { MutationLog } from "../../../log/mutation-log.ts";
 import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { hasRdbSignature, RDB_SIGNATURE_BYTES, RdbReader } from "../../../rdb/reader.ts";
 import { joinBytes } from "../../../resp/copies.ts";
-import type { ClientConnection } from "../../client/client.ts";
-import type { Clients } from "../../client/clients.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { Clients } from "../../connections/clients.ts";
 import type { Log } from "../../../io/serving/log.ts";
-import type { ImportStaging } from "../../migration/import-staging.ts";
-import type { Dispatcher } from "../../request/dispatch.ts";
+import type { ImportStaging } from "../../migration/atomic/import-staging.ts";
+import type { Dispatcher } from "../../execution/dispatch.ts";
 import type { DataReader } from "../stepped-load.ts";
-import type { NodeFunctions } from "../../scripting/functions.ts";
-import { createStreamClient } from "../../request/stream-client.ts";
+import type { NodeFunctions } from "../../execution/scripting/functions.ts";
+import { createStreamClient } from "../../execution/stream-client.ts";
 
 /** A file of commands starts with a RESP array or an annotation. */
 const FIRST_BYTES = "*#";

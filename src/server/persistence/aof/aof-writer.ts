@@ -11,7 +11,7 @@ import { DiskError, problemOf } from "../../../io/disk.ts";
 import { writeBatch } from "../../../io/write-batch.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
-import { BufferedReplies } from "../../client/buffered-replies.ts";
+import { BufferedReplies } from "../../connections/buffered-replies.ts";
 import { GroupCommit } from "./group-commit.ts";
 
 export type SyncPolicy = "always" | "everysec" | "no";

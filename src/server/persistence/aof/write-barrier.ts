@@ -1,7 +1,7 @@
 // With `appendfsync always`, an AOF without its first base cannot reproduce any write. Until the base is on disk, writes are
 // postponed. After an attempt to write the base has failed, they are refused instead, because the next attempt may be minutes away.
-import type { Gates } from "../../client/gates.ts";
-import type { Pauses } from "../../node/pauses.ts";
+import type { Gates } from "../../base/gates.ts";
+import type { Pauses } from "../../writes/pauses.ts";
 import type { Changes } from "../../writes/changes.ts";
 
 export interface WriteBarrierParts {

@@ -1,7 +1,7 @@
 // Tests CLUSTER SLOT-STATS on an in-process node, with exact byte counts as Redis documents them. The
 // conformance tests cannot cover the command because their reference, redis-server 7.0, does not have it.
 import { describe, expect, test } from "bun:test";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

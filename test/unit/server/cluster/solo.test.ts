@@ -2,7 +2,7 @@
 // redis-server. Cross-slot transactions and blocking commands that are still pending fail when the node is
 // assigned slots.
 import { expect, test } from "bun:test";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 

@@ -2,7 +2,7 @@
 // leaving slots). A promoted replica or a restarted node uses the list to delete the keys of slots whose
 // ownership has been transferred.
 import { expect, test } from "bun:test";
-import { ExportTracker } from "../../../../src/server/migration/export-tracker.ts";
+import { ExportTracker } from "../../../../src/server/migration/atomic/export-tracker.ts";
 import { FullSync } from "../../../../src/server/replication/full-sync.ts";
 import { ReplicaLoader } from "../../../../src/server/replication/replica-loader.ts";
 import { streamTo } from "../../../support/slot-import.ts";

@@ -5,7 +5,7 @@ import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
 import { RdbError } from "../../../../src/rdb/reader.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { mixedKeys, rdbOf, runAll, streamTo, type Words } from "../../../support/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

@@ -3,8 +3,8 @@
 // After any sequence of commands, both nodes must have the same keys.
 import { expect, test } from "bun:test";
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { SlotLog } from "../../../../src/server/migration/slot-log.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import { SlotLog } from "../../../../src/server/migration/atomic/slot-log.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { isProbe } from "../../../conformance/harness/step.ts";
 import { mixedStep } from "../../../conformance/mixed.stream.ts";
 import { streamTo } from "../../../support/slot-import.ts";

@@ -9,7 +9,7 @@ import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 
 const scope = fileScope();
 

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { Connection } from "../../../../src/io/sockets.ts";
 import { BAD_SLOT } from "../../../../src/resp/errors.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { rdbOf, streamTo } from "../../../support/slot-import.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";

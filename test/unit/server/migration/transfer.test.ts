@@ -5,9 +5,13 @@ import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
 import type { Connection, ConnectionHandler } from "../../../../src/io/sockets.ts";
 import type { MigrateRequest } from "../../../../src/commands/generic/migrate.ts";
-import type { RestoreEncoder } from "../../../../src/server/migration/restore-encoder.ts";
-import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
-import { type Outcome, Transfer, BYTES_PER_ITERATION } from "../../../../src/server/migration/transfer.ts";
+import type { RestoreEncoder } from "../../../../src/server/migration/migrate/restore-encoder.ts";
+import type { TargetLink, TargetLinks } from "../../../../src/server/migration/migrate/target-links.ts";
+import {
+  type Outcome,
+  Transfer,
+  BYTES_PER_ITERATION,
+} from "../../../../src/server/migration/migrate/transfer.ts";
 
 /** Maximum size of one write. The last write of an iteration can exceed BYTES_PER_ITERATION by this much. */
 const PIECE_BYTES = 131_072;

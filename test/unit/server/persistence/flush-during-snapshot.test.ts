@@ -2,7 +2,7 @@
 // until a large snapshot is complete.
 import { copyFileSync } from "node:fs";
 import { expect, test } from "bun:test";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, loadDump, Peer } from "../../../support/node.ts";

@@ -3,7 +3,7 @@
 // give a correct replica a complete sync.
 import { afterEach, expect, setSystemTime, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
 import { codecOf } from "../../../../src/rdb/keyspace-sink.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

@@ -5,7 +5,7 @@
 import { afterEach, expect, setSystemTime, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { codecOf } from "../../../../src/rdb/keyspace-sink.ts";
 import { FULL_SYNC_WINDOW_BYTES } from "../../../../src/server/replication/full-sync.ts";
 import { BYTES_PER_ITERATION } from "../../../../src/server/replication/master.ts";

@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import { STATE_KEEP_EXPIRED } from "../../../../assembly/abi.ts";
 import { LOOKUP_NO_TOUCH } from "../../../../src/engine/keys.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { pickSeed, Random } from "../../../support/random.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { EVENT_EVICTED } from "../../../../assembly/abi.ts";
 import { evictionTimeLimitUs } from "../../../../src/server/writes/eviction.ts";
-import type { Node } from "../../../../src/server/node/node.ts";
+import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../support/node.ts";

@@ -13,7 +13,7 @@ import {
 import { join } from "node:path";
 import { expect, test } from "bun:test";
 import { lockFile } from "../../../../../src/io/lock.ts";
-import type { Node } from "../../../../../src/server/node/node.ts";
+import type { Node } from "../../../../../src/server/node.ts";
 import { RetryLimit } from "../../../../../src/server/persistence/aof/retry-limit.ts";
 import { runFuzzer } from "../../../../support/fuzz/fuzzer.ts";
 import { fileScope } from "../../../../support/cleanup.ts";

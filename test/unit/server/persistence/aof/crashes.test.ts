@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Node } from "../../../../../src/server/node/node.ts";
+import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { type Crash, withCrashes } from "../../../../support/crashes.ts";
 import { eventually } from "../../../../support/eventually.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Node } from "../../../../../src/server/node/node.ts";
+import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { encodeRequest } from "../../../../support/resp.ts";

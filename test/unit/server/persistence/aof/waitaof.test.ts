@@ -1,7 +1,7 @@
 // Tests WAITAOF on one node: argument errors, blocking and unblocking. Replicas are simulated by clients that
 // send REPLCONF ACK.
 import { expect, test } from "bun:test";
-import type { Node } from "../../../../../src/server/node/node.ts";
+import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../../support/node.ts";

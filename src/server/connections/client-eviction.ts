@@ -1,0 +1,46 @@
+// `maxmemory-clients`: what all clients together may take for requests that have not run and replies that have not gone out. Beyond,
+// those that take most are closed first.
+import type { Config } from "../../config/config.ts";
+import type { Stats } from "../base/stats.ts";
+import type { ClientConnection } from "./client.ts";
+
+/** A lower limit counts as this. */
+const MIN_LIMIT_BYTES = 131_072;
+
+export interface ClientEvictionParts {
+  readonly config: Config;
+  readonly stats: Stats;
+}
+
+export class ClientEviction {
+  #limitBytes = Infinity;
+
+  constructor(private readonly parts: ClientEvictionParts) {
+    const { config } = parts;
+    const updateLimit = (): void => {
+      const limit = config.number("maxmemory-clients");
+      const bytes = limit < 0 ? (config.number("maxmemory") * -limit) / 100 : limit;
+      this.#limitBytes = bytes === 0 ? Infinity : Math.max(bytes, MIN_LIMIT_BYTES);
+    };
+    config.watch("maxmemory-clients", updateLimit);
+    config.watch("maxmemory", updateLimit);
+  }
+
+  /** To be called now and then. */
+  evictIfNeeded(clients: Iterable<ClientConnection>): void {
+    if (this.#limitBytes === Infinity) return;
+    const counted = [...clients].filter(({ isMemoryCounted }) => isMemoryCounted);
+    const bytesByClient = new Map(counted.map((client) => [client, client.memoryBytes]));
+    let total = counted.reduce((sum, client) => sum + bytesByClient.get(client)!, 0);
+    if (total <= this.#limitBytes) return;
+    const candidates = counted.filter(({ isEvictable }) => isEvictable);
+    for (const client of candidates.toSorted((a, b) => bytesByClient.get(b)! - bytesByClient.get(a)!)) {
+      client.close(
+        `Evicting client with the highest memory use: all clients use ${total} bytes, above maxmemory-clients`,
+      );
+      this.parts.stats.totals.evictedClients++;
+      total -= bytesByClient.get(client)!;
+      if (total <= this.#limitBytes) return;
+    }
+  }
+}

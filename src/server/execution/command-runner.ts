@@ -1,0 +1,235 @@
+// Runs one admitted request, in the engine or by its TypeScript handler, and tells monitors, notifications, client tracking
+// and the log about it. For a request served by an engine command nothing here makes an object, a string or a closure.
+import {
+  LARGEST_STRING,
+  LEFT_TO_HANDLER,
+  NO_SLOT,
+  RECORDED,
+  REFUSED_BIT_OFFSET,
+  REFUSED_OUT_OF_MEMORY,
+  REFUSED_STRING_TOO_LONG,
+  STATE_ARGC,
+  STATE_DB,
+  STATE_EVENT_COUNT,
+  STATE_NO_TOUCH,
+  STATE_PROTOCOL,
+  STATE_REPLY,
+  STATE_REPLY_END,
+  STATE_SLOT,
+  STATE_STRING_MAX,
+} from "../../../assembly/abi.ts";
+import { engineRefusal, wrongArity } from "../../commands/refusal.ts";
+import type { Handler } from "../../commands/row.ts";
+import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
+import type { ReplyArena } from "../../engine/arena.ts";
+import type { Args } from "../../engine/args.ts";
+import { registerCommands } from "../../engine/exports.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
+import type { Decoder } from "../../resp/decoder.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { ReplyOutput } from "../connections/reply-output.ts";
+import type { CallTimer } from "./call-timer.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { KeyFeed } from "../writes/key-feed.ts";
+import type { Notifications } from "../pubsub/notifications.ts";
+import type { CommandObserver } from "./observer.ts";
+import type { Pushes } from "../pubsub/pushes.ts";
+import type { RequestErrors } from "./request-errors.ts";
+import type { RequestContext } from "./request-context.ts";
+import type { KeyTracking } from "../pubsub/tracking.ts";
+
+const ARGC = STATE_ARGC >> 2;
+const DB = STATE_DB >> 2;
+const PROTOCOL = STATE_PROTOCOL >> 2;
+const NO_TOUCH = STATE_NO_TOUCH >> 2;
+const STRING_MAX = STATE_STRING_MAX >> 2;
+const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
+const REPLY = STATE_REPLY >> 2;
+const SLOT = STATE_SLOT >> 2;
+const REPLY_END = STATE_REPLY_END >> 2;
+
+export interface RunnerParts {
+  readonly requests: RequestArena;
+  readonly replies: ReplyArena;
+  readonly args: Args;
+  readonly reply: Reply;
+  readonly table: CommandTable;
+  readonly context: RequestContext;
+  readonly changes: Changes;
+  readonly observer: CommandObserver;
+  readonly feed: KeyFeed;
+  readonly tracking: KeyTracking;
+  readonly pushes: Pushes;
+  readonly notifications: Notifications;
+}
+
+export class CommandRunner {
+  /** Where the engine's table of functions has that of row 0. */
+  readonly #firstCommand: number;
+  /** The number of arguments the engine runs a row for; 0 = any, -1 = none. */
+  readonly #engineArgc: Int32Array;
+  readonly #handlers: (Handler | undefined)[];
+
+  constructor(
+    private readonly parts: RunnerParts,
+    private readonly timer: CallTimer,
+    private readonly replyOutput: ReplyOutput,
+    private readonly requestErrors: RequestErrors,
+  ) {
+    const { table, requests } = parts;
+    const commands = table.rows.map(({ command: { run, shortcut } }) =>
+      run !== undefined && "export" in run ? run : shortcut?.run,
+    );
+    this.#firstCommand = registerCommands(requests.memory.wasm, commands);
+    this.#engineArgc = Int32Array.from(table.rows, ({ id, command }) =>
+      commands[id] === undefined ? -1 : (command.shortcut?.count ?? 0),
+    );
+    this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
+      typeof run === "function" ? run : blockingHandler,
+    );
+  }
+
+  /**
+   * Readies the state block for the request in the argv table, and finds its row. Our master may call a command by its own
+   * name.
+   */
+  prepareRequest(client: ClientConnection, argc: number): number {
+    const { requests, table } = this.parts;
+    const { bytes, u32 } = requests.memory;
+    u32[ARGC] = argc;
+    u32[DB] = client.database;
+    u32[PROTOCOL] = client.replyProtocol;
+    u32[NO_TOUCH] = client.isNoTouch ? 1 : 0;
+    u32[SLOT] = NO_SLOT;
+    const id = table.resolve(bytes, u32, requests.argv, argc);
+    return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
+  }
+
+  /**
+   * Runs the request in the argv table, whose row is `id`; whatever can refuse it has been asked.
+   * @param source tells where its bytes lie
+   */
+  run(client: ClientConnection, id: number, source: Decoder): void {
+    const { requests } = this.parts;
+    const { u32, wasm } = requests.memory;
+    const engineArgc = this.#engineArgc[id]!;
+    let replyAt = u32[REPLY_END]! - u32[REPLY]!;
+    if (engineArgc !== 0 && engineArgc !== u32[ARGC]) return this.#runHandler(client, id, source, replyAt);
+    const command = this.#firstCommand + id;
+    this.timer.join(id);
+    let status = wasm.runCommand(command);
+    if (status < 0) {
+      if (status === LEFT_TO_HANDLER) {
+        this.timer.leave();
+        return this.#runHandler(client, id, source, replyAt);
+      }
+      if (client.isMaster && (status === REFUSED_STRING_TOO_LONG || status === REFUSED_BIT_OFFSET))
+        status = this.#runUnlimited(command);
+      if (status === REFUSED_OUT_OF_MEMORY && replyAt > 0) {
+        // Earlier replies may be what takes the room.
+        client.sendReplies(this.parts.replies);
+        replyAt = 0;
+        status = wasm.runCommand(command);
+      }
+      if (status < 0) {
+        const { args, table } = this.parts;
+        this.requestErrors.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
+      }
+    }
+    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
+    const { observer, feed } = this.parts;
+    if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
+      return this.#propagateAndNotify(client, id, source, status, replyAt);
+    this.#propagate(client, source, status);
+    if (observer.isTimingEachCall) this.timer.stop(client);
+  }
+
+  /** What a master has done is done here too, whatever proto-max-bulk-len is here. */
+  #runUnlimited(command: number): number {
+    const { memory } = this.parts.requests;
+    const limit = memory.u32[STRING_MAX]!;
+    memory.u32[STRING_MAX] = LARGEST_STRING;
+    const status = memory.wasm.runCommand(command);
+    memory.u32[STRING_MAX] = limit;
+    return status;
+  }
+
+  /** An engine command has run, and somebody is to be told of it or of what it did. */
+  #propagateAndNotify(
+    client: ClientConnection,
+    id: number,
+    source: Decoder,
+    status: number,
+    replyAt: number,
+  ): void {
+    const { changes, feed, pushes, requests } = this.parts;
+    if (feed.isActive) feed.currentClient = client;
+    if (!client.isExecuting) pushes.begin(client, replyAt);
+    const hasEvents = requests.memory.u32[EVENT_COUNT] !== 0;
+    // A key that had expired and what came in its place are told together.
+    const isUnit = hasEvents && !client.isExecuting;
+    if (isUnit) changes.beginUnit();
+    if (hasEvents) this.#handleEvents(id);
+    this.#propagate(client, source, status);
+    if (isUnit) changes.endUnit();
+    this.afterCommand(client, id, true);
+  }
+
+  /** Logs what an engine command did, by what it returned. */
+  #propagate(client: ClientConnection, { start, at, multibulk }: Decoder, status: number): void {
+    const { changes } = this.parts;
+    if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, client.database);
+    else if (status > 0) changes.propagateVerbatim(status, client.database, multibulk ? start : at, at);
+  }
+
+  /** Events of an engine command: its reply stands, so where it would have stood when they were told is looked up. */
+  #handleEvents(id: number): void {
+    const { table, changes, notifications } = this.parts;
+    const { repliesFirst, shortcut } = table.rows[id]!.command;
+    // A shortcut serves the plain form of a command, which reads nothing.
+    notifications.position = repliesFirst === true && shortcut === undefined ? "after" : "before";
+    changes.handleEvents();
+    notifications.position = "here";
+  }
+
+  /** A command that TypeScript runs. */
+  #runHandler(client: ClientConnection, id: number, source: Decoder, replyAt: number): void {
+    const { args, reply, context, changes, feed, observer, pushes } = this.parts;
+    const { database } = client;
+    if (!client.isExecuting) pushes.begin(client, replyAt);
+    this.timer.start(id);
+    context.begin(client);
+    if (observer.hasMonitors) observer.feedMonitorsBeforeRun(client, id);
+    const isUnit = !client.isExecuting && this.parts.table.rows[id]!.command.deletesExpiredKeys !== true;
+    if (isUnit) changes.beginUnit();
+    if (feed.isActive) feed.currentClient = client;
+    reply.protocol = client.replyProtocol;
+    const handler = this.#handlers[id];
+    try {
+      if (handler === undefined) throw wrongArity(this.parts.table, id); // a container without its subcommand
+      handler(context, args, reply);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      this.requestErrors.fail(client, id, replyAt, error);
+    }
+    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
+    const { start, at, multibulk } = source;
+    context.end(database, multibulk ? start : at, at);
+    if (isUnit) changes.endUnit();
+    this.timer.stop(client);
+    this.afterCommand(client, id, false);
+  }
+
+  /** A request has run: monitors and those who cache keys are told. */
+  afterCommand(client: ClientConnection, id: number, isEngine: boolean): void {
+    const { observer, feed, tracking, pushes } = this.parts;
+    if (observer.isTimingEachCall) this.timer.stop(client);
+    if (observer.hasMonitors) observer.feedMonitors(client, id, isEngine);
+    if (tracking.isActive) tracking.afterCommand(client, id);
+    if (client.isExecuting) return; // whoever waits for the end of EXEC
+    feed.currentClient = undefined;
+    pushes.end();
+  }
+}

@@ -1,0 +1,93 @@
+// EXEC: runs the requests queued after MULTI with nothing between them, and answers with one array of their replies.
+import type { ReplyArena } from "../../engine/arena.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
+import type { Decoder } from "../../resp/decoder.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { ReplyOutput } from "../connections/reply-output.ts";
+import type { CallTimer } from "./call-timer.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { CommandRunner } from "./command-runner.ts";
+import { PRE_RUN_GATES, type Gates } from "../base/gates.ts";
+import type { Notifications } from "../pubsub/notifications.ts";
+import type { Pushes } from "../pubsub/pushes.ts";
+import type { RequestErrors } from "./request-errors.ts";
+import type { Router } from "./router.ts";
+import type { Stats } from "../base/stats.ts";
+import type { Transaction } from "../connections/transaction.ts";
+import type { NodeTransactions } from "./transactions.ts";
+
+export interface ExecParts {
+  readonly requests: RequestArena;
+  readonly replies: ReplyArena;
+  readonly reply: Reply;
+  readonly changes: Changes;
+  readonly gates: Gates;
+  readonly router: Router;
+  readonly stats: Stats;
+  readonly pushes: Pushes;
+  readonly transactions: NodeTransactions;
+  readonly notifications: Notifications;
+}
+
+export class Exec {
+  constructor(
+    private readonly parts: ExecParts,
+    private readonly runner: CommandRunner,
+    private readonly timer: CallTimer,
+    private readonly replyOutput: ReplyOutput,
+    private readonly requestErrors: RequestErrors,
+  ) {}
+
+  /** EXEC: what was queued runs, and its replies are the elements of one. */
+  run(client: ClientConnection, transaction: Transaction, id: number): void {
+    const { pushes, replies, requests, stats, transactions } = this.parts;
+    const isReplySuppressed = client.replyMode !== "on";
+    const replyAt = replies.length;
+    this.timer.beginExec(transaction);
+    const sinceUs = this.timer.sinceUs;
+    pushes.begin(client, replyAt);
+    try {
+      requests.within(() => this.#runAll(client, transaction, isReplySuppressed));
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      this.requestErrors.fail(client, id, replyAt, error);
+    }
+    this.timer.stop(client);
+    stats.recordCall(id, this.timer.sinceUs - sinceUs, 1);
+    transactions.discard(client);
+    if (isReplySuppressed) this.replyOutput.suppressReply(client, replyAt);
+    else if (client.replyMode === "skip") client.consumeReplySuppression(); // CLIENT REPLY SKIP was about the next request
+    this.runner.afterCommand(client, id, true);
+  }
+
+  #runAll(client: ClientConnection, transaction: Transaction, isReplySuppressed: boolean): void {
+    const { changes, notifications, pushes, reply, transactions } = this.parts;
+    reply.protocol = client.protocol;
+    if (!transactions.mayRun(client, transaction)) return reply.nullArray();
+    if (!isReplySuppressed) reply.array(transaction.queue.count);
+    const { writtenBytes } = client;
+    transaction.isExecuting = true;
+    changes.beginUnit();
+    notifications.isInTransaction = true;
+    transaction.queue.each((decoder) => this.#runQueued(client, decoder, isReplySuppressed));
+    notifications.isInTransaction = false;
+    changes.endUnit();
+    if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
+  }
+
+  /** One request of a transaction that EXEC runs. */
+  #runQueued(client: ClientConnection, decoder: Decoder, isReplySuppressed: boolean): void {
+    const { gates, replies, router } = this.parts;
+    const id = this.runner.prepareRequest(client, decoder.argc);
+    if (router.hasKeys[id] === 1) router.locate(id);
+    const closedGates = gates.needs[id]! & gates.closed;
+    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+    const replyAt = replies.length;
+    this.runner.run(client, id, decoder);
+    // CLIENT REPLY OFF among them silences what follows, itself included.
+    if (isReplySuppressed || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
+    if (!client.isFinishing) this.replyOutput.ensureCapacity(client);
+  }
+}

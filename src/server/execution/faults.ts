@@ -1,0 +1,99 @@
+// Answers that a test wants of a node in place of the right ones: an error, or the reply later. While it wants none, a gate is open and
+// requests pass as ever.
+import type { CommandTable } from "../../commands/table.ts";
+import type { Memory } from "../../engine/memory.ts";
+import { after, type Timer } from "../../io/clock.ts";
+import { byteText, toUnicode } from "../../resp/byte-text.ts";
+import type { ReplyError } from "../../resp/errors.ts";
+import type { Router } from "./router.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import { type Gates, POSTPONE, NEEDS_NO_FAULT } from "../base/gates.ts";
+
+export interface RequestFault {
+  /** By its full name. */
+  readonly command: string;
+  /** One of its keys; undefined = any request of the command. */
+  readonly key: RegExp | string | undefined;
+  /** So many requests meet it. */
+  readonly times: number;
+  /** An error, or the milliseconds a request waits before it runs. */
+  readonly answer: ReplyError | number;
+}
+
+export interface FaultParts {
+  readonly gates: Gates;
+  readonly memory: Memory;
+  readonly router: Router;
+  readonly table: CommandTable;
+}
+
+export class RequestFaults {
+  #faults: { readonly ids: readonly number[]; readonly fault: RequestFault; remaining: number }[] = [];
+  /** By client whose request waits: until when; undefined = its time has come, and it runs as soon as nothing else holds it. */
+  readonly #postponed = new Map<ClientConnection, Timer | undefined>();
+
+  constructor(private readonly parts: FaultParts) {}
+
+  /** Throws an Error when there is no such command. */
+  add(fault: RequestFault): void {
+    const row = this.parts.table.named(fault.command);
+    if (row === undefined) throw new Error(`unknown command '${fault.command}'`);
+    const ids = [row, ...row.subcommands].map(({ id }) => id);
+    this.#faults.push({ ids, fault, remaining: fault.times });
+    this.#setGate();
+  }
+
+  /** Answers as ever from now on; requests that wait run. To be called in the node's domain, outside of any request. */
+  clear(): void {
+    this.#faults = [];
+    this.#setGate();
+    for (const client of this.#postponed.keys()) this.#retry(client);
+  }
+
+  stop(): void {
+    for (const timer of this.#postponed.values()) timer?.stop();
+  }
+
+  #setGate(): void {
+    this.parts.gates.set(NEEDS_NO_FAULT, this.#faults.length + this.#postponed.size > 0);
+  }
+
+  /** What becomes of the request at hand; undefined = it runs. */
+  inject(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
+    if (this.#postponed.get(client) !== undefined) return POSTPONE; // others let go of it too early
+    if (this.#postponed.delete(client)) {
+      this.#setGate();
+      return undefined;
+    }
+    const match = this.#faults.find(({ ids, fault }) => ids.includes(id) && this.#matchesKey(fault, id));
+    if (match === undefined) return undefined;
+    if (--match.remaining <= 0) this.#faults = this.#faults.filter((each) => each !== match);
+    const { answer } = match.fault;
+    if (typeof answer === "number")
+      this.#postponed.set(
+        client,
+        after(answer, () => this.#retry(client)),
+      );
+    this.#setGate();
+    return typeof answer === "number" ? POSTPONE : answer;
+  }
+
+  #matchesKey({ key }: RequestFault, id: number): boolean {
+    if (key === undefined) return true;
+    const { memory, router } = this.parts;
+    let isMatch = false;
+    router.eachKey(id, ({ ptr, length }) => {
+      const name = toUnicode(byteText(memory.bytes, ptr, ptr + length));
+      isMatch ||= typeof key === "string" ? name === key : name.search(key) >= 0;
+    });
+    return isMatch;
+  }
+
+  #retry(client: ClientConnection): void {
+    this.#postponed.get(client)?.stop();
+    this.#postponed.set(client, undefined);
+    client.processBufferedInput();
+    if (!client.isPostponedOrBlocked) this.#postponed.delete(client); // it was refused, or the client has left
+    this.#setGate();
+  }
+}

@@ -1,0 +1,111 @@
+// The Context a handler sees: one per node, pointed at each request in turn.
+import { RECORDED } from "../../../assembly/abi.ts";
+import type { Context, Server } from "../../commands/context.ts";
+import type { ReplyArena } from "../../engine/arena.ts";
+import type { EngineCommand } from "../../engine/exports.ts";
+import { InnerRequests, type Word } from "../../engine/inner.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { Rdb } from "../../engine/rdb.ts";
+import type { Memory } from "../../engine/memory.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
+import { refusal } from "../../engine/refused.ts";
+import type { Slice } from "../../resp/reply.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ClientConnection } from "../connections/client.ts";
+
+export interface ContextParts extends Server {
+  readonly memory: Memory;
+  readonly requests: RequestArena;
+  readonly replies: ReplyArena;
+  readonly changes: Changes;
+  readonly keys: Keys;
+  readonly rdb: Rdb;
+}
+
+export class RequestContext implements Context {
+  #client: ClientConnection | undefined;
+  /** Arguments not to be shown; empty for nearly every request. */
+  readonly #redacted = new Set<number>();
+
+  readonly #inner: InnerRequests;
+
+  constructor(readonly server: ContextParts) {
+    this.#inner = new InnerRequests(server.requests);
+  }
+
+  get keys(): Keys {
+    return this.server.keys;
+  }
+
+  get rdb(): Rdb {
+    return this.server.rdb;
+  }
+
+  /** A handler is about to run for this client. */
+  begin(client: ClientConnection): void {
+    this.server.changes.begin();
+    this.#client = client;
+    if (this.#redacted.size > 0) this.#redacted.clear();
+  }
+
+  /**
+   * The handler has run: what it changed is logged.
+   * @param database the one it ran in
+   * @param from where its request lies, to `to`; equal = it is logged as its arguments
+   */
+  end(database: number, from: number, to: number): void {
+    const { changes } = this.server;
+    changes.commit(database, from, to);
+    changes.handleEvents();
+  }
+
+  redact(index: number): void {
+    this.#redacted.add(index);
+  }
+
+  isRedacted(index: number): boolean {
+    return this.#redacted.has(index);
+  }
+
+  get nowMs(): number {
+    return this.server.memory.nowMs;
+  }
+
+  get client(): ClientConnection {
+    if (this.#client === undefined) throw new Error("the request context was used outside of a request");
+    return this.#client;
+  }
+
+  changed(count = 1): void {
+    this.server.changes.changed(count);
+  }
+
+  relay(): void {
+    this.server.changes.propagateMessage(this.server.memory.database);
+  }
+
+  run(command: EngineCommand, words: readonly Word[], keyAt = 1, head = 0): boolean {
+    const { memory, changes, replies } = this.server;
+    const replyAt = replies.length;
+    const status = this.#inner.run(command, words, keyAt);
+    if (status < 0) throw refusal(status);
+    if (head > 0) replies.cut(replyAt, head);
+    if (status === 0) replies.truncate(replyAt);
+    else if (status >= RECORDED) changes.propagateRewritten(status - RECORDED, memory.database);
+    else changes.propagate(memory.database, words);
+    return status > 0;
+  }
+
+  read(command: EngineCommand, words: readonly Word[], keyAt = 1): void {
+    const status = this.#inner.run(command, words, keyAt);
+    if (status < 0) throw refusal(status);
+  }
+
+  notify(kind: number, key: Slice | Uint8Array, database = this.server.memory.database): void {
+    this.server.changes.notify(database, kind, key);
+  }
+
+  propagate(...parts: readonly (string | Slice | Uint8Array)[]): void {
+    this.server.changes.propagate(this.server.memory.database, parts);
+  }
+}

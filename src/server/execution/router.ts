@@ -1,0 +1,204 @@
+// Where a request's keys live: its slot goes into the state block for the engine, and in cluster mode it decides whether
+// the request is served here. Slots that are served without more ado are ones in an array the cluster machine keeps;
+// everything else is the machine's `route` to decide.
+import { STATE_ARGC, STATE_SLOT } from "../../../assembly/abi.ts";
+import { flagBit } from "../../commands/flags.ts";
+import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
+import type { ReplyError } from "../../resp/errors.ts";
+import type { Slice } from "../../resp/reply.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { POSTPONE } from "../base/gates.ts";
+import type { Transaction } from "../connections/transaction.ts";
+import type { DeclaredFlags } from "./scripting/declared-flags.ts";
+
+const ARGC = STATE_ARGC >> 2;
+const SLOT = STATE_SLOT >> 2;
+
+/** Why a request does not run here and now: it is refused, or its slot changes hands and it waits to be routed anew. */
+export type RouteRejection = ReplyError | typeof POSTPONE;
+
+/** What decides about slots that are not simply served here; undefined = the node is not part of a cluster. */
+export interface SlotAuthority {
+  /** The node knows of no cluster yet: it serves every slot, and requests may name keys of several. */
+  readonly isAlone: boolean;
+  /** By slot: 1 = any client is served here. */
+  readonly serveHere: Uint8Array;
+  /** Whether a request of one key of the slot is served after ASKING; false = not for that alone. */
+  servesAsking(slot: number): boolean;
+  /** Decides for all else. */
+  refusal(request: SlotRequest, client: ClientConnection): RouteRejection | undefined;
+  /** Returns an authority that keeps deciding as this one does now. */
+  pinned(): SlotAuthority;
+}
+
+/** What a request, or a whole transaction, wants of the slot of its first key. */
+export interface SlotRequest {
+  readonly slot: number;
+  readonly isCrossSlot: boolean;
+  /** Row of the command; of a transaction, EXEC's. */
+  readonly id: number;
+  /** Bits of flags.ts: the row's, or those of any request of a transaction. */
+  readonly flags: number;
+  /** Visits each of its keys. */
+  eachKey(visit: (key: Slice) => void): void;
+}
+
+export class Router {
+  /** See CommandTable. */
+  readonly hasKeys: Uint8Array;
+  readonly #onlyKey: Uint8Array;
+  readonly #keyPositions = new KeyPositions();
+
+  constructor(
+    private readonly table: CommandTable,
+    private readonly requests: RequestArena,
+    private readonly args: Args,
+    private readonly authority: SlotAuthority | undefined,
+    private readonly declared: DeclaredFlags,
+  ) {
+    this.hasKeys = table.hasKeys;
+    this.#onlyKey = table.onlyKey;
+  }
+
+  /** Returns a router that later changes of the cluster's state do not affect. */
+  pinned(): Router {
+    return new Router(this.table, this.requests, this.args, this.authority?.pinned(), this.declared);
+  }
+
+  /** Finds the slot of the request in the argv table. @returns why it is not served here now, if it is not */
+  route(id: number, argc: number, client: ClientConnection): RouteRejection | undefined {
+    const { memory } = this.requests;
+    const only = this.#onlyKey[id]!;
+    if (only === 0) return this.#routeMultiKey(id, client);
+    if (only >= argc) return undefined;
+    const pair = this.requests.argv + only * 2;
+    const slot = memory.wasm.slotOf(memory.u32[pair]!, memory.u32[pair + 1]!);
+    memory.u32[SLOT] = slot;
+    const { authority } = this;
+    if (authority === undefined || authority.serveHere[slot] === 1 || client.isMaster) return undefined;
+    const isAsking = client.asking || (this.table.flags[id]! & flagBit.asking) !== 0;
+    if (isAsking && authority.servesAsking(slot)) return undefined;
+    return authority.refusal(this.#request(slot, false, id), client);
+  }
+
+  /** Whether the keys of a request have to share a slot. */
+  get bindsKeys(): boolean {
+    return this.authority?.isAlone === false;
+  }
+
+  /** Finds the slot of a request that is served here whatever it is. */
+  locate(id: number): void {
+    const { memory } = this.requests;
+    const { table, args } = this;
+    const only = this.#onlyKey[id]!;
+    let first = only;
+    if (only === 0 && findKeys(table, id, args, this.#keyPositions) && this.#keyPositions.count > 0)
+      first = this.#keyPositions.earliest;
+    if (first > 0 && first < args.count) memory.u32[SLOT] = this.#slotAt(first);
+  }
+
+  /** The request just placed is queued: its slots are the transaction's. */
+  addSlotsTo(id: number, transaction: Transaction): void {
+    const positions = this.#keyPositions;
+    if (this.hasKeys[id] === 0 || !findKeys(this.table, id, this.args, positions) || positions.count === 0)
+      return;
+    transaction.addSlot(this.requests.memory.u32[SLOT]!);
+    // It may name keys of several if the node is alone, which it may not be any more when EXEC comes.
+    if (positions.count === 1 || this.authority?.isAlone !== true) return;
+    for (let n = 0; n < positions.count; n++) transaction.addSlot(this.#slotAt(positions.position(n)));
+  }
+
+  /** As `route` for all requests of a transaction. */
+  routeTransaction(
+    transaction: Transaction,
+    id: number,
+    client: ClientConnection,
+  ): RouteRejection | undefined {
+    const { authority } = this;
+    const { slot, isCrossSlot } = transaction;
+    if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
+    if (authority.serveHere[slot] === 1 && !isCrossSlot) return undefined;
+    const eachKey = (visit: (key: Slice) => void): void =>
+      this.eachRequest(id, transaction, (queued) => void this.eachKey(queued, visit));
+    return authority.refusal({ slot, isCrossSlot, id, flags: transaction.flags, eachKey }, client);
+  }
+
+  /**
+   * Visits each key that the request at hand may write, or any request of a transaction; undefined = one that names no keys
+   * and may write any, such as FLUSHALL.
+   * @param transaction what EXEC is about to run; undefined = the request at hand alone
+   */
+  eachWrittenKey(
+    id: number,
+    transaction: Transaction | undefined,
+    visit: (key: Slice | undefined) => void,
+  ): void {
+    if (transaction === undefined) this.#eachKeyWrittenBy(id, visit);
+    else this.eachRequest(id, transaction, (row) => this.#eachKeyWrittenBy(row, visit));
+  }
+
+  #eachKeyWrittenBy(id: number, visit: (key: Slice | undefined) => void): void {
+    const mayWrite =
+      (this.table.flags[id]! & flagBit.write) !== 0 || this.table.rows[id]!.command.runs !== undefined;
+    if (mayWrite && !this.eachKey(id, visit)) visit(undefined);
+  }
+
+  /**
+   * Visits the row of each request that is about to run; its words are those of the argv table then.
+   * @param transaction what EXEC is about to run; undefined = the request at hand alone
+   */
+  eachRequest(id: number, transaction: Transaction | undefined, visit: (id: number) => void): void {
+    if (transaction === undefined) return visit(id);
+    this.requests.within(() =>
+      transaction.queue.each(({ argc }) => {
+        const { memory, argv } = this.requests;
+        memory.u32[ARGC] = argc;
+        visit(this.table.resolveAny(memory.bytes, memory.u32, argv, argc));
+      }),
+    );
+  }
+
+  /** Visits each key of the request at hand. @returns whether it names any */
+  eachKey(id: number, visit: (key: Slice) => void): boolean {
+    const { args, table } = this;
+    if (this.hasKeys[id] === 0 || !findKeys(table, id, args, this.#keyPositions)) return false;
+    for (let n = 0; n < this.#keyPositions.count; n++) visit(args.at(this.#keyPositions.position(n)));
+    return this.#keyPositions.count > 0;
+  }
+
+  #routeMultiKey(id: number, client: ClientConnection): RouteRejection | undefined {
+    const { args, authority } = this;
+    const { memory } = this.requests;
+    const positions = this.#keyPositions;
+    if (!findKeys(this.table, id, args, positions) || positions.count === 0) return undefined;
+    const { earliest } = positions;
+    const first = positions.position(0);
+    const slot = this.#slotAt(first);
+    // What is served here may still have keys of several slots, outside of a cluster.
+    memory.u32[SLOT] = earliest === first ? slot : this.#slotAt(earliest);
+    if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
+    let isCrossSlot = false;
+    for (let n = 1; n < positions.count && !isCrossSlot; n++)
+      isCrossSlot = this.#slotAt(positions.position(n)) !== slot;
+    if (authority.serveHere[slot] === 1 && !isCrossSlot) return undefined;
+    return authority.refusal(this.#request(slot, isCrossSlot, id), client);
+  }
+
+  #slotAt(index: number): number {
+    const { args } = this;
+    return this.requests.memory.wasm.slotOf(args.ptr(index), args.length(index));
+  }
+
+  #request(slot: number, isCrossSlot: boolean, id: number): SlotRequest {
+    return {
+      slot,
+      isCrossSlot,
+      id,
+      flags: this.declared.of(id),
+      eachKey: (visit) => void this.eachKey(id, visit),
+    };
+  }
+}

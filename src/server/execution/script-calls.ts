@@ -1,0 +1,263 @@
+// The commands that a script calls. Each runs as a request of the client that sent the script: with its database and its
+// rights, routed like any other, and told to whoever watches. What differs is told here: nothing may wait, and a script that has
+// written something is not stopped by the state of the server any more.
+//
+// A script runs within the request that sent it. That request's words make room for those of the calls, and are back when
+// the script has ended.
+import {
+  STATE_ARGC,
+  STATE_DB,
+  STATE_NO_TOUCH,
+  STATE_PROTOCOL,
+  STATE_SLOT,
+  NO_SLOT,
+} from "../../../assembly/abi.ts";
+import { flagBit } from "../../commands/flags.ts";
+import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
+import type { ReplyArena } from "../../engine/arena.ts";
+import type { Args } from "../../engine/args.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
+import { Decoder } from "../../resp/decoder.ts";
+import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import { type Gates, POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
+import type { Stats } from "../base/stats.ts";
+import type { Notifications } from "../pubsub/notifications.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { CallTimer } from "./call-timer.ts";
+import type { CommandRunner } from "./command-runner.ts";
+import type { RouteRejection, Router } from "./router.ts";
+
+const STATE = [STATE_ARGC, STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL, STATE_SLOT].map((at) => at >> 2);
+const ARGC = STATE_ARGC >> 2;
+const SLOT = STATE_SLOT >> 2;
+
+const UNKNOWN_COMMAND = "ERR Unknown Redis command called from script";
+const WRONG_ARITY = "ERR Wrong number of args calling Redis command from script";
+const NOT_ALLOWED = "ERR This Redis command is not allowed from script";
+const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
+const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
+const CROSS_SLOT = "ERR Script attempted to access keys that do not hash to the same slot";
+const NON_LOCAL_KEY = "ERR Script attempted to access a non local key in a cluster node";
+const DOWN = "ERR Script attempted to execute a command while the cluster is down";
+const DOWN_FOR_WRITES =
+  "ERR Script attempted to execute a write command while the cluster is down and readonly";
+
+export interface ScriptCallParts {
+  readonly args: Args;
+  readonly changes: Changes;
+  readonly gates: Gates;
+  readonly notifications: Notifications;
+  readonly replies: ReplyArena;
+  readonly reply: Reply;
+  readonly requests: RequestArena;
+  readonly router: Router;
+  readonly scripting: { readonly allowsAll: boolean };
+  readonly stats: Stats;
+  readonly table: CommandTable;
+}
+
+/** What a script may do. */
+export interface ScriptPermissions {
+  readonly isReadOnly: boolean;
+  /** It may take memory beyond maxmemory. */
+  readonly allowsOom: boolean;
+  readonly allowsCrossSlot: boolean;
+}
+
+export class ScriptCalls {
+  /** Where the reply of the last call begins, in bytes from the start of the arena. */
+  replyAt = 0;
+  /** The script has changed something, or tried to. */
+  hasWritten = false;
+  #client: ClientConnection | undefined;
+  #permissions!: ScriptPermissions;
+  /** There was no room below maxmemory when the script began. */
+  #lacksMemory = false;
+  /** Slot of its keys; NO_SLOT = it has named none yet. */
+  #slot = NO_SLOT;
+  /** Of the request that sent the script: its words, the state it runs in, and what the client was set to. */
+  #savedArgv = new Uint32Array(64);
+  readonly #savedState = new Uint32Array(STATE.length);
+  #savedDatabase = 0;
+  /** What the script has selected. */
+  #scriptDatabase = 0;
+  /** ASKING was said before the script: it holds for all that it calls. */
+  #wasAsking = false;
+  #savedAsking = false;
+  #savedReplyMode: ClientConnection["replyMode"] = "on";
+  /** Its bytes are no RESP: what is logged is put together from the words. */
+  readonly #source = new Decoder();
+  /** Routes by the cluster's state at an earlier time; see `pinRoutes`. */
+  #pinnedRouter: Router | undefined;
+
+  constructor(
+    private readonly parts: ScriptCallParts,
+    private readonly runner: CommandRunner,
+    private readonly timer: CallTimer,
+    /** What times the request that sent the script. */
+    private readonly outer: CallTimer,
+  ) {}
+
+  get client(): ClientConnection | undefined {
+    return this.#client;
+  }
+
+  begin(client: ClientConnection, permissions: ScriptPermissions): void {
+    const { gates, requests } = this.parts;
+    const { u32 } = requests.memory;
+    const length = u32[ARGC]! * 2;
+    if (length > this.#savedArgv.length) this.#savedArgv = new Uint32Array(length * 2);
+    const { argv } = requests;
+    for (let i = 0; i < length; i++) this.#savedArgv[i] = u32[argv + i]!;
+    for (let i = 0; i < STATE.length; i++) this.#savedState[i] = u32[STATE[i]!]!;
+    this.#permissions = permissions;
+    this.#lacksMemory = !client.isMaster && gates.lacksMemory(client);
+    this.#slot = u32[SLOT]!;
+    this.hasWritten = false;
+    this.#pinnedRouter = undefined;
+    this.#wasAsking = client.asking;
+    this.#enter(client, client.database);
+  }
+
+  /** The script of this client goes on after `end`: it had not ended. */
+  resume(client: ClientConnection): void {
+    this.#savedState.fill(0); // what sent it is no more
+    this.#enter(client, this.#scriptDatabase);
+    this.timer.restart(client);
+  }
+
+  /**
+   * Called when the script is suspended. If it has written, its remaining commands are routed by the cluster's state of this
+   * moment. Otherwise a failure elsewhere in the cluster would abort it between two writes.
+   */
+  pinRoutes(): void {
+    if (this.hasWritten) this.#pinnedRouter ??= this.parts.router.pinned();
+  }
+
+  /** What went before was the script's own time: no command that it calls is said to have taken it. */
+  excludeScriptTime(): void {
+    this.timer.stop();
+  }
+
+  #enter(client: ClientConnection, database: number): void {
+    const { notifications } = this.parts;
+    this.#client = client;
+    this.#savedDatabase = client.database;
+    client.database = database;
+    this.#savedReplyMode = client.replyMode;
+    client.replyMode = "on";
+    client.replyProtocol = 2;
+    client.isInScript = true;
+    this.#savedAsking = client.asking;
+    client.asking = this.#wasAsking;
+    if (!notifications.isInTransaction) notifications.isBeforeReply = true;
+    this.timer.sinceUs = this.outer.sinceUs;
+  }
+
+  end(): void {
+    const { changes, notifications, reply, requests } = this.parts;
+    const client = this.#client!;
+    this.timer.stop();
+    this.outer.cachedNowUs = this.timer.sinceUs;
+    this.#client = undefined;
+    client.asking = this.#savedAsking;
+    client.isInScript = false;
+    client.replyProtocol = client.protocol;
+    client.replyMode = this.#savedReplyMode;
+    this.#scriptDatabase = client.database;
+    client.database = this.#savedDatabase;
+    notifications.isBeforeReply = false;
+    const { memory } = requests;
+    for (let i = 0; i < STATE.length; i++) memory.u32[STATE[i]!] = this.#savedState[i]!;
+    const { argv } = requests;
+    const length = memory.u32[ARGC]! * 2;
+    for (let i = 0; i < length; i++) memory.u32[argv + i] = this.#savedArgv[i]!;
+    changes.begin(); // each call has been logged: the script itself is not
+    reply.protocol = client.protocol;
+  }
+
+  /**
+   * Runs the request in the argv table.
+   * @returns why not, one character per byte; undefined = its reply is the end of the arena, from `replyAt` on
+   */
+  call(): string | undefined {
+    const { gates, replies, requests, router, stats } = this.parts;
+    const client = this.#client!;
+    const argc = requests.memory.u32[ARGC]!;
+    const id = this.runner.prepareRequest(client, argc);
+    if (id === UNKNOWN) {
+      stats.recordErrorReply(UNKNOWN_COMMAND);
+      return UNKNOWN_COMMAND;
+    }
+    const closedGates = gates.needs[id]! & (client.closedGates | gates.closed);
+    const refusal = this.#refusal(client, id, argc, closedGates);
+    if (refusal !== undefined) {
+      stats.recordRejection(id, refusal);
+      return refusal;
+    }
+    if (router.hasKeys[id] === 1) {
+      const rejection = this.#routingError(client, id, argc);
+      if (rejection !== undefined) {
+        stats.recordRejection(id, rejection);
+        return rejection;
+      }
+    }
+    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+    const { writtenBytes } = client;
+    const replyAt = replies.length;
+    this.runner.run(client, id, this.#source);
+    this.replyAt = client.writtenBytes === writtenBytes ? replyAt : 0; // it may have had to make room
+    return undefined;
+  }
+
+  #refusal(client: ClientConnection, id: number, argc: number, closedGates: number): string | undefined {
+    const { gates, table } = this.parts;
+    if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
+    const flags = table.flags[id]!;
+    if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
+    if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
+      return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
+    const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
+    if (isChecked && gates.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
+    if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#permissions.isReadOnly)
+      return READ_ONLY;
+    if (isChecked) {
+      const refusal = gates.checkInScript(closedGates);
+      if (refusal !== undefined) return refusal.message;
+    }
+    if ((flags & flagBit.write) === 0) return undefined;
+    const isDenyOom = (flags & flagBit.denyoom) !== 0 && !this.#permissions.allowsOom;
+    if (this.#lacksMemory && isDenyOom && !this.hasWritten) return OUT_OF_MEMORY;
+    this.hasWritten = true;
+    return undefined;
+  }
+
+  /** Whether an XREAD or XREADGROUP says BLOCK. */
+  #hasBlockOption(): boolean {
+    const { args } = this.parts;
+    for (let i = 1; i < args.count && !args.is(i, "STREAMS"); i++) if (args.is(i, "BLOCK")) return true;
+    return false;
+  }
+
+  /** Why the keys of the request cannot be used here. */
+  #routingError(client: ClientConnection, id: number, argc: number): string | undefined {
+    const { requests } = this.parts;
+    const router = this.#pinnedRouter ?? this.parts.router;
+    const rejection = router.route(id, argc, client);
+    if (rejection !== undefined) return routingErrorText(rejection);
+    if (!router.bindsKeys) return undefined;
+    const slot = requests.memory.u32[SLOT]!;
+    if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
+    if (this.#slot !== NO_SLOT) return CROSS_SLOT;
+    this.#slot = slot;
+    return undefined;
+  }
+}
+
+function routingErrorText(rejection: RouteRejection): string {
+  if (rejection === POSTPONE || !rejection.message.startsWith("CLUSTERDOWN The cluster is down"))
+    return NON_LOCAL_KEY;
+  return rejection.message.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
+}

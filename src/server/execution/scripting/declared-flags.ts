@@ -1,0 +1,52 @@
+// What a request is that runs a script: whether it writes, takes memory or may be given old data is the script's to declare, in its
+// first line or for each function. One that declares nothing is what its row says.
+import { flagBit } from "../../../commands/flags.ts";
+import type { Command } from "../../../commands/row.ts";
+import type { CommandTable } from "../../../commands/table.ts";
+import type { Args } from "../../../engine/args.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { readShebang, type ScriptFlag } from "../../../scripting/shebang.ts";
+import type { NodeFunctions } from "./functions.ts";
+import type { NodeScripting } from "./scripting.ts";
+
+/** Of a row, those that a script declares in its place. */
+const DECLARABLE_FLAGS = flagBit.stale | flagBit.denyoom | flagBit.write | flagBit.may_replicate;
+
+export interface DeclaredFlagsParts {
+  readonly args: Args;
+  readonly functions: NodeFunctions;
+  readonly scripting: NodeScripting;
+  readonly table: CommandTable;
+}
+
+export class DeclaredFlags {
+  constructor(private readonly parts: DeclaredFlagsParts) {}
+
+  /** Flags of the request at hand, as bits. */
+  of(id: number): number {
+    const { table } = this.parts;
+    const flags = table.flags[id]!;
+    const { runs } = table.rows[id]!.command;
+    const declared = runs === undefined ? undefined : this.#declared(runs);
+    if (declared === undefined) return flags;
+    const writes = !declared.has("no-writes");
+    return (
+      (flags & ~DECLARABLE_FLAGS) |
+      (writes ? flagBit.write : 0) |
+      (writes && !declared.has("allow-oom") ? flagBit.denyoom : 0) |
+      (declared.has("allow-stale") ? flagBit.stale : 0)
+    );
+  }
+
+  #declared(runs: NonNullable<Command["runs"]>): ReadonlySet<ScriptFlag> | undefined {
+    const { args, functions, scripting } = this.parts;
+    if (runs === "digest") return scripting.find(args.view(1))?.flags;
+    if (runs === "function") return functions.catalogue.find(args.latin1(1))?.flags;
+    try {
+      return readShebang(args.view(1)).flags;
+    } catch (error) {
+      if (error instanceof ReplyError) return undefined; // it is told when the script is to run
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,97 @@
+// Functions of this node: the libraries it has, with the node around them.
+import type { Context } from "../../../commands/context.ts";
+import type { Functions, RestorePolicy, RunningFunction } from "../../../commands/scripting/functions.ts";
+import type { Rdb } from "../../../engine/rdb.ts";
+import { monotonicMs } from "../../../io/clock.ts";
+import { RdbError } from "../../../rdb/reader.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import type { Catalogue } from "../../../scripting/functions/catalogue.ts";
+import { FunctionEngine } from "../../../scripting/functions/engine.ts";
+import type { LibraryFunction } from "../../../scripting/functions/library.ts";
+import type { NodeScripting } from "./scripting.ts";
+
+/** A library that a client sends may take so long to register its functions. */
+const LOAD_LIMIT_MS = 500;
+/** The same for all libraries of a FUNCTION RESTORE together. */
+const RESTORE_LIMIT_MS = 5000;
+
+export class NodeFunctions implements Functions {
+  readonly #engine: FunctionEngine;
+
+  constructor(
+    private readonly scripting: NodeScripting,
+    private readonly rdb: Rdb,
+  ) {
+    this.#engine = new FunctionEngine(scripting.parts);
+  }
+
+  get catalogue(): Catalogue {
+    return this.#engine.catalogue;
+  }
+
+  get memoryBytes(): number {
+    return this.#engine.memoryBytes;
+  }
+
+  /** The texts of all libraries as files and copies hold them. */
+  get serializedLibraries(): readonly Uint8Array[] {
+    return Array.from(this.catalogue.libraries, ({ code }) => this.rdb.text(code));
+  }
+
+  load(code: Uint8Array, replaces: boolean, isLimited: boolean): string {
+    return this.#engine.load(code, replaces, isLimited ? deadlineIn(LOAD_LIMIT_MS) : undefined);
+  }
+
+  /** Takes a library out of a file or a copy. Throws an RdbError. */
+  loadFromRdb(code: Uint8Array, replaces = false): void {
+    withRdbErrors(() => this.#engine.load(code, replaces));
+  }
+
+  /**
+   * Finds out whether a library could be taken, before others make room for it. Throws an RdbError.
+   * @param keepsExisting those that are here stay
+   */
+  check(code: Uint8Array, keepsExisting = false): void {
+    withRdbErrors(() => this.#engine.check(code, keepsExisting));
+  }
+
+  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void {
+    this.#engine.restore(codes, policy, isLimited ? deadlineIn(RESTORE_LIMIT_MS) : undefined);
+  }
+
+  delete(name: string): boolean {
+    return this.#engine.delete(name);
+  }
+
+  clear(): void {
+    this.#engine.clear();
+  }
+
+  run(ctx: Context, called: LibraryFunction, isReadOnly: boolean, keyCount: number): void {
+    this.scripting.execute(ctx, "FUNCTION", this.#engine, called, { byDigest: true, isReadOnly }, keyCount);
+  }
+
+  get running(): RunningFunction | undefined {
+    return this.scripting.runningFunction;
+  }
+
+  kill(): void {
+    this.scripting.kill("FUNCTION");
+  }
+}
+
+/** Returns a function that is true once `ms` have passed. */
+function deadlineIn(ms: number): () => boolean {
+  const endAtMs = monotonicMs() + ms;
+  return () => monotonicMs() > endAtMs;
+}
+
+/** What is wrong with a library is wrong with the file or copy that holds it. */
+function withRdbErrors(run: () => void): void {
+  try {
+    run();
+  } catch (error) {
+    if (error instanceof ReplyError) throw new RdbError(error.message.replace(/^ERR /, ""));
+    throw error;
+  }
+}

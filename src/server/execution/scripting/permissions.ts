@@ -1,0 +1,64 @@
+// Whether a script may begin, and what it may do, by what its first line says of it. One that says nothing may begin, and each
+// command it calls is looked at by itself.
+import {
+  aofMisconfForScript,
+  MASTER_DOWN,
+  MASTER_DOWN_FOR_SCRIPT,
+  MISCONF_FOR_SCRIPT,
+  NO_REPLICAS,
+  OOM_FOR_SCRIPT,
+  NOT_IN_CLUSTER,
+  READ_ONLY_FOR_SCRIPT,
+  SCRIPT_WRITES,
+} from "../../../resp/errors.ts";
+import type { ScriptFlag } from "../../../scripting/shebang.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { Node } from "../../node.ts";
+import type { ScriptPermissions } from "../script-calls.ts";
+
+const UNRESTRICTED: ScriptPermissions = { isReadOnly: false, allowsOom: false, allowsCrossSlot: true };
+const READ_ONLY: ScriptPermissions = { ...UNRESTRICTED, isReadOnly: true };
+
+/**
+ * Throws a ReplyError when the script may not begin.
+ * @param flags of its first line; undefined = there is none
+ * @param isReadOnly EVAL_RO or EVALSHA_RO was said
+ */
+export function permissionsOf(
+  node: Node,
+  client: ClientConnection,
+  flags: ReadonlySet<ScriptFlag> | undefined,
+  isReadOnly: boolean,
+): ScriptPermissions {
+  const { isStale } = node.replication;
+  if (flags === undefined) {
+    if (isStale) throw MASTER_DOWN;
+    return isReadOnly ? READ_ONLY : UNRESTRICTED;
+  }
+  const writes = !flags.has("no-writes");
+  if (flags.has("no-cluster") && node.requiresSameSlot) throw NOT_IN_CLUSTER;
+  if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
+  if (writes) checkCanWrite(node, client, isReadOnly);
+  const allowsOom = flags.has("allow-oom");
+  if (writes && !allowsOom && node.gates.lacksMemory(client)) throw OOM_FOR_SCRIPT;
+  return {
+    isReadOnly: isReadOnly || !writes,
+    allowsOom,
+    allowsCrossSlot: flags.has("allow-cross-slot-keys"),
+  };
+}
+
+/** The script says that it writes. */
+function checkCanWrite(
+  { aof, persistence, replication }: Node,
+  { isMaster }: ClientConnection,
+  isReadOnly: boolean,
+): void {
+  if (!isMaster) {
+    if (replication.isReadOnly) throw READ_ONLY_FOR_SCRIPT;
+    if (persistence.stopsWrites) throw MISCONF_FOR_SCRIPT;
+    if (aof.writeError !== undefined) throw aofMisconfForScript(aof.writeError);
+  }
+  if (isReadOnly) throw SCRIPT_WRITES;
+  if (replication.hasTooFewReplicas) throw NO_REPLICAS;
+}

@@ -1,0 +1,286 @@
+// Scripts of this node's clients: the interpreter with the node around it.
+import type { LogLevel } from "../../../cluster/events.ts";
+import type { ScriptStats } from "../../../commands/administration.ts";
+import { copyArguments } from "../../../commands/blocking.ts";
+import type { Context } from "../../../commands/context.ts";
+import type { RunningFunction } from "../../../commands/scripting/functions.ts";
+import type { ScriptForm, Scripting } from "../../../commands/scripting/scripting.ts";
+import { UNKNOWN } from "../../../commands/table.ts";
+import { readModule } from "../../../engine/wasm-files.ts";
+import { digest } from "../../../io/hash.ts";
+import type { PropagationTarget } from "../../../log/mutation-log.ts";
+import { toUnicode } from "../../../resp/byte-text.ts";
+import { REDIS_VERSION } from "../../../resp/compatibility.ts";
+import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
+import { ScriptEngine } from "../../../scripting/engine.ts";
+import type { Script } from "../../../scripting/scripts.ts";
+import { compileLua, type LuaModules } from "../../../scripting/lua/compile.ts";
+import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
+import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripting/sandbox/sandbox.ts";
+import { REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "../../../scripting/script-host.ts";
+import type { ScriptFlag } from "../../../scripting/shebang.ts";
+import type { RuntimeParts } from "../../../scripting/runtime.ts";
+import { type ClientConnection, connectionOf } from "../../connections/client.ts";
+import type { Node } from "../../node.ts";
+import type { ScriptCalls } from "../script-calls.ts";
+import { LongScripts, type ScriptKind } from "./long-scripts.ts";
+import { permissionsOf } from "./permissions.ts";
+
+const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
+/** Where the keys of a script or function begin in its request, behind their number. */
+const KEYS_AT = 3;
+
+/** What runs scripts or functions. */
+interface Engine<Code> {
+  /** @param keyAt argument that is the first of `keyCount` keys; those behind them are the others */
+  run(code: Code, keyAt: number, keyCount: number): ScriptStop | undefined;
+  resume(): ScriptStop | undefined;
+  reply(): ScriptFailure | undefined;
+}
+
+/** A script or a function that is to run. */
+interface Executable {
+  /** As error texts call it. */
+  readonly name: string;
+  /** Undefined = it says nothing of itself. */
+  readonly flags: ReadonlySet<ScriptFlag> | undefined;
+}
+
+/** Compiled when the first node of the process runs a script. */
+let lua: LuaModules | undefined;
+
+export class NodeScripting implements Scripting, ScriptHost {
+  /** What interpreters on this node need. */
+  readonly parts: RuntimeParts;
+  readonly #engine: ScriptEngine;
+  /** What runs the commands of the script at hand; undefined = no script runs. */
+  #calls: ScriptCalls | undefined;
+  /** Readers of the log that the script has excluded with `redis.set_repl`. */
+  #excludedReaders: readonly PropagationTarget[] = [];
+  allowsAll = false;
+  #protocol: 2 | 3 = 2;
+  readonly #longScripts: LongScripts;
+
+  constructor(private readonly node: Node) {
+    this.parts = {
+      requests: node.requests,
+      replies: node.replies,
+      args: node.args,
+      reply: node.reply,
+      host: this,
+      version: REDIS_VERSION,
+      limitBytes: () => node.config.number("lua-memory-limit"),
+      lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
+      onErrorReturned: (text, isCounted, isWhole) => {
+        if (!isCounted) node.stats.recordErrorReply(text);
+        if (isWhole) this.#countFailure();
+      },
+    };
+    this.#engine = new ScriptEngine(this.parts);
+    this.#longScripts = new LongScripts(
+      node,
+      () => this.#calls?.hasWritten ?? node.dispatcher.scriptCalls.hasWritten,
+    );
+  }
+
+  /** What INFO tells. */
+  get facts(): ScriptStats {
+    const { memoryBytes, scripts } = this.#engine;
+    return { count: scripts.count, codeBytes: scripts.codeBytes, memoryBytes };
+  }
+
+  load(code: Uint8Array): string {
+    return this.#engine.load(code).name;
+  }
+
+  find(sha: Uint8Array): Script | undefined {
+    return this.#engine.scripts.find(sha, 0, sha.length);
+  }
+
+  has(sha: Uint8Array): boolean {
+    return this.find(sha) !== undefined;
+  }
+
+  flush(): void {
+    this.#engine.clear();
+  }
+
+  kill(kind: ScriptKind = "SCRIPT"): void {
+    this.#longScripts.kill(kind);
+  }
+
+  /** Undefined = nothing runs. Throws a ReplyError when a script does. */
+  get runningFunction(): RunningFunction | undefined {
+    return this.#longScripts.runningFunction;
+  }
+
+  /** What requests are told while a script runs that was suspended for them; undefined = none is. */
+  get busy(): ReplyError | undefined {
+    return this.#longScripts.busy;
+  }
+
+  /** See LongScripts. */
+  get hasPartialWrites(): boolean {
+    return this.#longScripts.hasPartialWrites;
+  }
+
+  /** See LongScripts. */
+  whenIdle(work: () => void): void {
+    this.#longScripts.whenIdle(work);
+  }
+
+  checkProgress(canSuspend: boolean): Verdict {
+    this.#calls?.excludeScriptTime();
+    return this.#longScripts.checkProgress(canSuspend);
+  }
+
+  run(ctx: Context, form: ScriptForm, keyCount: number): void {
+    const { args, requests } = this.node;
+    const script = form.byDigest
+      ? this.#engine.scripts.find(requests.memory.bytes, args.ptr(1), args.length(1))
+      : this.#engine.load(args.bytes(1));
+    if (script === undefined) throw NO_SCRIPT;
+    this.execute(ctx, "SCRIPT", this.#engine, script, form, keyCount);
+  }
+
+  /**
+   * Runs something for the request at hand and writes its reply.
+   * @param kind what ends it: SCRIPT KILL or FUNCTION KILL
+   * @param form of the command; a function is there already, as a script is that is named by its digest
+   */
+  execute<Code extends Executable>(
+    ctx: Context,
+    kind: ScriptKind,
+    engine: Engine<Code>,
+    code: Code,
+    { byDigest, isReadOnly }: ScriptForm,
+    keyCount: number,
+  ): void {
+    const { args, changes, dispatcher, replies, reply } = this.node;
+    const client = connectionOf(ctx.client);
+    const permissions = permissionsOf(this.node, client, code.flags, isReadOnly);
+    const calls = (this.#calls = dispatcher.scriptCalls);
+    const replyAt = replies.length;
+    const { writtenBytes } = client;
+    if (client.tracking !== undefined)
+      client.scriptKeys = Array.from({ length: args.number(KEYS_AT - 1)! }, (_, i) =>
+        args.latin1(KEYS_AT + i),
+      );
+    calls.begin(client, permissions);
+    changes.deferUnit();
+    this.#longScripts.begin(client, kind);
+    if (!byDigest) calls.excludeScriptTime(); // it may have been compiled
+    const stop = engine.run(code, KEYS_AT, keyCount);
+    this.#endSlice(calls, stop);
+    if (stop === SUSPENDED) {
+      const running = { name: code.name, words: copyArguments(args, 0, args.count) };
+      return this.#longScripts.suspend(running, () => this.#resumeSlice(client, engine, code.name));
+    }
+    client.scriptKeys = undefined;
+    const failure = stop ?? engine.reply();
+    if (failure === undefined) return;
+    replies.truncate(client.writtenBytes === writtenBytes ? replyAt : 0);
+    const text = formatFailure(code.name, failure);
+    if (!failure.isCounted) throw new ReplyError(text);
+    reply.error(text);
+    this.#countFailure();
+  }
+
+  /** Ends a slice of the script. A suspended script keeps its records and its routes for the next slice. */
+  #endSlice(calls: ScriptCalls, stop: ScriptStop | undefined): void {
+    const { changes } = this.node;
+    changes.handleEvents();
+    if (this.#excludedReaders.length > 0) changes.excludeReaders([]);
+    calls.end();
+    this.#calls = undefined;
+    if (stop === SUSPENDED) {
+      changes.suspendUnit();
+      calls.pinRoutes();
+    } else if (this.#excludedReaders.length > 0) this.#excludedReaders = [];
+  }
+
+  /** The request at hand has failed by an error that was counted when it arose. */
+  #countFailure(): void {
+    const { args, requests, stats, table } = this.node;
+    const { bytes, u32 } = requests.memory;
+    const id = table.resolveAny(bytes, u32, requests.argv, args.count);
+    if (args.count > 0 && id !== UNKNOWN) stats.failed[id]!++;
+  }
+
+  /** A slice of a script that was suspended; the last one answers its client. */
+  #resumeSlice(client: ClientConnection, engine: Engine<never>, name: string): boolean {
+    const { changes, dispatcher, frame, blockedClients } = this.node;
+    const calls = (this.#calls = dispatcher.scriptCalls);
+    const { protocol } = this;
+    calls.resume(client);
+    this.protocol = protocol;
+    changes.resumeUnit();
+    if (this.#excludedReaders.length > 0) changes.excludeReaders(this.#excludedReaders);
+    const stop = engine.resume();
+    this.#endSlice(calls, stop);
+    if (stop === SUSPENDED) return false;
+    changes.endUnit();
+    frame.flushLog();
+    client.recordLogOffsets(this.node);
+    client.scriptKeys = undefined;
+    // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
+    if (this.#longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
+    else
+      blockedClients.unblockWithReply(client, () => {
+        const failure = stop ?? engine.reply();
+        if (failure !== undefined) throw new ReplyError(formatFailure(name, failure));
+      });
+    return true;
+  }
+
+  get protocol(): 2 | 3 {
+    return this.#protocol;
+  }
+
+  set protocol(version: 2 | 3) {
+    this.#protocol = version;
+    if (this.#calls !== undefined) this.#calls.client!.replyProtocol = version;
+  }
+
+  get isRunning(): boolean {
+    return this.#calls !== undefined;
+  }
+
+  call(): string | undefined {
+    return this.#calls!.call();
+  }
+
+  get replyAt(): number {
+    return this.#calls!.replyAt;
+  }
+
+  discardReply(): void {
+    this.node.replies.truncate(this.#calls!.replyAt);
+  }
+
+  commandExists(): boolean {
+    const { args, requests, table } = this.node;
+    const { bytes, u32 } = requests.memory;
+    return table.resolve(bytes, u32, requests.argv, args.count) !== UNKNOWN;
+  }
+
+  replicateTo(readers: number): void {
+    const excludedReaders: PropagationTarget[] = [];
+    if ((readers & REPLICATE_AOF) === 0) excludedReaders.push("file");
+    if ((readers & REPLICATE_REPLICAS) === 0) excludedReaders.push("replicas");
+    this.#excludedReaders = excludedReaders;
+    this.node.changes.excludeReaders(excludedReaders);
+  }
+
+  log(level: number, text: string): void {
+    this.node.log.write(LEVELS[level]!, toUnicode(text));
+  }
+
+  sha1(bytes: Uint8Array): string {
+    return digest("sha1", bytes);
+  }
+}
+
+function formatFailure(name: string, { text, location }: ScriptFailure): string {
+  return location === undefined ? text : `${text} script: ${name}, on ${location}.`;
+}

@@ -1,0 +1,146 @@
+// RESTOREs of big values, read in steps while other clients are served. Nobody sees such a value until it is whole; then
+// the request runs as if it had just come in, and finds its value read: so all that can refuse a write is asked at that
+// moment, and what follows from it (replicas, notifications, tracking, blocked clients) is as for any other.
+//
+//   request, which nothing refuses yet -> its client is blocked, the request put aside where it lies
+//     -> a step of one of them between two looks at the sockets: where changes are logged, it is copied for that first
+//     -> the request runs once more; if it has to wait now (a pause), it will be read anew
+import { expiryBeforeDecoding, type Restores } from "../../commands/generic/dump.ts";
+import type { Args } from "../../engine/args.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { Memory } from "../../engine/memory.ts";
+import type { Rdb } from "../../engine/rdb.ts";
+import type { SteppedRestore } from "../../engine/stepped-restore.ts";
+import { monotonicUs } from "../../io/clock.ts";
+import { afterReplies } from "../../io/write-batch.ts";
+import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
+import type { Slice } from "../../resp/reply.ts";
+import type { Dispatcher } from "./dispatch.ts";
+import type { Changes, CopiedArgument } from "../writes/changes.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { RequestBlock } from "../connections/input.ts";
+
+/** Payloads up to this size are read at once, some milliseconds, bytes. */
+const MAX_IMMEDIATE_BYTES = 262_144;
+/** Bytes looked at between two looks at the clock, and what a step may take, microseconds. */
+const CHUNK_BYTES = 16_384;
+const STEP_US = 1000;
+
+export interface SteppedRestoresParts {
+  readonly memory: Memory;
+  readonly args: Args;
+  readonly keys: Keys;
+  readonly rdb: Rdb;
+  readonly changes: Changes;
+  readonly dispatcher: Dispatcher;
+}
+
+interface Pending {
+  readonly client: ClientConnection;
+  readonly detached: RequestBlock;
+  readonly restore: SteppedRestore;
+  readonly payload: PayloadCopy;
+}
+
+/** The payload as the log will have it, copied in steps. */
+class PayloadCopy implements CopiedArgument {
+  readonly blocks: Uint8Array[] = [];
+  #copiedBytes = 0;
+
+  constructor(
+    private readonly memory: Memory,
+    readonly ptr: number,
+    readonly length: number,
+  ) {}
+
+  get isComplete(): boolean {
+    return this.#copiedBytes === this.length;
+  }
+
+  copyNextBlock(): void {
+    const length = Math.min(BLOCK_SIZE, this.length - this.#copiedBytes);
+    this.blocks.push(this.memory.copy({ ptr: this.ptr + this.#copiedBytes, length }));
+    this.#copiedBytes += length;
+  }
+}
+
+export class SteppedRestores implements Restores {
+  /** In the order in which their turn comes. */
+  readonly #pending: Pending[] = [];
+  /** Whose request runs. */
+  #running: Pending | undefined;
+  #isScheduled = false;
+
+  constructor(private readonly parts: SteppedRestoresParts) {}
+
+  /** Whether the RESTORE at hand is read in steps first: its client is blocked then. */
+  begin(client: ClientConnection): boolean {
+    const { args, keys, rdb, memory, changes } = this.parts;
+    if (client.transaction !== undefined || this.#running?.client === client) return false;
+    if (args.length(3) <= MAX_IMMEDIATE_BYTES || !client.decoder.multibulk) return false;
+    const expireAtMs = expiryBeforeDecoding(args, keys, memory.nowMs);
+    changes.handleEvents(); // the key may have been met, and had expired
+    if (expireAtMs === undefined) return false;
+    const from = client.decoder.start;
+    const detached = client.detachRequest();
+    if (detached === undefined) return false;
+    // A request from the arena lies elsewhere now.
+    const relocate = ({ ptr, length }: Slice): Slice => ({ ptr: ptr - from + detached.from, length });
+    const payload = relocate(args.at(3));
+    const restore = rdb.beginRestore(relocate(args.at(1)), payload, expireAtMs);
+    const copy = new PayloadCopy(memory, payload.ptr, payload.length);
+    this.#pending.push({ client, detached, restore, payload: copy });
+    this.#schedule();
+    return true;
+  }
+
+  take(): SteppedRestore | undefined {
+    return this.#running?.restore;
+  }
+
+  /** A client is gone. */
+  onClientClosed(client: ClientConnection): void {
+    const at = this.#pending.findIndex((pending) => pending.client === client);
+    if (at < 0) return;
+    const [pending] = this.#pending.splice(at, 1) as [Pending];
+    pending.restore.close();
+    this.parts.memory.free(pending.detached.block);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#pending.length === 0) return;
+    this.#isScheduled = true;
+    afterReplies(() => {
+      this.#isScheduled = false;
+      this.#step();
+      this.#schedule();
+    });
+  }
+
+  /** Reads on for one of them. */
+  #step(): void {
+    const pending = this.#pending.shift();
+    if (pending === undefined) return; // its client has gone
+    const { restore, payload } = pending;
+    const endUs = monotonicUs() + STEP_US;
+    do {
+      if (this.parts.changes.isLogged && !payload.isComplete) payload.copyNextBlock();
+      else restore.step(CHUNK_BYTES);
+    } while (!restore.isDone && monotonicUs() < endUs);
+    if (restore.isDone) this.#finish(pending);
+    else this.#pending.push(pending);
+  }
+
+  #finish(pending: Pending): void {
+    const { client, detached, restore, payload } = pending;
+    const { changes } = this.parts;
+    client.runDetached(detached, () => {
+      this.#running = pending;
+      changes.copiedArgument = payload.isComplete ? payload : undefined;
+      this.parts.dispatcher.run(client);
+      changes.copiedArgument = undefined;
+      this.#running = undefined;
+      restore.close();
+    });
+  }
+}

@@ -1,0 +1,155 @@
+// Transactions of a node's clients: what is queued after MULTI and what is refused then, and whether EXEC may run it.
+import type { Client } from "../../commands/context.ts";
+import { flagBit } from "../../commands/flags.ts";
+import type { Transactions } from "../../commands/transactions/transactions.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
+import { abortedBy, NOT_IN_TRANSACTION, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
+import { type ClientConnection, connectionOf, type Logs } from "../connections/client.ts";
+import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING, type Gates } from "../base/gates.ts";
+import type { KeyFeed } from "../writes/key-feed.ts";
+import type { DeclaredFlags } from "./scripting/declared-flags.ts";
+import type { RouteRejection, Router } from "./router.ts";
+import { Transaction } from "../connections/transaction.ts";
+import { Watches } from "./watches.ts";
+
+/** What a request is to a transaction that was begun. */
+const QUEUED = 0;
+const REFUSED = 1;
+const ENDS = 2;
+const EXECUTES = 3;
+const ROLES = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
+
+export interface TransactionParts extends Logs {
+  readonly table: CommandTable;
+  readonly requests: RequestArena;
+  readonly args: Args;
+  readonly keys: Keys;
+  readonly gates: Gates;
+  readonly feed: KeyFeed;
+  readonly router: Router;
+  readonly declared: DeclaredFlags;
+}
+
+export class NodeTransactions implements Transactions {
+  readonly #watches: Watches;
+  /** By row id: one of the constants above. */
+  readonly #roles: Uint8Array;
+
+  constructor(private readonly parts: TransactionParts) {
+    const { table, requests, keys, feed } = parts;
+    this.#watches = new Watches(requests.memory, keys, () => feed.refresh());
+    feed.add(this.#watches);
+    this.#roles = Uint8Array.from(table.rows, ({ command: { duringMulti } }) =>
+      duringMulti === undefined ? QUEUED : ROLES[duringMulti],
+    );
+  }
+
+  begin(client: Client): void {
+    const connection = connectionOf(client);
+    const transaction = new Transaction(this.parts.requests);
+    transaction.streamBytes = connection.decoder.at - connection.decoder.start;
+    connection.transaction = transaction;
+    connection.recordLogOffsets(this.parts);
+  }
+
+  discard(client: Client): void {
+    const connection = connectionOf(client);
+    connection.transaction?.queue.release();
+    connection.transaction = undefined;
+    this.unwatch(client);
+  }
+
+  watch(client: Client, args: Args, index: number): void {
+    this.#watches.add(connectionOf(client), args.at(index));
+  }
+
+  unwatch(client: Client): void {
+    const connection = connectionOf(client);
+    this.#watches.drop(connection);
+    connection.isDirty = false;
+  }
+
+  beforeFlush(database?: number): void {
+    this.#watches.beforeFlush(database);
+  }
+
+  beforeSwap(a: number, b: number): void {
+    this.#watches.beforeSwap(a, b);
+  }
+
+  /** The data is replaced by another server's. */
+  beforeReplace(): void {
+    this.#watches.beforeReplace();
+  }
+
+  /** A client is gone; one whose requests run goes when they have. */
+  onClientClosed(client: ClientConnection): void {
+    if (!client.isRunning) this.discard(client);
+  }
+
+  /** Whether the row runs a transaction that was begun. */
+  isExec(id: number): boolean {
+    return this.#roles[id] === EXECUTES;
+  }
+
+  /** Whether the request waits for EXEC. */
+  isQueued(id: number): boolean {
+    return this.#roles[id] === QUEUED;
+  }
+
+  /** Gates a request needs open beyond its own because a transaction was begun. */
+  needs(transaction: Transaction, id: number): number {
+    const role = this.#roles[id];
+    if (role === EXECUTES) return transaction.needs;
+    return role === ENDS ? 0 : NEEDS_MEMORY; // what waits takes memory, whatever it will do
+  }
+
+  /** Why a request cannot be part of a transaction, or the transaction cannot run here. */
+  refusal(client: ClientConnection, id: number): RouteRejection | undefined {
+    if ((this.parts.table.flags[id]! & flagBit.no_multi) !== 0)
+      return this.onRejected(client, id, NOT_IN_TRANSACTION);
+    const { transaction } = client;
+    if (this.#roles[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
+    const refusal = this.parts.router.routeTransaction(transaction, id, client);
+    if (refusal !== undefined && refusal !== POSTPONE) this.discard(client);
+    return refusal;
+  }
+
+  /** A request was refused before it ran: what the client is told, and what that does to its transaction. */
+  onRejected(client: ClientConnection, id: number, refusal: ReplyError): ReplyError {
+    if (this.#roles[id] === EXECUTES) {
+      this.discard(client);
+      return abortedBy(refusal);
+    }
+    if (client.transaction !== undefined) client.transaction.isAborted = true;
+    return refusal;
+  }
+
+  /** Queues the request at hand, unless EXEC will run nothing anyway; false = there is no memory for it. */
+  queue(client: ClientConnection, transaction: Transaction, id: number): boolean {
+    const { gates, args, declared, router } = this.parts;
+    const { decoder } = client;
+    if (transaction.isAborted || client.isDirty) return true;
+    if (!transaction.queue.add(decoder, args)) return false;
+    transaction.streamBytes += decoder.at - decoder.start;
+    const flags = declared.of(id);
+    transaction.addRequirements(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);
+    router.addSlotsTo(id, transaction);
+    return true;
+  }
+
+  /**
+   * EXEC was said: whether what waits may run. If so the keys watched are forgotten.
+   * Throws when a request was refused before.
+   */
+  mayRun(client: ClientConnection, transaction: Transaction): boolean {
+    this.#watches.recheck(client);
+    const { isDirty } = client;
+    this.unwatch(client);
+    if (transaction.isAborted) throw TRANSACTION_ABORTED;
+    return !isDirty;
+  }
+}

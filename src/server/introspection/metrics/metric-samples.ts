@@ -1,0 +1,124 @@
+// The node's counters as Prometheus samples. They come from the same sources as INFO, never from its text.
+import { toUnicode } from "../../../resp/byte-text.ts";
+import { type Field, safeFieldName, safeFieldValue } from "../../../resp/info-fields.ts";
+import type { Labels, Sample } from "./exposition.ts";
+import { METRIC_NAMES } from "./names.ts";
+import type { ReplicaStatus } from "../../replication/replica-status.ts";
+import { commandCounters, commandLatencies, hasSection, type InfoFacts, readSections } from "../info.ts";
+
+type FieldValues = ReadonlyMap<string, Field[1]>;
+
+const gauge = (name: string, value: number, labels: Labels = {}): Sample => ({
+  name,
+  value,
+  labels,
+  isCounter: false,
+});
+const counter = (name: string, value: number, labels: Labels): Sample => ({
+  name,
+  value,
+  labels,
+  isCounter: true,
+});
+
+/** Fields that become the labels of `instance_info`. */
+const INSTANCE_LABELS = [
+  "role",
+  "redis_version",
+  "redis_mode",
+  "os",
+  "maxmemory_policy",
+  "tcp_port",
+  "run_id",
+  "process_id",
+  "master_replid",
+  "slotmesh_version",
+];
+
+/** Metric names of a replica's fields that are labelled with its master's address. */
+const MASTER_LINK_METRICS = {
+  master_link_status: "master_link_up",
+  master_last_io_seconds_ago: "master_last_io_seconds_ago",
+  master_sync_in_progress: "master_sync_in_progress",
+  slave_repl_offset: "slave_repl_offset",
+} as const;
+
+/** Sections with one series per command, error code or database. Every other section has single values. */
+const LABELLED_SECTIONS: Readonly<Record<string, (facts: InfoFacts) => readonly Sample[]>> = {
+  Commandstats: (facts) =>
+    commandCounters(facts).flatMap(({ name: cmd, calls, us, rejected, failed }) => [
+      counter("commands_total", calls, { cmd }),
+      counter("commands_duration_seconds_total", us / 1e6, { cmd }),
+      counter("commands_rejected_calls_total", rejected, { cmd }),
+      counter("commands_failed_calls_total", failed, { cmd }),
+    ]),
+  Errorstats: ({ stats }) =>
+    Array.from(stats.errors, ([code, count]) =>
+      counter("errors_total", count, { err: toUnicode(safeFieldName(code)) }),
+    ),
+  Latencystats: (facts) =>
+    commandLatencies(facts).flatMap(({ name: cmd, points }) =>
+      points.map(({ percentile, us }) =>
+        gauge("latency_percentiles_usec", us, { cmd, quantile: String(percentile) }),
+      ),
+    ),
+  Keyspace: (facts) =>
+    facts.keyspace().flatMap(({ database, keys, expires, averageTtlMs }) => {
+      const labels = { db: `db${database}` };
+      return [
+        gauge("db_keys", keys, labels),
+        gauge("db_keys_expiring", expires, labels),
+        gauge("db_avg_ttl_seconds", Math.floor(averageTtlMs) / 1000, labels),
+      ];
+    }),
+};
+
+export function collectSamples(facts: InfoFacts): readonly Sample[] {
+  const sections = readSections(facts, (name) => !(name in LABELLED_SECTIONS));
+  const values: FieldValues = new Map([...sections.flatMap(([, fields]) => fields), ...facts.clusterInfo()]);
+  return [
+    gauge("up", 1),
+    gauge("instance_info", 1, labelsOf(values, INSTANCE_LABELS)),
+    ...singleValues(values),
+    ...masterLinkSamples(values),
+    ...facts.replicas().flatMap(replicaSamples),
+    ...Object.entries(LABELLED_SECTIONS).flatMap(([name, read]) =>
+      hasSection(facts, name) ? read(facts) : [],
+    ),
+  ];
+}
+
+function singleValues(values: FieldValues): readonly Sample[] {
+  return [...values].flatMap(([field, value]) => {
+    const metric = METRIC_NAMES.get(field);
+    if (metric === undefined) return [];
+    return (metric.isCounter ? counter : gauge)(metric.name, numberOf(value), {});
+  });
+}
+
+function masterLinkSamples(values: FieldValues): readonly Sample[] {
+  const labels = labelsOf(values, ["master_host", "master_port"]);
+  return Object.entries(MASTER_LINK_METRICS).flatMap(([field, name]) =>
+    values.has(field) ? gauge(name, numberOf(values.get(field)), labels) : [],
+  );
+}
+
+function replicaSamples({ ip, port, state, offset, lag }: ReplicaStatus): readonly Sample[] {
+  const labels = { slave_ip: ip, slave_port: String(port), slave_state: state };
+  return [
+    gauge("connected_slave_offset_bytes", offset, labels),
+    gauge("connected_slave_lag_seconds", lag, labels),
+  ];
+}
+
+const labelOf = (value: Field[1] = ""): string =>
+  typeof value === "object" ? "" : toUnicode(safeFieldValue(value));
+
+const labelsOf = (values: FieldValues, fields: readonly string[]): Labels =>
+  Object.fromEntries(fields.map((field) => [field, labelOf(values.get(field))]));
+
+/** A status word becomes 1 or 0. A field with fixed decimals, such as a ratio, is a numeric string. */
+function numberOf(value: Field[1] | undefined): number {
+  if (value === "ok" || value === "up") return 1;
+  return value === "err" || value === "fail" || value === "down" ? 0 : Number(value);
+}

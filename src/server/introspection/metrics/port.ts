@@ -1,0 +1,80 @@
+// `metrics-port`: the HTTP endpoint that Prometheus scrapes.
+import { after } from "../../../io/clock.ts";
+import { contained } from "../../../io/fault-domain.ts";
+import { reasonOf } from "../../../io/reason.ts";
+import type { Connection, ConnectionHandler } from "../../../io/sockets.ts";
+import { byteText } from "../../../resp/byte-text.ts";
+import {
+  sendAndClose,
+  formatHttpResponse,
+  type HttpRequest,
+  parseRequestLine,
+} from "../../../io/serving/http-response.ts";
+import { Ports, type PortsParts } from "../../connections/ports.ts";
+import { expose, type Sample } from "./exposition.ts";
+
+/** Whoever asks for nothing for so long is sent away. */
+const REQUEST_TIMEOUT_MS = 5000;
+/** The first line of a request is no longer than this. */
+const MAX_REQUEST_LINE_BYTES = 8192;
+
+export class MetricsPort {
+  readonly #ports: Ports;
+
+  constructor(
+    private readonly parts: PortsParts,
+    private readonly collect: () => readonly Sample[],
+  ) {
+    this.#ports = new Ports(parts);
+    this.#ports.serve((connection) => this.#accept(connection));
+  }
+
+  /** Listens there from now on, and nowhere else; port 0 = nowhere. Rejects with a StartError, and then listens where it did. */
+  move(hosts: readonly string[], port: number): Promise<void> {
+    return this.#ports.rebind(hosts, port);
+  }
+
+  stop(): void {
+    this.#ports.stop();
+  }
+
+  #accept(connection: Connection): ConnectionHandler {
+    const timeout = after(REQUEST_TIMEOUT_MS, () => connection.close());
+    let input = "";
+    let isAnswered = false;
+    const answer = (): void => {
+      if (isAnswered) return;
+      isAnswered = true;
+      timeout.stop();
+      if (input === "") return connection.finish();
+      void this.#respond(parseRequestLine(input)).then(contained((text) => sendAndClose(connection, text)));
+    };
+    return {
+      received: (chunk) => {
+        if (isAnswered) return;
+        input += byteText(chunk);
+        if (input.includes("\n") || input.length >= MAX_REQUEST_LINE_BYTES) answer();
+      },
+      ended: answer, // a half-closed client still reads
+      closed: () => timeout.stop(),
+    };
+  }
+
+  /** Never rejects. Collecting only reads, so an exception leaves the node intact and fails just the scrape. */
+  async #respond(request: HttpRequest): Promise<string> {
+    if (!["GET", "HEAD"].includes(request.method) || request.path !== "/metrics")
+      return formatHttpResponse(request, "404 Not Found", "GET /metrics\n", "text/plain");
+    try {
+      const { text, type } = await expose(this.collect());
+      return formatHttpResponse(request, "200 OK", text, type);
+    } catch (error) {
+      this.parts.log.warn(`Cannot collect metrics: ${reasonOf(error)}`);
+      return formatHttpResponse(
+        request,
+        "500 Internal Server Error",
+        "Cannot collect metrics: see the log.\n",
+        "text/plain",
+      );
+    }
+  }
+}

@@ -1,0 +1,451 @@
+// Slots that move as a whole: the moves this node takes part in, at either end, and what operators and other nodes ask about
+// them. One connection from the source to the target carries a move:
+//
+//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK, or why not; empty lines while the target gets ready
+//   the keys, as an RDB; then what happens to them, as requests, and among these:
+//     CLUSTER SYNCSLOTS MARK n                          :n epoch, once all before it is here, and on our replicas
+//     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch; or -EPOCH: another is needed; or why not
+//
+// and on connections of their own:
+//   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the slots are the source's for good
+//   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to begin; +OK, or why not
+import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
+import type { NodeId } from "../../../cluster/bus/message.ts";
+import {
+  addRanges,
+  emptyBitmap,
+  firstShared,
+  rangesOf,
+  rangeWords,
+  type SlotRange,
+  slotsIn,
+} from "../../../cluster/bus/slot-bitmap.ts";
+import { outcomeOf, checkCanExport, checkCanImport } from "../../../cluster/requests/ownership-transfer.ts";
+import { parseInteger, parseSlot } from "../../../cluster/requests/request.ts";
+import type { SlotMove } from "../../../cluster/requests/atomic-migration.ts";
+import type {
+  SlotMigrationJob,
+  SlotMigrationPhase,
+  SlotMigrations,
+} from "../../../commands/cluster/slot-migrations.ts";
+import type { Client } from "../../../commands/context.ts";
+import { after, every, soon, type Timer } from "../../../io/clock.ts";
+import { randomHex } from "../../../io/random.ts";
+import { slotsByTarget } from "../../../migration/control-records.ts";
+import { type ExportPhase, unsupportedPeerMessage } from "../../../migration/slot-export.ts";
+import { FLUSHED, type ImportEvent, type ImportPhase } from "../../../migration/slot-import.ts";
+import { toUnicode } from "../../../resp/byte-text.ts";
+import { BAD_SLOT, ReplyError, SYNTAX } from "../../../resp/errors.ts";
+import type { Reply } from "../../../resp/reply.ts";
+import { type ClientConnection, connectionOf } from "../../connections/client.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import { PeerLink } from "../peer-link.ts";
+import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
+import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
+
+const TICK_MS = 100;
+/** A source that is asked for slots has to answer within this: it waits for us itself, half as long. */
+const START_TIMEOUT_MS = 20_000;
+const ID = /^[0-9a-f]{40}$/;
+/** A source waits as long as it hears something. */
+const KEEPALIVE_NEWLINE = Uint8Array.of(10);
+/** Between two parts of the keys that are deleted before slots arrive. */
+const CLEAR_INTERVAL_MS = 2;
+
+const EXPORT_PHASES: Readonly<Record<ExportPhase, SlotMigrationPhase>> = {
+  connecting: "connecting",
+  starting: "connecting",
+  snapshot: "snapshot",
+  streaming: "streaming",
+  pausing: "transferring",
+  transferring: "transferring",
+  unconfirmed: "transferring",
+  done: "done",
+  failed: "failed",
+  cancelled: "cancelled",
+};
+
+const IMPORT_PHASES: Readonly<Record<ImportPhase, SlotMigrationPhase>> = {
+  snapshot: "snapshot",
+  streaming: "streaming",
+  transferring: "transferring",
+  taken: "done",
+  dropped: "failed",
+  cancelled: "cancelled",
+};
+
+export interface SlotMigrationsParts extends SlotSourceParts, SlotTargetParts {
+  readonly cluster: Cluster | undefined;
+  readonly blockedClients: BlockedClients;
+}
+
+/** What a client waits for: that the target of each of these moves agrees. */
+interface StartRequest {
+  readonly client: ClientConnection;
+  /** Those that have not been heard yet. */
+  readonly unconfirmed: Set<SlotSource>;
+  writeReply(reply: Reply): void;
+}
+
+export class NodeSlotMigrations implements SlotMigrations {
+  readonly #sources = new Set<SlotSource>();
+  readonly #targets = new Set<SlotTarget>();
+  readonly #finishedJobs: SlotMigrationJob[] = [];
+  readonly #startRequests = new Set<StartRequest>();
+  /** Slots that others have, and of which there are still keys here. */
+  readonly #pendingCleanup = new Set<readonly number[]>();
+  /** How often all keys were deleted here. */
+  #flushes = 0;
+  #timer: Timer | undefined;
+
+  constructor(private readonly parts: SlotMigrationsParts) {}
+
+  get jobs(): readonly SlotMigrationJob[] {
+    const active = [...this.#sources, ...this.#targets].map((migration) => this.#jobOf(migration));
+    return [...this.#finishedJobs, ...active].toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+  }
+
+  migrate(client: Client, requests: readonly SlotMove[]): void {
+    this.#begin(
+      client,
+      requests.map(({ ranges, node }) => this.#createExport(randomHex(20), ranges, node)),
+      (reply) => reply.ok(),
+    );
+  }
+
+  import(client: Client, ranges: readonly SlotRange[]): void {
+    const { state } = this.#cluster;
+    const id = randomHex(20);
+    const source = state.slots.owner(ranges[0]!.start)!;
+    const connection = connectionOf(client);
+    this.parts.blockedClients.block(connection, START_TIMEOUT_MS, {
+      timedOut: () => {
+        throw new ReplyError("ERR timed out waiting for the source node");
+      },
+      ended: () => link.close(),
+    });
+    const refuse = (reason: string): void => {
+      const message =
+        unsupportedPeerMessage(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
+      this.parts.blockedClients.unblockWithError(connection, new ReplyError(`ERR ${message}`));
+    };
+    const words = rangeWords(ranges);
+    const link = new PeerLink(this.parts.config, source, state.options.nodeTimeoutMs, {
+      connected: () => link.request("CLUSTER", "SYNCSLOTS", "EXPORT", id, state.myself.id, ...words),
+      onLine: (line) => {
+        if (line.startsWith("-")) return refuse(line.slice(1));
+        this.parts.blockedClients.unblockWithReply(connection, (reply) => reply.bulk(id));
+      },
+      closed: refuse,
+    });
+  }
+
+  cancelExports(): number {
+    return this.#cancel([...this.#sources]);
+  }
+
+  cancel(id: string | undefined): number {
+    const isSelected = (migration: SlotSource | SlotTarget): boolean =>
+      id === undefined || migration.spec.id === id;
+    const targets = [...this.#targets].filter(isSelected);
+    for (const target of targets) target.handleEvent({ type: "cancelled" });
+    return this.#cancel([...this.#sources].filter(isSelected)) + targets.length;
+  }
+
+  #cancel(sources: readonly SlotSource[]): number {
+    const active = sources.filter(({ machine }) => machine.canStop);
+    for (const source of active) source.stop("cancelled", "");
+    return active.length;
+  }
+
+  /** A request of another node: see above. Throws a ReplyError where it is none. */
+  sync(client: Client, words: readonly string[], reply: Reply): void {
+    const connection = connectionOf(client);
+    const target = [...this.#targets].find((candidate) => candidate.client === connection);
+    const [subcommand = "", id = ""] = words;
+    if (target !== undefined && subcommand === "MARK")
+      return target.handleEvent({ type: "marked", mark: readNumber(id) });
+    if (target !== undefined && subcommand === "TAKE")
+      return target.handleEvent({ type: "takeRequested", epoch: readNumber(id) });
+    if (target !== undefined || client.cannotBlock || !ID.test(id)) throw SYNTAX;
+    switch (subcommand) {
+      case "BEGIN":
+        return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
+      case "EXPORT": {
+        const source = this.#createExport(id, readRanges(words.slice(3)), words[2] ?? "");
+        return this.#begin(client, [source], (writeReply) => writeReply.ok());
+      }
+      case "OUTCOME":
+        return reply.simple(this.#outcome(words[2] ?? "", slotsIn(readRanges(words.slice(3)))));
+      default:
+        throw SYNTAX;
+    }
+  }
+
+  /**
+   * Slots that are to be served here by other ways do not arrive any more. And the bus may have been faster than the target to say who has
+   * slots that are held.
+   */
+  routesChanged(): void {
+    for (const target of this.#targets) target.routesChanged();
+    if (this.#sources.size === 0) return;
+    soon(() => {
+      for (const source of this.#sources) if (!source.machine.canStop) source.tick();
+    });
+  }
+
+  /** All keys are about to be deleted here: what is on its way stays with its source. */
+  beforeFlush(): void {
+    this.#flushes++;
+    for (const target of this.#targets) target.handleEvent({ type: "flushed" });
+  }
+
+  /** An epoch that a move waited for can be had, or a failover begins that ends moves. */
+  wake(): void {
+    soon(() => {
+      for (const migration of [...this.#sources, ...this.#targets]) migration.tick();
+    });
+  }
+
+  /** The node ends. */
+  stop(): void {
+    for (const migration of [...this.#sources, ...this.#targets]) migration.abandon();
+    this.#timer?.stop();
+  }
+
+  get #cluster(): Cluster {
+    if (this.parts.cluster === undefined) throw new Error("slot migration requires cluster mode");
+    return this.parts.cluster;
+  }
+
+  #createExport(id: string, ranges: readonly SlotRange[], target: string): SlotSource {
+    const slots = slotsIn(ranges);
+    const refusal = checkCanExport(this.#cluster.state, slots, target);
+    if (refusal !== undefined) throw new ReplyError(refusal.error);
+    const migratingSlots = new Set([...this.#sources].flatMap(({ spec }) => spec.slots));
+    const migratingSlot = slots.find((slot) => migratingSlots.has(slot));
+    if (migratingSlot !== undefined)
+      throw new ReplyError(`ERR I am already migrating slot ${migratingSlot}.`);
+    return this.#createSource({ id, ranges, slots, target });
+  }
+
+  #createSource(move: ExportSpec, phase?: ExportPhase): SlotSource {
+    const source: SlotSource = new SlotSource(
+      this.parts,
+      this.#cluster,
+      move,
+      () => this.#onPhaseChanged(source),
+      phase,
+    );
+    return source;
+  }
+
+  /** They go on from here by themselves. */
+  #launch(sources: readonly SlotSource[]): void {
+    for (const source of sources) this.#sources.add(source);
+    this.#ensureTimer();
+    for (const source of sources) source.begin();
+  }
+
+  #begin(client: Client, sources: readonly SlotSource[], writeReply: (reply: Reply) => void): void {
+    const connection = connectionOf(client);
+    const startRequest = { client: connection, unconfirmed: new Set(sources), writeReply };
+    this.#startRequests.add(startRequest);
+    this.parts.blockedClients.block(connection, 0, {
+      // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
+      ended: () => void (this.#startRequests.delete(startRequest) && this.#cancel(sources)),
+    });
+    this.#launch(sources);
+  }
+
+  /** Slots of another node are to come over this client's connection. */
+  #beginImport(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
+    const slots = slotsIn(ranges);
+    this.parts.blockedClients.block(client, 0, {});
+    const { connection } = client;
+    const flushes = this.#flushes;
+    const begin = (): void => {
+      if (connection.isClosed) return;
+      if (this.#flushes > flushes)
+        return this.parts.blockedClients.unblockWithError(client, new ReplyError(FLUSHED));
+      const refusal = checkCanImport(this.#cluster.state, slots, source);
+      if (refusal !== undefined)
+        return this.parts.blockedClients.unblockWithError(client, new ReplyError(refusal.error));
+      // They are its source's, which would not begin anew if it had not given up what it began before.
+      this.#abortImports(slots, {
+        type: "closed",
+        reason: "the source started a new migration of these slots",
+      });
+      if (!this.parts.importStaging.clearStep(slots)) {
+        connection.send(KEEPALIVE_NEWLINE);
+        return void after(CLEAR_INTERVAL_MS, begin);
+      }
+      this.parts.onClientClosed(client);
+      const target: SlotTarget = new SlotTarget(
+        this.parts,
+        this.#cluster,
+        { id, ranges, slots, source },
+        connection,
+        () => this.#onPhaseChanged(target),
+      );
+      this.#targets.add(target);
+      this.#ensureTimer();
+    };
+    soon(begin); // behind the batch at hand: the connection has another user from then on
+  }
+
+  /** The source does not know whether we have taken them; if not, we never will. Throws where nobody can say. */
+  #outcome(source: string, slots: readonly number[]): string {
+    this.#abortImports(slots, { type: "outcomeRequested" });
+    const outcome = outcomeOf(this.#cluster.state, slots, source);
+    if (outcome === undefined) throw new ReplyError("ERR the slots are a third node's");
+    return outcome;
+  }
+
+  /** Ends whatever brings any of these slots here. */
+  #abortImports(slots: readonly number[], event: ImportEvent): void {
+    const affected = new Set(slots);
+    for (const target of this.#targets)
+      if (target.spec.slots.some((slot) => affected.has(slot))) target.handleEvent(event);
+  }
+
+  /**
+   * This node decides about its keys from here on, after a start or a failover. Where it, or the master it follows no more, was
+   * handing slots over, nobody is served them until whoever was to have them has said whether it does.
+   * @param pendingTransfers by slot, who was to have it
+   */
+  recover(pendingTransfers: ReadonlyMap<number, NodeId>): void {
+    soon(() => {
+      const { state } = this.#cluster;
+      const unresolved = new Map([...state.slots.leaving, ...pendingTransfers]);
+      for (const [target, slots] of slotsByTarget(unresolved)) this.#resolveOwnership(slots, target);
+    });
+  }
+
+  #resolveOwnership(slots: readonly number[], target: NodeId): void {
+    const isAlreadyLeaving = slots.every((slot) => this.#cluster.state.slots.leaving.has(slot));
+    if (!isAlreadyLeaving && "error" in this.#cluster.ask({ type: "freezeSlots", slots, node: target }))
+      return;
+    this.parts.exportTracker.markLeaving(slots, target);
+    const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
+    this.#launch([this.#createSource(move, "unconfirmed")]);
+  }
+
+  #onPhaseChanged(migration: SlotSource | SlotTarget): void {
+    if (migration instanceof SlotSource) this.#resolveStartRequests(migration);
+    if (!migration.machine.isOver) return;
+    const isKnown =
+      migration instanceof SlotSource ? this.#sources.delete(migration) : this.#targets.delete(migration);
+    if (!isKnown) return;
+    if (migration instanceof SlotSource && migration.machine.phase === "done")
+      this.#pendingCleanup.add(migration.spec.slots);
+    const job = this.#jobOf(migration);
+    this.#finishedJobs.push(job);
+    this.#logOutcome(job, migration.spec.slots.length);
+    const maxLength = this.parts.config.number("cluster-slot-migration-log-max-len");
+    this.#finishedJobs.splice(0, Math.max(0, this.#finishedJobs.length - maxLength));
+  }
+
+  #logOutcome({ id, operation, source, target, phase, message }: SlotMigrationJob, slotCount: number): void {
+    const where = operation === "export" ? `to ${target}` : `from ${source}`;
+    const text = `Slot migration ${id} of ${slotCount} slots ${where}: ${phase}${message && `, ${message}`}`;
+    this.parts.log.write(phase === "failed" ? "warning" : "notice", text);
+  }
+
+  /** A client may have what it waits for: all have agreed, or one has not, and then none is begun. */
+  #resolveStartRequests(source: SlotSource): void {
+    const { phase, message } = source.machine;
+    if (phase === "connecting" || phase === "starting") return;
+    for (const startRequest of this.#startRequests) {
+      if (!startRequest.unconfirmed.delete(source)) continue;
+      if (phase === "failed" || phase === "cancelled")
+        this.parts.blockedClients.unblockWithError(
+          startRequest.client,
+          new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
+        );
+      else if (startRequest.unconfirmed.size === 0) {
+        this.#startRequests.delete(startRequest);
+        this.parts.blockedClients.unblockWithReply(startRequest.client, startRequest.writeReply);
+      }
+    }
+  }
+
+  #jobOf(migration: SlotSource | SlotTarget): SlotMigrationJob {
+    const { id, ranges } = migration.spec;
+    const { id: self } = this.#cluster.state.myself;
+    const { times, machine } = migration;
+    const shared = { id, ranges, ...times, message: toUnicode(machine.message), retries: 0 };
+    const endedAtMs = machine.isOver ? times.updatedAtMs : undefined;
+    if (migration instanceof SlotSource) {
+      const { keysSent, backlogBytes } = migration;
+      return {
+        ...shared,
+        operation: "export",
+        source: self,
+        target: migration.spec.target,
+        endedAtMs,
+        phase: EXPORT_PHASES[migration.machine.phase],
+        keysSent,
+        backlogBytes,
+        pauseMs: migration.machine.pauseMs,
+      };
+    }
+    return {
+      ...shared,
+      operation: "import",
+      source: migration.spec.source,
+      target: self,
+      endedAtMs,
+      phase: IMPORT_PHASES[migration.machine.phase],
+      keysSent: 0,
+      backlogBytes: 0,
+      pauseMs: 0,
+    };
+  }
+
+  /** Once the keys of slots that were handed over are gone, or a master's of ours, nobody who follows us need see to that. */
+  #checkCleanup(slots: readonly number[]): void {
+    const { exportTracker, keys, pauses } = this.parts;
+    if (pauses.areWritesPaused) return;
+    const { isMaster } = this.#cluster;
+    if (isMaster && slots.some((slot) => keys.countInSlot(slot, EXPORTED_DATABASE) > 0)) return;
+    this.#pendingCleanup.delete(slots);
+    exportTracker.clearLeaving(slots);
+  }
+
+  /** Looks after what goes on, for as long as something does. */
+  #ensureTimer(): void {
+    this.#timer ??= every(TICK_MS, () => {
+      for (const migration of [...this.#sources, ...this.#targets]) migration.tick();
+      for (const slots of this.#pendingCleanup) this.#checkCleanup(slots);
+      if (this.#sources.size + this.#targets.size + this.#pendingCleanup.size > 0) return;
+      this.#timer?.stop();
+      this.#timer = undefined;
+    });
+  }
+}
+
+/** Throws a ReplyError. */
+function readNumber(word: string): number {
+  const number = parseInteger(word);
+  if (number === undefined || number < 0) throw SYNTAX;
+  return number;
+}
+
+/** Pairs of first and last slot, no slot twice: whatever a client sends, there are 16384 at most. Throws a ReplyError. */
+function readRanges(words: readonly string[]): readonly SlotRange[] {
+  const numbers = words.map(parseSlot);
+  if (numbers.length === 0 || numbers.length % 2 === 1) throw SYNTAX;
+  const ranges: SlotRange[] = [];
+  const chosen = emptyBitmap();
+  for (let i = 0; i < numbers.length; i += 2) {
+    const [start, end] = [numbers[i], numbers[i + 1]];
+    if (start === undefined || end === undefined || start > end) throw BAD_SLOT;
+    const range = [{ start, end }];
+    if (firstShared(chosen, range) !== undefined) throw BAD_SLOT;
+    addRanges(chosen, range);
+    ranges.push(...range);
+  }
+  return ranges;
+}

@@ -1,0 +1,349 @@
+// The node as the source of slots that move whole: carries out what the machine of migration/slot-export.ts wants. The keys go
+// out as a snapshot of these slots, and everything that happens to them from its cut on follows.
+import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { rangeWords, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
+import { transferStatusOf, checkCanExport } from "../../../cluster/requests/ownership-transfer.ts";
+import type { Refusal } from "../../../cluster/requests/request.ts";
+import type { Keys } from "../../../engine/keys.ts";
+import { monotonicMs, monotonicUs, nowMs, soon } from "../../../io/clock.ts";
+import { afterReplies } from "../../../io/write-batch.ts";
+import { SharedBytes, type LogReader } from "../../../log/shared-bytes.ts";
+import {
+  SlotExport,
+  type ExportEffect,
+  type ExportEvent,
+  type ExportPhase,
+} from "../../../migration/slot-export.ts";
+import { Snapshot, type SnapshotSource } from "../../../rdb/snapshot.ts";
+import { RdbWriter } from "../../../rdb/writer.ts";
+import { encodeRequest } from "../../../resp/encode.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Pauses } from "../../writes/pauses.ts";
+import { dataErrorText } from "../../persistence/snapshot-file.ts";
+import type { Snapshots } from "../../persistence/snapshots.ts";
+import type { Changes } from "../../writes/changes.ts";
+import type { ExportTracker } from "./export-tracker.ts";
+import { JobTimes } from "./job-times.ts";
+import { PeerLink } from "../peer-link.ts";
+import { SlotLog } from "./slot-log.ts";
+
+/** Microseconds the snapshot may take of the event loop at a time. */
+const BUDGET_US = 1000;
+/** Bytes written ahead of what the socket takes. */
+const AHEAD_BYTES = 1 << 18;
+/** Bytes handed to the socket before everybody else has a turn. */
+const BYTES_PER_ITERATION = 1 << 20;
+
+const FLUSHED = "the source was flushed";
+const WRITES_PAUSED = "writes are paused on the source";
+const TOO_SLOW =
+  "the target cannot keep up with writes: the backlog exceeds the replica class of client-output-buffer-limit";
+
+export interface SlotSourceParts {
+  readonly config: Config;
+  readonly keys: Keys;
+  readonly changes: Changes;
+  readonly exportTracker: ExportTracker;
+  readonly pauses: Pauses;
+  readonly scripting: { readonly hasPartialWrites: boolean };
+  readonly snapshots: Snapshots;
+}
+
+export interface ExportSpec {
+  readonly id: string;
+  readonly ranges: readonly SlotRange[];
+  readonly slots: readonly number[];
+  readonly target: string;
+}
+
+export class SlotSource {
+  readonly machine: SlotExport;
+  keysSent = 0;
+  readonly times = new JobTimes();
+  readonly #isMigrating = new Uint8Array(SLOT_COUNT);
+  #link: PeerLink | undefined;
+  #snapshot: Snapshot | undefined;
+  /** What the snapshot has written, and what has happened since its cut. */
+  readonly #rdb = new SharedBytes();
+  readonly #rdbReader = this.#rdb.open("target")!;
+  readonly #log: SlotLog;
+  #logReader: LogReader | undefined;
+  /** Where the log ended when the target was asked last how far it is. */
+  #markOffset = 0;
+  #isSnapshotSent = false;
+  /** The target has keys that were deleted here. */
+  #wasFlushed = false;
+  /** Replicas have been told that the slots are leaving. */
+  #isAnnounced: boolean;
+  #isScheduled = false;
+  readonly #events: ExportEvent[] = [];
+  #isFeeding = false;
+
+  /**
+   * @param onPhaseChanged told whenever the phase may be another
+   * @param phase "unconfirmed" where the target may have the slots already
+   */
+  constructor(
+    private readonly parts: SlotSourceParts,
+    private readonly cluster: Cluster,
+    readonly spec: ExportSpec,
+    private readonly onPhaseChanged: () => void,
+    phase?: ExportPhase,
+  ) {
+    const { id, ranges, slots } = spec;
+    this.#isAnnounced = phase === "unconfirmed";
+    for (const slot of slots) this.#isMigrating[slot] = 1;
+    this.machine = new SlotExport(id, cluster.state.myself.id, rangeWords(ranges), monotonicMs(), phase);
+    this.#log = new SlotLog(this.#isMigrating, {
+      onWritten: () => this.#schedule(),
+      onFlushed: () => {
+        this.#wasFlushed = true;
+        soon(() => this.stop("failed", FLUSHED)); // behind the request that did it
+      },
+    });
+  }
+
+  /** Bytes of changes the target has not been sent. */
+  get backlogBytes(): number {
+    return this.#logReader === undefined ? 0 : this.#log.end - this.#logReader.position;
+  }
+
+  begin(): void {
+    this.#applyEffects(this.machine.begin());
+  }
+
+  /** Calls it off; without effect once the target may have the slots. */
+  stop(as: "failed" | "cancelled", reason: string): void {
+    this.#feed({ type: "stop", as, reason });
+  }
+
+  tick(): void {
+    const { state } = this.cluster;
+    const { slots, target } = this.spec;
+    if (this.machine.canStop) {
+      const refusal = checkCanExport(state, slots, target);
+      if (refusal !== undefined) return this.#onRejected(refusal);
+      const { hardBytes } = this.parts.config.value("client-output-buffer-limit").replica;
+      if (hardBytes > 0 && this.backlogBytes > hardBytes) return this.stop("failed", TOO_SLOW);
+    }
+    this.#feed({ type: "tick", fate: transferStatusOf(state, slots, target) });
+  }
+
+  /** The cluster machine does not let the slots go. */
+  #onRejected({ error }: Refusal): void {
+    this.stop("failed", error.replace(/^ERR /, ""));
+  }
+
+  /** The node ends: nobody is told. */
+  abandon(): void {
+    this.#freeBuffers();
+    this.#link?.close();
+  }
+
+  /** An event that arises while another is carried out waits for its turn. */
+  #feed(event: ExportEvent): void {
+    this.#events.push(event);
+    if (this.#isFeeding) return;
+    this.#isFeeding = true;
+    const { phase } = this.machine;
+    for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift())
+      this.#applyEffects(this.machine.step(next, monotonicMs()));
+    this.#isFeeding = false;
+    if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
+    this.onPhaseChanged();
+  }
+
+  #applyEffects(effects: readonly ExportEffect[]): void {
+    for (const effect of effects) {
+      switch (effect.type) {
+        case "connect":
+          this.#connect();
+          break;
+        case "disconnect":
+          this.#link?.close();
+          this.#link = undefined;
+          break;
+        case "send":
+          this.#send(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
+          break;
+        case "copy":
+          if (this.parts.scripting.hasPartialWrites) return this.stop("failed", WRITES_PAUSED);
+          this.#startSnapshot();
+          break;
+        case "announce":
+          if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
+          this.parts.exportTracker.markLeaving(this.spec.slots, this.spec.target);
+          this.#isAnnounced = true;
+          this.#dryRunTransfer();
+          break;
+        case "hold":
+          this.#pauseSlots(effect.epoch);
+          break;
+        case "release":
+          this.#resumeSlots(effect.isInDoubt);
+          break;
+        case "give":
+          this.cluster.ask({
+            type: "giveSlots",
+            slots: this.spec.slots,
+            node: this.spec.target,
+            epoch: effect.epoch,
+          });
+          this.tick();
+          break;
+        case "ended":
+          this.#freeBuffers();
+          if (this.#isAnnounced && this.machine.phase !== "done")
+            this.parts.exportTracker.clearLeaving(this.spec.slots);
+          break;
+        default:
+          effect satisfies never;
+      }
+    }
+  }
+
+  #connect(): void {
+    const node = this.cluster.state.nodes.get(this.spec.target);
+    const closed = (reason: string): void => this.#feed({ type: "closed", reason });
+    if (node === undefined) return soon(() => closed("the target is no longer a known node"));
+    const link = new PeerLink(this.parts.config, node, this.cluster.state.options.nodeTimeoutMs, {
+      connected: () => this.#feed({ type: "connected" }),
+      onLine: (line) => {
+        this.times.ackedAtMs = nowMs();
+        this.#feed({ type: "answered", line, lagBytes: this.#log.end - this.#markOffset });
+      },
+      drained: () => this.#pump(),
+      closed: (reason) => {
+        if (this.#link === link) this.#link = undefined;
+        closed(reason);
+      },
+    });
+    this.#link = link;
+  }
+
+  /** Behind all that the target is still to be sent, where there is such a thing. */
+  #send(request: Uint8Array): void {
+    if (this.#logReader === undefined || this.machine.phase === "unconfirmed")
+      return void this.#link?.send(request);
+    this.parts.changes.flush();
+    this.#log.write(request);
+    this.#markOffset = this.#log.end;
+    this.#pump();
+  }
+
+  #startSnapshot(): void {
+    const { changes, keys, snapshots } = this.parts;
+    const { source } = snapshots;
+    const keyCount = this.spec.slots.reduce((sum, slot) => sum + keys.countInSlot(slot, 0), 0);
+    changes.flush(); // what was written before is in the snapshot
+    changes.log.add(this.#log);
+    this.#logReader = this.#log.open("target");
+    const slotSource: SnapshotSource = {
+      databases: () => [0],
+      sizes: () => ({ keys: keyCount, expires: 0 }),
+      begin: (database, slot) => (this.#isMigrating[slot] === 1 ? source.begin(database, slot) : undefined),
+    };
+    const writer = new RdbWriter(undefined, (bytes) => this.#rdb.write(bytes));
+    const snapshot = new Snapshot(slotSource, writer, {
+      createdAtMs: nowMs(),
+      usedMemory: 0,
+      aofBase: false,
+    });
+    this.#snapshot = snapshot;
+    snapshots.add(snapshot, {
+      onFailed: (error) => soon(() => this.stop("failed", dataErrorText(error))),
+      isWaitedFor: () => this.#schedule(),
+    });
+    this.#schedule();
+  }
+
+  #dryRunTransfer(): void {
+    const { slots, target: node } = this.spec;
+    const epoch = this.cluster.state.currentEpoch + 1;
+    this.cluster.rehearse([
+      { type: "freezeSlots", slots, node, epoch },
+      { type: "giveSlots", slots, node, epoch },
+    ]);
+  }
+
+  #pauseSlots(epoch: number): void {
+    if (this.#wasFlushed) return this.stop("failed", FLUSHED);
+    const { slots, target: node } = this.spec;
+    if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
+    const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
+    if ("error" in result) return this.#onRejected(result);
+    this.#feed({ type: "held" });
+  }
+
+  #resumeSlots(isInDoubt: boolean): void {
+    const { slots } = this.spec;
+    const result = this.cluster.ask({ type: "releaseSlots", slots, isInDoubt });
+    // Otherwise it is tried again.
+    if (isInDoubt && !("error" in result)) this.#feed({ type: "released" });
+  }
+
+  /** There is something to be written or sent. */
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    afterReplies(() => {
+      this.#isScheduled = false;
+      this.#produce();
+      this.#pump();
+    });
+  }
+
+  #produce(): void {
+    const snapshot = this.#snapshot;
+    if (snapshot === undefined) return;
+    const endUs = monotonicUs() + BUDGET_US;
+    const hasCapacity = (): boolean =>
+      snapshot.isWaitedFor || this.#rdb.end - this.#rdbReader.position < AHEAD_BYTES;
+    if (!hasCapacity()) return; // it goes on when the socket has taken some
+    try {
+      snapshot.step(() => monotonicUs() < endUs && hasCapacity());
+    } catch (error) {
+      return this.stop("failed", dataErrorText(error));
+    }
+    this.keysSent = snapshot.keysDone;
+    if (!snapshot.isDone) return this.#schedule();
+    this.#snapshot = undefined;
+    this.parts.snapshots.remove(snapshot);
+  }
+
+  /** Sends as much as the socket takes and a turn allows: the copy, then what follows it. */
+  #pump(): void {
+    const link = this.#link;
+    if (link === undefined || this.#logReader === undefined || this.machine.phase === "unconfirmed") return;
+    for (let remaining = BYTES_PER_ITERATION; link.isWritable;) {
+      const isSnapshot = !this.#isSnapshotSent;
+      const [bytes, reader] = isSnapshot ? [this.#rdb, this.#rdbReader] : [this.#log, this.#logReader];
+      const run = bytes.peek(reader);
+      if (run.length === 0) {
+        if (!isSnapshot || this.#snapshot !== undefined) break;
+        this.#isSnapshotSent = true;
+        this.#feed({ type: "copied" });
+        return;
+      }
+      if (remaining <= 0) return this.#schedule();
+      link.send(run);
+      bytes.advance(reader, run.length);
+      if (isSnapshot || reader.position <= this.#markOffset) this.machine.onProgress(monotonicMs());
+      remaining -= run.length;
+    }
+    // A socket that takes no more says when it does.
+    if (this.#snapshot !== undefined && link.isWritable) this.#schedule();
+  }
+
+  /** Lets go of what was kept for the target. */
+  #freeBuffers(): void {
+    if (this.#snapshot !== undefined) this.parts.snapshots.remove(this.#snapshot);
+    this.#snapshot = undefined;
+    if (this.#logReader === undefined) return;
+    this.parts.changes.log.remove(this.#log);
+    this.#log.close(this.#logReader);
+    this.#logReader = undefined;
+    this.#rdb.close(this.#rdbReader);
+  }
+}

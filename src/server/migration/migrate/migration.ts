@@ -1,0 +1,165 @@
+// The node as a source of keys that move to other servers. A MIGRATE holds its own client until the target has answered;
+// everybody else is served meanwhile, but for writes to the keys on their way (keys-in-flight.ts). Keys the target has
+// acknowledged are deleted then, all at once, as a DEL would.
+import type { Client } from "../../../commands/context.ts";
+import type { MigrateRequest, Migration } from "../../../commands/generic/migrate.ts";
+import type { Keys } from "../../../engine/keys.ts";
+import type { MovingKeys } from "../../../engine/moving-keys.ts";
+import { RequestWriter } from "../../../resp/request-writer.ts";
+import type { Changes } from "../../writes/changes.ts";
+import { type ClientConnection, connectionOf, type Logs } from "../../connections/client.ts";
+import type { Gates } from "../../base/gates.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Pauses } from "../../writes/pauses.ts";
+import type { Snapshots } from "../../persistence/snapshots.ts";
+import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
+import type { ExecutionFrame } from "../../writes/frame.ts";
+import type { KeyFeed } from "../../writes/key-feed.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import { Deadlines } from "../../../io/deadlines.ts";
+import { KeysInFlight } from "./keys-in-flight.ts";
+import { TargetLinks } from "./target-links.ts";
+import { RestoreEncoder, type RestoreEncoderParts } from "./restore-encoder.ts";
+import { type Outcome, Transfer } from "./transfer.ts";
+
+/** So many are kept for the next requests. */
+const SPARE_WRITERS = 4;
+
+export interface MigrationParts extends RestoreEncoderParts, Logs {
+  readonly keys: Keys;
+  readonly changes: Changes;
+  readonly gates: Gates;
+  readonly feed: KeyFeed;
+  readonly blockedClients: BlockedClients;
+  readonly frame: ExecutionFrame;
+  readonly blocking: BlockedKeys;
+  readonly pauses: Pauses;
+  readonly snapshots: Snapshots;
+  readonly cluster: Cluster | undefined;
+}
+
+interface MigrateJob {
+  readonly client: ClientConnection;
+  readonly transfer: Transfer;
+  readonly keys: MovingKeys;
+}
+
+export class NodeMigration implements Migration {
+  readonly inFlight: KeysInFlight;
+  readonly #links = new TargetLinks();
+  readonly #deadlines = new Deadlines();
+  readonly #jobs = new Set<MigrateJob>();
+  /** Those that nobody uses. */
+  readonly #writers: RequestWriter[] = [];
+
+  constructor(private readonly parts: MigrationParts) {
+    this.inFlight = new KeysInFlight(parts.gates, parts.keys);
+  }
+
+  get cachedLinkCount(): number {
+    return this.#links.count;
+  }
+
+  begin(client: Client, request: MigrateRequest): void {
+    const connection = connectionOf(client);
+    const { database } = client;
+    this.parts.blockedClients.block(connection, 0, {});
+    this.inFlight.add(request.keys);
+    const host = {
+      links: this.#links,
+      deadlines: this.#deadlines,
+      createEncoder: (isSelected: boolean) => {
+        const writer = this.#writers.pop() ?? new RequestWriter();
+        return new RestoreEncoder(this.parts, writer, database, request, isSelected);
+      },
+      // Looking at a key may find that it has expired, which is told like any change.
+      encodeStep: (encoder: RestoreEncoder) => this.parts.frame.run(() => encoder.step()),
+      releaseEncoder: (encoder: RestoreEncoder) => {
+        encoder.close();
+        encoder.writer.reset();
+        if (this.#writers.length < SPARE_WRITERS) this.#writers.push(encoder.writer);
+      },
+    };
+    const transfer = new Transfer(host, request, (outcome) => {
+      this.#jobs.delete(job);
+      this.#end(job, database, request, outcome);
+    });
+    const job = { client: connection, transfer, keys: request.keys };
+    this.#jobs.add(job);
+    transfer.begin();
+  }
+
+  /** The node is to hold what another one holds: what is here is nobody's to give away any more. */
+  abort(): void {
+    const jobs = [...this.#jobs];
+    this.#jobs.clear();
+    for (const { client, transfer, keys } of jobs) {
+      transfer.abort();
+      this.#removeFromFlight(keys);
+      this.parts.blockedClients.unblockForRoleChange(client);
+    }
+    if (jobs.length > 0) this.#onKeysSettled();
+  }
+
+  stop(): void {
+    for (const { transfer } of this.#jobs) transfer.abort();
+    this.#jobs.clear();
+    this.#links.stop();
+    this.#deadlines.stop();
+  }
+
+  #end({ client, keys }: MigrateJob, database: number, request: MigrateRequest, outcome: Outcome): void {
+    const { parts } = this;
+    const { error } = outcome;
+    parts.frame.run(() => {
+      if (error !== undefined) keys.keepUnacknowledged(outcome.acknowledged);
+      if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
+      this.#removeFromFlight(keys);
+      if (error === undefined)
+        parts.blockedClients.unblockWithReply(
+          client,
+          (reply) => reply.ok(),
+          () => this.#resume(client),
+        );
+      else parts.blockedClients.unblockWithError(client, error);
+      this.#onKeysSettled();
+    });
+  }
+
+  /** The deletion is the client's own write, as WAIT has it. */
+  #resume(client: ClientConnection): void {
+    client.recordLogOffsets(this.parts);
+    client.resume();
+  }
+
+  #delete(client: ClientConnection, database: number, keys: MovingKeys, replyCount: number): void {
+    const { memory, changes, feed, snapshots } = this.parts;
+    // A snapshot that was begun after the request was let through has yet to write them.
+    if (!snapshots.isEmpty) for (const key of keys.sent()) snapshots.prepare(key, true);
+    memory.database = database;
+    const count = keys.drop(replyCount);
+    if (count > 0) feed.currentClient = client;
+    changes.handleEvents();
+    if (count === 0) return;
+    changes.sinceSave += count;
+    if (changes.isLogged) {
+      const deleted = keys.deletedKeys();
+      memory.slot = this.parts.keys.slotOf(deleted[0]!); // in a cluster, that of all
+      changes.propagate(database, ["DEL", ...deleted]);
+    }
+    feed.currentClient = undefined;
+  }
+
+  /** Keys that were in flight no longer are: who waited for them is served, and a failover may have waited as well. */
+  #onKeysSettled(): void {
+    const { blocking, cluster, pauses } = this.parts;
+    blocking.retryPostponed();
+    if (pauses.areWritesPaused) cluster?.reportReplication();
+  }
+
+  /** They are not in flight any more. */
+  #removeFromFlight(keys: MovingKeys): void {
+    this.inFlight.remove(keys);
+    keys.close();
+  }
+}

@@ -1,0 +1,78 @@
+// Changes of whole databases: emptied, swapped, or replaced by another server's data. Whoever depends on any of their keys is
+// told: clients that cache, WATCH or wait for one, and snapshots that have yet to write it.
+import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
+import type { Databases } from "../../commands/databases.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { NodeFunctions } from "../execution/scripting/functions.ts";
+import type { NodeAof } from "./aof/aof.ts";
+import type { NodePersistence } from "./persistence.ts";
+import type { Snapshots } from "./snapshots.ts";
+import type { NodeTransactions } from "../execution/transactions.ts";
+import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
+import type { KeyTracking } from "../pubsub/tracking.ts";
+
+export interface DatabasesParts {
+  readonly aof: NodeAof;
+  readonly blocking: BlockedKeys;
+  readonly functions: NodeFunctions;
+  readonly keys: Keys;
+  readonly persistence: NodePersistence;
+  readonly slotMigrations: NodeSlotMigrations;
+  readonly snapshots: Snapshots;
+  readonly tracking: KeyTracking;
+  readonly transactions: NodeTransactions;
+}
+
+export class NodeDatabases implements Databases {
+  constructor(private readonly parts: DatabasesParts) {}
+
+  flush(database?: number): number {
+    const { blocking, keys, persistence, slotMigrations, snapshots, tracking, transactions } = this.parts;
+    const includesDatabaseZero = database === undefined || database === 0;
+    if (includesDatabaseZero) slotMigrations.beforeFlush();
+    if (database === undefined) persistence.abandonSave();
+    transactions.beforeFlush(database);
+    snapshots.beforeFlush(database);
+    // Replicas are told even when nothing was there: they may hold keys that have expired here.
+    const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
+    if (includesDatabaseZero)
+      for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
+    tracking.onFlushed();
+    blocking.onFlushed(database);
+    if (database === undefined) persistence.saveFlushed(changes);
+    return changes;
+  }
+
+  swap(a: number, b: number): void {
+    const { blocking, keys, snapshots, transactions } = this.parts;
+    transactions.beforeSwap(a, b);
+    keys.swap(a, b);
+    snapshots.swapped(a, b);
+    blocking.onSwapped(a, b);
+  }
+
+  /**
+   * Empties all databases, and forgets all functions, for a reason that no record tells of: whatever snapshots have yet to write is worth nothing now,
+   * and the append-only file stays as it is until `finishLoad`.
+   * @param isReplaced another server's data takes its place
+   */
+  discard(isReplaced: boolean): void {
+    const { aof, functions, keys, persistence, snapshots, tracking, transactions } = this.parts;
+    aof.interrupt();
+    persistence.abandon();
+    snapshots.abandon();
+    if (isReplaced) transactions.beforeReplace();
+    else transactions.beforeFlush();
+    keys.flushAll();
+    keys.flush(IMPORTING_DATABASE);
+    keys.flush(EXPORTED_DATABASE);
+    functions.clear();
+    tracking.onFlushed();
+  }
+
+  /** What is in memory after `discard` are the data from here on. */
+  finishLoad(): void {
+    this.parts.aof.resume();
+  }
+}

@@ -1,0 +1,318 @@
+// Who is subscribed to what on this node, and how messages reach them. A message takes one form for each version of the
+// protocol and each pattern it is sent for; the form is written once and handed to all clients it is for.
+//
+// Sharded channels belong to hash slots. When a slot leaves this node, its subscriptions end: clients are told, and
+// subscribe again where the slot is served now. A replica that takes over from its master keeps them.
+import {
+  type Interest,
+  buildInterest,
+  type SubscriptionKey,
+  channelKey,
+  patternKey,
+} from "../../cluster/bus/interest.ts";
+import type { Client } from "../../commands/context.ts";
+import { Glob } from "../../commands/glob.ts";
+import type { PubSub, SubscriptionKind } from "../../commands/subscriptions.ts";
+import { byteText, bytesOf } from "../../resp/byte-text.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { NodeSlotStats } from "../cluster/slot-stats.ts";
+import { connectionOf, type ClientConnection } from "../connections/client.ts";
+import { SubscribeConfirmations } from "./confirmations.ts";
+import type { PushPosition, Pushes } from "./pushes.ts";
+
+export type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
+
+type Subscribers = Set<ClientConnection>;
+
+/** What the confirmations are called. */
+const VERBS = {
+  channel: ["subscribe", "unsubscribe"],
+  pattern: ["psubscribe", "punsubscribe"],
+  shard: ["ssubscribe", "sunsubscribe"],
+} as const satisfies Record<SubscriptionKind, readonly [string, string]>;
+
+const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+const typeByte = (protocol: 2 | 3): string => (protocol === 3 ? ">" : "*");
+/** How messages begin, behind their type byte. */
+const HEADS = { channel: `3\r\n${bulk("message")}`, shard: `3\r\n${bulk("smessage")}` } as const;
+const NO_PATTERNS: readonly Pattern[] = [];
+
+interface Pattern {
+  readonly glob: Glob;
+  /** How a message begins that is sent for it, behind its type byte. */
+  readonly head: string;
+  readonly subscribers: Subscribers;
+}
+
+/** Who owns a slot, as one node sees it; nobody does where there is no cluster. */
+export type SlotOwnership = "unassigned" | "self" | "master" | "other";
+
+/** Of a sharded channel: its slot, and who owned that when it was looked at last. */
+interface ShardChannelSlot {
+  readonly slot: number;
+  ownership: SlotOwnership;
+}
+
+export interface PubSubParts {
+  readonly pushes: Pushes;
+  readonly keys: Keys;
+  readonly cluster: Cluster | undefined;
+  readonly slotStats: NodeSlotStats;
+}
+
+function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
+  switch (now) {
+    case "self":
+      return false;
+    case "master":
+      return before === "self";
+    case "other":
+      return true;
+    case "unassigned":
+      return before !== "unassigned";
+    default:
+      return now satisfies never;
+  }
+}
+
+export class NodePubSub implements PubSub {
+  readonly #subscribers: Readonly<Record<"channel" | "shard", Map<string, Subscribers>>> = {
+    channel: new Map(),
+    shard: new Map(),
+  };
+  readonly #patterns = new Map<string, Pattern>();
+  readonly #shardChannelSlots = new Map<string, ShardChannelSlot>();
+  readonly #confirmations = new SubscribeConfirmations();
+  /** Undefined since it has changed. */
+  #interest: Interest | undefined;
+  /** Channel and payload of the message at hand in the block of `pushes`; -1 = not written yet. */
+  #bodyFrom = -1;
+  #bodyTo = -1;
+
+  constructor(private readonly parts: PubSubParts) {}
+
+  #ownershipOf(slot: number): SlotOwnership {
+    return this.parts.cluster?.ownershipOf(slot) ?? "unassigned";
+  }
+
+  get channelCount(): number {
+    return this.#subscribers.channel.size;
+  }
+
+  get patternCount(): number {
+    return this.#patterns.size;
+  }
+
+  get shardChannelCount(): number {
+    return this.#subscribers.shard.size;
+  }
+
+  names(kind: SubscriptionKind): Iterable<string> {
+    return kind === "pattern" ? this.#patterns.keys() : this.#subscribers[kind].keys();
+  }
+
+  subscriberCount(kind: SubscriptionKind, name: string): number {
+    return this.#subscribersOf(kind, name)?.size ?? 0;
+  }
+
+  subscribe(client: Client, kind: SubscriptionKind, name: string): Uint8Array {
+    const connection = connectionOf(client);
+    const all = (connection.subscriptions ??= { channel: new Set(), pattern: new Set(), shard: new Set() });
+    if (!all[kind].has(name)) {
+      all[kind].add(name);
+      (this.#subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
+    }
+    this.#bufferUntilConfirmed(connection);
+    return confirmation(connection, kind, VERBS[kind][0], name);
+  }
+
+  unsubscribe(client: Client, kind: SubscriptionKind, name: string | undefined): Uint8Array {
+    const connection = connectionOf(client);
+    if (name !== undefined) this.#remove(connection, kind, name);
+    return confirmation(connection, kind, VERBS[kind][1], name);
+  }
+
+  push(client: Client, bytes: Uint8Array): void {
+    this.parts.pushes.send(connectionOf(client), bytes);
+  }
+
+  unsubscribeAll(client: Client): void {
+    const connection = connectionOf(client);
+    for (const kind of ["channel", "pattern", "shard"] as const)
+      for (const name of connection.subscriptions?.[kind] ?? []) this.#remove(connection, kind, name);
+  }
+
+  /** @param position where the message stands for the client whose request runs, should it be subscribed itself */
+  publish(
+    kind: "channel" | "shard",
+    channel: Uint8Array,
+    payload: Uint8Array,
+    position: PushPosition = "here",
+  ): number {
+    const named = this.#subscribers[kind];
+    if (named.size === 0 && this.#patterns.size === 0) return 0;
+    // Both look at the bytes of the channel, which may lie in linear memory and move once anything is sent.
+    const name = byteText(channel);
+    const subscribers = named.get(name);
+    const patterns = kind === "channel" ? this.#matching(channel) : NO_PATTERNS;
+    if (subscribers === undefined && patterns.length === 0) return 0;
+    this.parts.pushes.flushIfNeeded();
+    this.#bodyFrom = -1;
+    let count = 0;
+    if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], name, payload, position);
+    if (kind === "shard") this.#countForSlot(name, count);
+    for (const pattern of patterns)
+      count += this.#deliver(pattern.subscribers, pattern.head, name, payload, position);
+    return count;
+  }
+
+  /** Those who publish on other nodes may not know yet what this client has subscribed to. */
+  #bufferUntilConfirmed(client: ClientConnection): void {
+    const state = this.parts.cluster?.state;
+    if (state === undefined || state.knownSubscription === state.lastSubscription) return;
+    this.#confirmations.bufferUntilConfirmed(client, state.lastSubscription);
+  }
+
+  onSubscriptionsConfirmed(): void {
+    this.#confirmations.release(this.parts.cluster?.state.knownSubscription ?? 0);
+  }
+
+  /** What clients are subscribed to, for nodes that publish; undefined = too much to tell. */
+  get interest(): Interest | undefined {
+    this.#interest ??= buildInterest(this.channelCount + this.shardChannelCount, this.#marks());
+    return this.#interest;
+  }
+
+  *#marks(): Generator<SubscriptionKey> {
+    for (const kind of ["channel", "shard", "pattern"] as const)
+      for (const name of this.names(kind)) yield markOf(kind, name);
+  }
+
+  /** Slots may have changed hands. */
+  routesChanged(): void {
+    for (const [name, channelSlot] of this.#shardChannelSlots) {
+      const before = channelSlot.ownership;
+      channelSlot.ownership = this.#ownershipOf(channelSlot.slot);
+      if (!isLost(before, channelSlot.ownership)) continue;
+      for (const client of this.#subscribers.shard.get(name) ?? [])
+        this.push(client, this.unsubscribe(client, "shard", name));
+    }
+  }
+
+  /** The message at hand has gone out so often; it is as long in either protocol. */
+  #countForSlot(channel: string, count: number): void {
+    const { slot } = this.#shardChannelSlots.get(channel)!;
+    const length = 1 + HEADS.shard.length + this.#bodyTo - this.#bodyFrom;
+    this.parts.slotStats.published(slot, length * count);
+  }
+
+  #subscribersOf(kind: SubscriptionKind, name: string): Subscribers | undefined {
+    return kind === "pattern" ? this.#patterns.get(name)?.subscribers : this.#subscribers[kind].get(name);
+  }
+
+  /** Its first subscriber comes. */
+  #addFirstSubscriber(kind: SubscriptionKind, name: string): Subscribers {
+    this.#interest = undefined;
+    this.parts.cluster?.subscribed(markOf(kind, name));
+    const subscribers: Subscribers = new Set();
+    if (kind === "pattern") {
+      const glob = new Glob(bytesOf(name));
+      this.#patterns.set(name, { glob, head: `4\r\n${bulk("pmessage")}${bulk(name)}`, subscribers });
+      return subscribers;
+    }
+    this.#subscribers[kind].set(name, subscribers);
+    if (kind === "shard") {
+      const slot = this.parts.keys.slotOf(bytesOf(name));
+      this.#shardChannelSlots.set(name, { slot, ownership: this.#ownershipOf(slot) });
+    }
+    return subscribers;
+  }
+
+  #remove(client: ClientConnection, kind: SubscriptionKind, name: string): void {
+    const all = client.subscriptions;
+    if (all === undefined || !all[kind].delete(name)) return;
+    if (all.channel.size + all.pattern.size + all.shard.size === 0) client.subscriptions = undefined;
+    const subscribers = this.#subscribersOf(kind, name);
+    if (subscribers?.delete(client) !== true || subscribers.size > 0) return;
+    this.#interest = undefined;
+    if (kind === "pattern") this.#patterns.delete(name);
+    else this.#subscribers[kind].delete(name);
+    if (kind === "shard") this.#shardChannelSlots.delete(name);
+  }
+
+  #matching(channel: Uint8Array): readonly Pattern[] {
+    if (this.#patterns.size === 0) return NO_PATTERNS;
+    let found: Pattern[] | undefined;
+    for (const pattern of this.#patterns.values())
+      if (pattern.glob.matches(channel)) (found ??= []).push(pattern);
+    return found ?? NO_PATTERNS;
+  }
+
+  /** Hands a message to all of them, in the form of the protocol each speaks. */
+  #deliver(
+    subscribers: Subscribers,
+    head: string,
+    name: string,
+    payload: Uint8Array,
+    position: PushPosition,
+  ): number {
+    const { pushes } = this.parts;
+    let protocol: 2 | 3 | undefined;
+    let from = 0;
+    let to = 0;
+    /** The same for the other protocol, once somebody needs it. */
+    let otherFrom = -1;
+    let otherTo = -1;
+    for (const client of subscribers) {
+      if (protocol === undefined) {
+        protocol = client.protocol;
+        from = this.#write(typeByte(protocol) + head, name, payload);
+        to = pushes.length;
+      }
+      if (client.protocol === protocol) {
+        pushes.enqueue(client, position, from, to);
+        continue;
+      }
+      if (otherFrom < 0) {
+        otherFrom = pushes.writeText(typeByte(client.protocol));
+        pushes.repeat(from + 1, to);
+        otherTo = pushes.length;
+      }
+      pushes.enqueue(client, position, otherFrom, otherTo);
+    }
+    return subscribers.size;
+  }
+
+  /** One form of the message at hand. @returns where it begins */
+  #write(head: string, name: string, payload: Uint8Array): number {
+    const { pushes } = this.parts;
+    if (this.#bodyFrom >= 0) {
+      const from = pushes.writeText(head);
+      pushes.repeat(this.#bodyFrom, this.#bodyTo);
+      return from;
+    }
+    const from = pushes.writeText(`${head}${bulk(name)}$${payload.length}\r\n`);
+    this.#bodyFrom = from + head.length;
+    pushes.write(payload);
+    pushes.writeText("\r\n");
+    this.#bodyTo = pushes.length;
+    return from;
+  }
+}
+
+const markOf = (kind: SubscriptionKind, name: string): SubscriptionKey =>
+  kind === "pattern" ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), kind === "shard");
+
+/** Sharded channels are counted by themselves. */
+function confirmation(
+  { subscriptions: all, protocol }: ClientConnection,
+  kind: SubscriptionKind,
+  verb: string,
+  name: string | undefined,
+): Uint8Array {
+  const count =
+    kind === "shard" ? (all?.shard.size ?? 0) : (all?.channel.size ?? 0) + (all?.pattern.size ?? 0);
+  const encodedName = name === undefined ? (protocol === 3 ? "_\r\n" : "$-1\r\n") : bulk(name);
+  return bytesOf(`${typeByte(protocol)}3\r\n${bulk(verb)}${encodedName}:${count}\r\n`);
+}
