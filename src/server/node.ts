@@ -85,6 +85,7 @@ import { DeclaredFlags } from "./execution/scripting/declared-flags.ts";
 import { NodeFunctions } from "./execution/scripting/functions.ts";
 import { NodeScripting } from "./execution/scripting/scripting.ts";
 import { logStartupError } from "./lifecycle/startup-errors.ts";
+import { NodeRole } from "./base/role.ts";
 import { Stats } from "./base/stats.ts";
 import { ReplicaExpiries } from "./writes/replica-expiries.ts";
 import { SteppedRestores } from "./execution/stepped-restores.ts";
@@ -123,6 +124,7 @@ export class Node implements ClientHost, Server {
   readonly mutations = new MutationLog();
   readonly backlog = new Backlog();
   readonly changes = new Changes(this.memory, this.args, this.mutations);
+  readonly role = new NodeRole();
   readonly stats: Stats;
   readonly log: Log;
   readonly clients: Clients;

@@ -20,6 +20,7 @@ import type { Gates } from "../base/gates.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
+import type { NodeRole } from "../base/role.ts";
 import type { Stats } from "../base/stats.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 
@@ -35,6 +36,7 @@ export interface ReplicationHost {
   readonly snapshots: Snapshots;
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;
+  readonly role: NodeRole;
   readonly stats: Stats;
   readonly blockedClients: BlockedClients;
   /** Where clients reach this node. */

@@ -152,7 +152,7 @@ export class ReplicationReplica {
   }
 
   get isReplicating(): boolean {
-    return this.machine.master !== undefined;
+    return this.host.role.isReplica;
   }
 
   /** A copy on its way into memory. */
@@ -248,7 +248,12 @@ export class ReplicationReplica {
     this.#isFeeding = true;
     try {
       for (let next = this.#eventQueue.shift(); next !== undefined; next = this.#eventQueue.shift()) {
-        for (const effect of this.machine.step(next, nowMs())) this.#execute(effect);
+        const { role } = this.host;
+        const wasReplica = role.isReplica;
+        const effects = this.machine.step(next, nowMs());
+        role.isReplica = this.machine.master !== undefined;
+        for (const effect of effects) this.#execute(effect);
+        if (role.isReplica !== wasReplica) role.changed.emit(role.isReplica);
         if (next.type !== "tick" && next.type !== "acknowledge") this.listener.changed();
       }
     } finally {
