@@ -1,5 +1,5 @@
 // The entry point of the `slotmesh` command. Runs `server` and `sentinel` itself, and passes the other
-// subcommands to launch/run-command.ts. When invoked through a link named `redis-server` or `redis-sentinel`,
+// subcommands to cli/run-command.ts. When invoked through a link named `redis-server` or `redis-sentinel`,
 // slotmesh accepts that program's arguments. Modules are imported on demand, so a process that only spawns a
 // daemon loads little code.
 import { EngineMissing } from "./engine/binary.ts";
@@ -8,7 +8,7 @@ import { DiskError, pathAndReasonOf, readStandardInput } from "./io/disk.ts";
 import { commandLine, exit, ignoreSignals, print, printError } from "./io/process.ts";
 import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
-import { lacksPackages, setUpAndRerun } from "./launch/engine-build.ts";
+import { lacksPackages, setUpAndRerun } from "./cli/engine-build.ts";
 import { toUnicode } from "./resp/byte-text.ts";
 import { hasFlag, readArguments } from "./config/arguments.ts";
 import { FatalConfigError } from "./config/lines.ts";
@@ -32,7 +32,7 @@ async function main(args: readonly string[]): Promise<void> {
   if (program !== undefined)
     return await serve(command, rest, program === "sentinel" ? "sentinel" : "server", command);
   if (command === "server" || command === "sentinel") return await serve(command, rest, command);
-  await (await import("./launch/run-command.ts")).runCommand(args);
+  await (await import("./cli/run-command.ts")).runCommand(args);
 }
 
 /**
@@ -46,7 +46,7 @@ async function serve(command: string, args: readonly string[], mode: Mode, progr
   const searched = program === undefined ? args : args.slice(0, 1);
   if (hasFlag(searched, "--version", "-v")) return print(`slotmesh ${VERSION} (${runtime})\n`);
   if (hasFlag(searched, "--help", "-h"))
-    return print((await import("./launch/command-line/help.ts")).helpOf(mode));
+    return print((await import("./cli/command-line/help.ts")).helpOf(mode));
   ignoreSignals("SIGHUP", "SIGALRM"); // like redis-server: closing the terminal must not lose data
   const failure = await start(command, args, mode, program).catch(describeStartFailure);
   if (isDaemon) reportStart(failure);
@@ -73,11 +73,11 @@ async function start(
     program,
   );
   if (config.flag("daemonize") && !isDaemon && serviceManager(config.value("supervised")) === undefined) {
-    const { runDaemon } = await import("./launch/daemon.ts");
+    const { runDaemon } = await import("./cli/daemon.ts");
     return (await runDaemon(config, command, args, input).catch(logAndRethrow(config))) ?? exit(0);
   }
   const { engine = "release" } = readArguments(args);
-  const { runNode } = await import("./launch/node-process.ts");
+  const { runNode } = await import("./cli/node-process.ts");
   await runNode(config, engine, isDaemon ? reportStart : undefined).catch(logAndRethrow(config));
   return undefined;
 }

@@ -5,8 +5,8 @@ import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bit
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
 import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
-import { CommandLink } from "../launch/command-link.ts";
-import { copyFunctions } from "../launch/functions.ts";
+import { CommandLink } from "../client/command-link.ts";
+import { copyFunctions } from "../admin/functions.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type {

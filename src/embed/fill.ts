@@ -1,6 +1,6 @@
 // Implements `cluster.fill()`. The keys are written with ordinary SET commands, so they are replicated and
 // persisted.
-import { CommandLink } from "../launch/command-link.ts";
+import { CommandLink } from "../client/command-link.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
 

@@ -6,9 +6,9 @@
 //   ...
 //   await cluster.stop();
 import { absolute, removeDirectory } from "../io/disk.ts";
-import { CommandLink } from "../launch/command-link.ts";
-import { join } from "../launch/join.ts";
-import { makeNodeDirectories } from "../launch/node-directories.ts";
+import { CommandLink } from "../client/command-link.ts";
+import { join } from "../admin/join.ts";
+import { makeNodeDirectories } from "../admin/node-directories.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type {
   ClusterOptions,

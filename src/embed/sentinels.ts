@@ -3,9 +3,9 @@
 import { bytesOf } from "../resp/byte-text.ts";
 import { replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
-import { CommandLink } from "../launch/command-link.ts";
-import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
-import { untilSentinelsReady } from "../launch/sentinel-queries.ts";
+import { CommandLink } from "../client/command-link.ts";
+import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
+import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
 import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
 import { withMasterAuth, startNode, startSentinelNode } from "./node-start.ts";

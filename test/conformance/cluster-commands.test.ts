@@ -2,8 +2,8 @@
 // on a single node and then on a master with a replica. The lists cover the argument checks, and also the
 // commands that change the configuration, which the random requests in cluster.test.ts avoid.
 import { expect, test } from "bun:test";
-import { CommandLink } from "../../src/launch/command-link.ts";
-import { join } from "../../src/launch/join.ts";
+import { CommandLink } from "../../src/client/command-link.ts";
+import { join } from "../../src/admin/join.ts";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";

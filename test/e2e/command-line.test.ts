@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandEntries, RUNNING_CLUSTER_COMMANDS } from "../../src/launch/command-line/commands.ts";
-import { helpOf, overview } from "../../src/launch/command-line/help.ts";
+import { commandEntries, RUNNING_CLUSTER_COMMANDS } from "../../src/cli/command-line/commands.ts";
+import { helpOf, overview } from "../../src/cli/command-line/help.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { info } from "../support/cluster.ts";
 import { freePortRun } from "../support/ports.ts";

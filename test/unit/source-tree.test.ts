@@ -21,9 +21,11 @@ const SRC = [
   "sentinel",
   "io",
   "config",
+  "client",
   "proxy",
   "server",
-  "launch",
+  "admin",
+  "cli",
   "embed",
   "tooling",
 ];

@@ -1,8 +1,8 @@
 // A small cluster for slot migration tests. Masters `a` (the source) and `b` (the target) own half of the
 // slots each, and optionally have the replicas `ra` and `rb`. The slots that tests migrate initially belong
 // to `a`.
-import { CommandLink } from "../../../src/launch/command-link.ts";
-import { join } from "../../../src/launch/join.ts";
+import { CommandLink } from "../../../src/client/command-link.ts";
+import { join } from "../../../src/admin/join.ts";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";

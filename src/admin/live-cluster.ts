@@ -1,0 +1,298 @@
+// A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
+// per node, waits for the nodes to agree about the topology, and resolves the node names that users type. A
+// view is one node's parsed CLUSTER NODES reply.
+import { resolveHost } from "../io/dns.ts";
+import { after, nowMs, pause } from "../io/clock.ts";
+import { reasonOf } from "../io/reason.ts";
+import type { Part } from "../resp/encode.ts";
+import { ReplyError } from "../resp/errors.ts";
+import type { ReplyValue } from "../resp/reply-reader.ts";
+import { CommandLink, type LinkTarget } from "../client/command-link.ts";
+import { type NodeLine, type NodeView, parseView, signatureOf } from "./node-view.ts";
+import { OperatorError } from "./operator-error.ts";
+
+const CONNECT_TIMEOUT_MS = 5000;
+/** Default request timeout. A node that takes longer is considered stalled. */
+const REPLY_TIMEOUT_MS = 30_000;
+/** Timeout for the nodes to agree about the topology. Gossip normally reaches all nodes within seconds. */
+const AGREEMENT_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 50;
+
+/** An error reply from a node. */
+export class NodeReplyError extends OperatorError {
+  constructor(
+    where: string,
+    request: string,
+    readonly reply: string,
+  ) {
+    super(`${where} rejected ${request}: ${reply}`);
+  }
+}
+
+/** Converts the error of a failed request to an OperatorError that names the node. */
+function failureOf(error: unknown, { host, port }: LinkTarget, request: string): OperatorError {
+  if (error instanceof ReplyError) return new NodeReplyError(`${host}:${port}`, request, error.message);
+  return new OperatorError(`${host}:${port}: ${reasonOf(error)}`, { cause: error });
+}
+
+export class LiveNode {
+  #initialView: NodeView | undefined;
+
+  private constructor(
+    private readonly link: CommandLink,
+    readonly replyTimeoutMs: number,
+  ) {}
+
+  /**
+   * Connects to a node and reads its view. Rejects with an OperatorError if the node is unreachable or does
+   * not support CLUSTER NODES.
+   */
+  static async open(target: LinkTarget, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
+    const link = await CommandLink.open(target, Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs)).catch(
+      (error: unknown) => {
+        throw failureOf(error, target, "AUTH");
+      },
+    );
+    const node = new LiveNode(link, replyTimeoutMs);
+    try {
+      node.#initialView = await node.fetchView();
+      return node;
+    } catch (error) {
+      link.close();
+      throw error;
+    }
+  }
+
+  /** The node's view of the cluster when the connection was opened. */
+  get initialView(): NodeView {
+    return this.#initialView!;
+  }
+
+  get id(): string {
+    return this.initialView.myself.id;
+  }
+
+  get target(): LinkTarget {
+    return this.link.target;
+  }
+
+  get isClosed(): boolean {
+    return this.link.isClosed;
+  }
+
+  get address(): string {
+    return `${this.target.host}:${this.target.port}`;
+  }
+
+  /**
+   * Sends a request. Rejects with a NodeReplyError on an error reply, or with another OperatorError on a
+   * timeout or a closed connection.
+   */
+  async ask(...request: readonly Part[]): Promise<ReplyValue> {
+    let isTimedOut = false;
+    const timeout = after(this.replyTimeoutMs, () => {
+      isTimedOut = true;
+      this.link.close();
+    });
+    try {
+      return await this.link.ask(...request);
+    } catch (error) {
+      if (isTimedOut)
+        throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);
+      throw failureOf(error, this.target, request.slice(0, 2).join(" "));
+    } finally {
+      timeout.stop();
+    }
+  }
+
+  async text(...request: readonly Part[]): Promise<string> {
+    return String(await this.ask(...request));
+  }
+
+  async fetchView(): Promise<NodeView> {
+    return parseView(await this.text("CLUSTER", "NODES"));
+  }
+
+  close(): void {
+    this.link.close();
+  }
+}
+
+interface AgreementOptions {
+  readonly isSatisfied?: (view: NodeView) => boolean;
+  readonly without?: string;
+  readonly includeLoading?: boolean;
+}
+
+export class LiveCluster {
+  /** Connections by node ID. */
+  readonly #nodes = new Map<string, LiveNode>();
+
+  private constructor(readonly entry: LiveNode) {
+    this.add(entry);
+  }
+
+  /**
+   * Connects to the entry node, through which the other nodes are discovered.
+   * @param replyTimeoutMs the timeout of every request
+   */
+  static async connect(target: LinkTarget, replyTimeoutMs?: number): Promise<LiveCluster> {
+    return new LiveCluster(await LiveNode.open(target, replyTimeoutMs));
+  }
+
+  close(): void {
+    for (const node of this.#nodes.values()) node.close();
+  }
+
+  /** Registers an open connection to a node. */
+  add(node: LiveNode): void {
+    this.#nodes.set(node.id, node);
+  }
+
+  /**
+   * True if the entry node has never been part of a cluster. Such a node serves every slot without owning
+   * any.
+   */
+  get isAlone(): boolean {
+    return this.entry.initialView.nodes.length === 1 && this.entry.initialView.myself.slots.length === 0;
+  }
+
+  /**
+   * Returns the existing connection to a node, or throws an OperatorError if there is no connection.
+   * `untilAgreed` connects to every live node.
+   */
+  node(id: string): LiveNode {
+    const node = this.#nodes.get(id);
+    if (node === undefined) throw new OperatorError(`there is no connection to node ${id}`);
+    return node;
+  }
+
+  /**
+   * Waits until all nodes that are not marked as failed agree about membership and slot ownership, and
+   * returns that view. Rejects with an OperatorError on timeout.
+   * @param due.isSatisfied an additional condition that every view must meet
+   * @param due.without the ID of a node that is not queried
+   * @param due.includeLoading also wait for nodes that reply with LOADING; by default they are skipped
+   */
+  async untilAgreed(due: AgreementOptions = {}): Promise<NodeView> {
+    const deadlineMs = nowMs() + AGREEMENT_TIMEOUT_MS;
+    for (;;) {
+      const found = await this.#checkAgreement(due).catch((error: unknown) => {
+        if (error instanceof OperatorError) return error.message; // a node may be starting or may have just stopped
+        throw error;
+      });
+      if (typeof found !== "string") return found;
+      if (nowMs() > deadlineMs) throw new OperatorError(found);
+      await pause(POLL_INTERVAL_MS);
+    }
+  }
+
+  /** Polls every node once. Returns the common view, or the reason why the nodes have no common view. */
+  async #checkAgreement({
+    isSatisfied = () => true,
+    without,
+    includeLoading = false,
+  }: AgreementOptions): Promise<NodeView | string> {
+    const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
+    const results = await Promise.allSettled(asked.map((node) => node.fetchView()));
+    const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
+    // Take the union of all views, because a node that has just joined may know only itself.
+    const alive = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
+    if (without !== undefined) alive.delete(without);
+    const views = await Promise.all(
+      Array.from(alive.values(), async (line) => {
+        try {
+          return await (await this.connectTo(line)).fetchView();
+        } catch (error) {
+          const isLoading = error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
+          if (!isLoading || includeLoading) throw error;
+          return undefined;
+        }
+      }),
+    );
+    const [first, ...others] = views.filter((view) => view !== undefined);
+    const isAgreed = others.every((view) => liveSignatureOf(view) === liveSignatureOf(first!));
+    if (first === undefined) return "no node responds";
+    if (isAgreed && [first, ...others].every(isSatisfied)) return first;
+    return `the nodes do not agree about the cluster: see redis-cli --cluster check ${this.entry.address}`;
+  }
+
+  /**
+   * Returns a connection to a node, connecting first if necessary. Tries the node's IP address, then its
+   * announced hostname. Checks the node ID, because a different node may be listening at either address.
+   */
+  async connectTo(line: NodeLine): Promise<LiveNode> {
+    const known = this.#nodes.get(line.id);
+    if (known !== undefined && !known.isClosed) return known;
+    const { port, id } = line;
+    const failures: unknown[] = [];
+    for (const host of [line.ip === "" ? this.entry.target.host : line.ip, line.hostname]) {
+      if (host === undefined) continue;
+      try {
+        const node = await LiveNode.open({ ...this.entry.target, host, port }, this.entry.replyTimeoutMs);
+        if (node.id === id) {
+          this.add(node);
+          return node;
+        }
+        node.close();
+        failures.push(new OperatorError(`${host}:${port} is another node`));
+      } catch (error) {
+        failures.push(error);
+      }
+    }
+    throw failures[0];
+  }
+}
+
+const liveSignatureOf = ({ myself, nodes }: NodeView): string =>
+  signatureOf({ myself, nodes: nodes.filter(isAlive) });
+
+/** Returns true unless the node has the `fail`, `noaddr` or `handshake` flag. */
+export function isAlive({ flags }: NodeLine): boolean {
+  return !["fail", "noaddr", "handshake"].some((flag) => flags.has(flag));
+}
+
+/**
+ * Returns a function that maps a node ID to a display name: the port, or `host:port` if the cluster spans
+ * several hosts.
+ */
+export function namesOf(nodes: readonly NodeLine[]): (id: string) => string {
+  const isOneHost = new Set(nodes.map(({ ip }) => ip)).size === 1;
+  const names = new Map(
+    nodes.map(({ id, ip, hostname, port }) => [id, isOneHost ? `${port}` : `${hostname ?? ip}:${port}`]),
+  );
+  return (id) => names.get(id) ?? id.slice(0, 8);
+}
+
+/** Parses `host:port`, or a port alone with `host` as the default. Throws an OperatorError. */
+export function parseAddress(text: string, host: string): { host: string; port: number } {
+  const [, name, port] = /^(?:\[?([^\]]*)\]?:)?(\d{1,5})$/.exec(text) ?? [];
+  if (port === undefined || Number(port) === 0 || Number(port) > 65_535)
+    throw new OperatorError(`${text} is not a valid address: use host:port, or only the port`);
+  return { host: name ?? host, port: Number(port) };
+}
+
+const ID_PREFIX = /^[0-9a-f]{8,40}$/;
+
+/**
+ * Finds the node that a user named by its ID, an ID prefix of at least 8 digits, its port, or `host:port`.
+ * Rejects with an OperatorError unless exactly one node matches.
+ */
+export async function findNode(nodes: readonly NodeLine[], text: string): Promise<NodeLine> {
+  const found = ID_PREFIX.test(text)
+    ? nodes.filter(({ id }) => id.startsWith(text))
+    : await nodesAt(nodes, text);
+  const [node] = found;
+  if (node === undefined) throw new OperatorError(`there is no node ${text} in this cluster`);
+  if (found.length > 1)
+    throw new OperatorError(`${text} matches several nodes: use host:port or the node ID`);
+  return node;
+}
+
+async function nodesAt(nodes: readonly NodeLine[], text: string): Promise<readonly NodeLine[]> {
+  const { host, port } = parseAddress(text, "");
+  const there = nodes.filter((node) => node.port === port);
+  if (host === "") return there;
+  const address = await resolveHost(host);
+  return there.filter(({ ip, hostname }) => [host, address].includes(ip) || hostname === host);
+}

@@ -1,0 +1,19 @@
+// Derives from a node's configuration how a client reaches the node.
+import type { Config } from "../config/config.ts";
+import { bytesOf } from "../resp/byte-text.ts";
+
+/** Returns a node's `requirepass`, or undefined if it has none. */
+export function passwordOf(config: Config): Uint8Array | undefined {
+  const text = config.text("requirepass");
+  return text === "" ? undefined : bytesOf(text);
+}
+
+/** Returns the host at which clients and peers reach a node. */
+export function reachableHost(config: Config): string {
+  const announced = config.text("cluster-announce-ip");
+  if (announced !== "") return announced;
+  const [first = "127.0.0.1"] = config.text("bind").split(" ");
+  const host = first.replace(/^-/, "");
+  if (host === "*" || host === "0.0.0.0") return "127.0.0.1";
+  return host === "::" || host === "::*" ? "::1" : host;
+}

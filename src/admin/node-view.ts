@@ -1,0 +1,129 @@
+// Parses the output of CLUSTER NODES into a view (one node's knowledge of the cluster topology), and checks
+// and compares views.
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import { printableLine } from "../resp/printable.ts";
+import { OperatorError } from "./operator-error.ts";
+
+/** One line of CLUSTER NODES. */
+export interface NodeLine {
+  readonly id: string;
+  readonly ip: string;
+  readonly port: number;
+  readonly busPort: number;
+  /** The announced hostname, if any. */
+  readonly hostname: string | undefined;
+  readonly flags: ReadonlySet<string>;
+  /** The ID of a replica's master. Undefined for a master. */
+  readonly masterId: string | undefined;
+  readonly configEpoch: number;
+  readonly connected: boolean;
+  /** The slots that the node owns. */
+  readonly slots: readonly SlotRange[];
+  /** Slots in the MIGRATING or IMPORTING state. CLUSTER NODES shows them only on the `myself` line. */
+  readonly openSlots: readonly number[];
+}
+
+export interface NodeView {
+  readonly myself: NodeLine;
+  /** All known nodes, including `myself`. */
+  readonly nodes: readonly NodeLine[];
+}
+
+/** Parses the reply to CLUSTER NODES. Throws an OperatorError that quotes a malformed line. */
+export function parseView(text: string): NodeView {
+  const nodes = text.split("\n").filter(Boolean).map(parseLine);
+  const myself = nodes.find((node) => node.flags.has("myself"));
+  if (myself === undefined) throw new OperatorError("CLUSTER NODES names no node as myself");
+  return { myself, nodes };
+}
+
+function parseLine(line: string): NodeLine {
+  const [id, address, flags, master, , , epoch, link, ...slots] = line.split(" ");
+  const parts = /^(.*):(\d+)@(\d+)(?:,([^,]*).*)?$/.exec(address ?? "");
+  if (id === undefined || flags === undefined || link === undefined || parts === null) {
+    throw new OperatorError(`CLUSTER NODES has a line that cannot be read: ${printableLine(line)}`);
+  }
+  return {
+    id,
+    ip: parts[1]!,
+    port: Number(parts[2]),
+    busPort: Number(parts[3]),
+    hostname: parts[4] === "" ? undefined : parts[4],
+    flags: new Set(flags.split(",")),
+    masterId: master === "-" ? undefined : master,
+    configEpoch: Number(epoch),
+    connected: link === "connected",
+    slots: slots.filter((slot) => !slot.startsWith("[")).map(parseRange),
+    openSlots: slots.filter((slot) => slot.startsWith("[")).map((slot) => parseInt(slot.slice(1), 10)),
+  };
+}
+
+function parseRange(text: string): SlotRange {
+  const [start, end = start] = text.split("-");
+  return { start: Number(start), end: Number(end) };
+}
+
+export function countSlots(ranges: readonly SlotRange[]): number {
+  return ranges.reduce((sum, { start, end }) => sum + end - start + 1, 0);
+}
+
+/**
+ * Divides the slots into equal ranges, like redis-cli: 3 masters get 0-5460, 5461-10922 and 10923-16383.
+ * @param masters 1 to 16384
+ */
+export function splitSlots(masters: number): SlotRange[] {
+  const share = SLOT_COUNT / masters;
+  let start = 0;
+  return Array.from({ length: masters }, (_, i) => {
+    const end = i === masters - 1 ? SLOT_COUNT - 1 : Math.round((i + 1) * share - 1);
+    const range = { start, end };
+    start = end + 1;
+    return range;
+  });
+}
+
+/** Returns true if the node has never been part of a cluster. */
+export function isBlank({ myself, nodes }: NodeView): boolean {
+  return nodes.length === 1 && myself.slots.length === 0 && myself.configEpoch === 0;
+}
+
+/** Flags that mark a node as not healthy. */
+const UNHEALTHY_FLAGS = ["fail", "fail?", "handshake", "noaddr"];
+
+const unhealthyFlagOf = (node: NodeLine): string | undefined =>
+  UNHEALTHY_FLAGS.find((name) => node.flags.has(name));
+
+/**
+ * Returns true if the node that produced the view has no cluster bus link to `node`, or flags `node` as not
+ * healthy.
+ */
+export const isUnreachable = (node: NodeLine): boolean =>
+  !node.connected || unhealthyFlagOf(node) !== undefined;
+
+/**
+ * Returns the reason why a view does not show a healthy cluster, or undefined if the cluster is healthy.
+ * @param ids the nodes that must be present and healthy; the view may also contain nodes that were added
+ * later
+ */
+export function checkView({ myself, nodes }: NodeView, ids: ReadonlySet<string>): string | undefined {
+  const address = `${myself.ip}:${myself.port}`;
+  const known = nodes.filter(({ id }) => ids.has(id));
+  if (known.length !== ids.size) return `${address} knows ${known.length} of ${ids.size} nodes`;
+  for (const node of nodes) {
+    // A node in handshake has a temporary ID, so it could be any of the required nodes.
+    if (!ids.has(node.id) && !node.flags.has("handshake")) continue;
+    const flag = unhealthyFlagOf(node);
+    if (flag !== undefined) return `${address} sees ${node.ip}:${node.port} as ${flag}`;
+    if (!node.connected) return `${address} has no link to ${node.ip}:${node.port}`;
+  }
+  const slots = nodes.reduce((sum, node) => sum + countSlots(node.slots), 0);
+  return slots === SLOT_COUNT ? undefined : `${address} sees ${slots} of ${SLOT_COUNT} slots served`;
+}
+
+/** Serializes the part of a view that all nodes must agree on: the node IDs, their roles and their slots. */
+export function signatureOf({ nodes }: NodeView): string {
+  const line = ({ id, masterId, slots }: NodeLine): string =>
+    [id, masterId ?? "master", ...slots.map(rangeText)].join(" ");
+  return nodes.map(line).toSorted().join("\n");
+}

@@ -1,0 +1,140 @@
+// Implements `slotmesh add-node`: adds a running, empty node to a cluster, as a master with its share of the
+// slots or as a replica. If the node is already a member, for example after an interrupted run, only the
+// remaining steps are performed.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { pause } from "../../io/clock.ts";
+import { resolveHost } from "../../io/dns.ts";
+import { copyFunctions } from "../functions.ts";
+import type { NodeLine, NodeView } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import { findNode, isAlive, type LiveCluster, LiveNode, namesOf, parseAddress } from "../live-cluster.ts";
+import type { Dialogue, Options } from "./operation.ts";
+import { mastersOf, TOLERANCE } from "./rebalance.ts";
+import { placeReplicas } from "./replicas.ts";
+import { SlotMoves } from "./slot-moves.ts";
+import { type Survey, surveyCluster } from "./survey.ts";
+
+const POLL_INTERVAL_MS = 50;
+
+export async function addNode(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
+  const { replicaOf } = options;
+  const entry = cluster.entry.target;
+  const node = await LiveNode.open({ ...entry, ...parseAddress(options.node, entry.host) });
+  const before = await surveyCluster(cluster, options.by, dialogue);
+  const isNew = !before.nodes.some(({ id }) => id === node.id);
+  if (isNew) await requireEmpty(node);
+  cluster.add(node);
+  const survey = isNew ? await surveyWithNode(before, node) : before;
+  const line = survey.nodes.find(({ id }) => id === node.id)!;
+
+  if (replicaOf !== undefined) {
+    if (line.slots.length > 0) {
+      const name = survey.nameOf(node.id);
+      throw new OperatorError(
+        `${node.address} owns slots: move them away first with slotmesh rebalance --weight ${name}=0`,
+      );
+    }
+    const master = await masterFor(survey, line, replicaOf);
+    const plan = `${node.address} becomes a replica of ${survey.nameOf(master)}.`;
+    if (!(await dialogue.confirm(plan, "Add it?"))) return;
+    if (isNew) await meet(cluster, before, node, dialogue);
+    return replicate(node, master, survey, dialogue);
+  }
+  if (line.masterId !== undefined)
+    throw new OperatorError(`${node.address} is already a replica of ${survey.nameOf(line.masterId)}`);
+  const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
+  const moves = new SlotMoves(cluster, survey, masters, dialogue, isNew ? 0 : TOLERANCE);
+  const join = isNew ? [`add-node ${node.address} ${cluster.entry.address}`] : [];
+  await moves.check((commands) => [...join, ...commands]);
+  const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
+  if (!isNew && moves.isEmpty)
+    return dialogue.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
+  if (!(await dialogue.confirm(moves.text, question))) return;
+  if (isNew) {
+    await copyFunctions(cluster.entry, node, (why) => dialogue.printLine(why));
+    await meet(cluster, before, node, dialogue);
+  }
+  await moves.run();
+}
+
+/**
+ * Rejects with an OperatorError unless the node is empty and in no cluster. Any keys, slots or peers of the
+ * node would conflict with the cluster that it joins.
+ */
+async function requireEmpty(node: LiveNode): Promise<void> {
+  const { myself, nodes } = node.initialView;
+  const keyspace = await node.text("INFO", "keyspace");
+  const problem = [
+    nodes.length > 1 && `belongs to another cluster of ${nodes.length} nodes`,
+    /^db\d+:/m.test(keyspace) && "contains keys",
+    myself.slots.length > 0 && "already owns slots",
+  ].find((text) => text !== false);
+  if (problem !== undefined)
+    throw new OperatorError(
+      `${node.address} ${problem}: check the address, or start a new node in an empty directory`,
+    );
+}
+
+/**
+ * Returns the survey (the cluster's nodes and slot statistics, see survey.ts) as it will be once the new node
+ * has joined.
+ */
+async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
+  const { host } = node.target;
+  const line: NodeLine = { ...node.initialView.myself, ip: (await resolveHost(host)) ?? host };
+  const nodes = [...survey.nodes, line];
+  return { ...survey, nodes, masters: [...survey.masters, line], nameOf: namesOf(nodes) };
+}
+
+async function masterFor({ nodes, nameOf }: Survey, line: NodeLine, masterName: string): Promise<string> {
+  if (masterName === "fewest") {
+    const master = placeReplicas(nodes, [line]).get(line.id);
+    if (master === undefined) throw new OperatorError("there is no other master");
+    return master;
+  }
+  const { id, masterId } = await findNode(nodes, masterName);
+  if (id === line.id) throw new OperatorError("a node cannot replicate itself");
+  if (masterId !== undefined)
+    throw new OperatorError(`${nameOf(id)} is a replica of ${nameOf(masterId)}: --replica-of needs a master`);
+  return id;
+}
+
+/** Introduces the node with CLUSTER MEET, and waits until all nodes know each other. */
+async function meet(
+  cluster: LiveCluster,
+  { nodes }: Survey,
+  node: LiveNode,
+  dialogue: Dialogue,
+): Promise<void> {
+  dialogue.interruptMessage = () =>
+    `Interrupted: ${node.address} may have joined the cluster. Run the same command again to resume.`;
+  const { entry, isAlone } = cluster;
+  if (isAlone) await entry.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT_COUNT - 1);
+  if (nodes.length === 1) {
+    const { host, port } = node.target;
+    const { busPort } = node.initialView.myself;
+    await entry.ask("CLUSTER", "MEET", (await resolveHost(host)) ?? host, port, busPort);
+  } else {
+    // The new node meets every other node directly, which is faster than waiting for gossip.
+    const others = nodes.filter(isAlive);
+    await Promise.all(others.map(({ ip, port, busPort }) => node.ask("CLUSTER", "MEET", ip, port, busPort)));
+  }
+  const isKnown = ({ nodes: seen }: NodeView): boolean =>
+    seen.some(({ id }) => id === node.id) && seen.filter(isAlive).every(({ connected }) => connected);
+  await cluster.untilAgreed({ isSatisfied: isKnown });
+  dialogue.printLine(`${node.address} has joined, and every other node knows it.`);
+}
+
+async function replicate(
+  node: LiveNode,
+  master: string,
+  { nameOf }: Survey,
+  dialogue: Dialogue,
+): Promise<void> {
+  await node.ask("CLUSTER", "REPLICATE", master);
+  dialogue.interruptMessage = () =>
+    `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
+  while (!(await node.text("INFO", "replication")).includes("master_link_status:up"))
+    await pause(POLL_INTERVAL_MS);
+  dialogue.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
+}

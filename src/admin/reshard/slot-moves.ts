@@ -1,0 +1,184 @@
+// Executes a resharding plan with atomic slot migration (CLUSTER MIGRATESLOTS), one batch of slots at a time.
+// The masters transfer the data; this code only starts each batch and polls its status. The command can
+// therefore be interrupted at any time: the current batch finishes by itself, and the next run plans from the
+// resulting state.
+import { rangesOf, rangeWords } from "../../cluster/bus/slot-bitmap.ts";
+import { nowMs, pause } from "../../io/clock.ts";
+import { OperatorError } from "../operator-error.ts";
+import { copyFunctions } from "../functions.ts";
+import type { Dialogue } from "./operation.ts";
+import type { Job } from "./jobs.ts";
+import { type LiveCluster, type LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { splitIntoBatches, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
+import { exportsOf, type Survey } from "./survey.ts";
+import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
+
+/**
+ * Maximum number of keys per batch. A batch takes a few seconds, which bounds the work that is repeated after
+ * a failure.
+ */
+export const MAX_KEYS_PER_BATCH = 100_000;
+const FIRST_POLL_MS = 5;
+const MAX_POLL_MS = 200;
+
+type CommandWrapper = (commands: readonly string[]) => readonly string[];
+
+export class SlotMoves {
+  readonly #moves: readonly SlotMove[];
+  readonly #slots: number;
+  readonly #keys: number;
+  #movedSlots = 0;
+  #movedKeys = 0;
+  /** The batch that is being migrated. */
+  #batch: SlotMove | undefined;
+
+  /** @param tolerance no slots move if every master is within this fraction of its target load */
+  constructor(
+    private readonly cluster: LiveCluster,
+    private readonly survey: Survey,
+    private readonly masters: readonly Master[],
+    private readonly dialogue: Dialogue,
+    tolerance = 0,
+  ) {
+    this.#moves = planMoves(masters, survey.loads, tolerance);
+    this.#slots = this.#moves.reduce((sum, { slots }) => sum + slots.length, 0);
+    this.#keys = this.#moves.reduce((sum, move) => sum + this.#keysOf(move), 0);
+  }
+
+  get isEmpty(): boolean {
+    return this.#moves.length === 0;
+  }
+
+  get text(): string {
+    return planText(this.masters, this.#moves, this.survey.keys, this.survey.nameOf);
+  }
+
+  get size(): string {
+    return `${count(this.#slots, "slot")} with ${count(this.#keys, "key")}`;
+  }
+
+  /**
+   * Rejects with an OperatorError if a master in the plan does not support atomic slot migration, for example
+   * because it is a redis-server. The error lists equivalent `redis-cli --cluster` commands.
+   * @param wrapCommands adds the redis-cli commands that must run before or after the `reshard` commands
+   */
+  async check(wrapCommands: CommandWrapper = (commands) => commands): Promise<void> {
+    const ids = new Set(this.#moves.flatMap(({ source, target }) => [source, target]));
+    for (const id of ids) {
+      const node = this.cluster.node(id);
+      if ((await exportsOf(node)) === undefined) throw this.#unsupportedError(node, wrapCommands);
+    }
+  }
+
+  #unsupportedError(node: LiveNode, wrapCommands: CommandWrapper): OperatorError {
+    const commands = this.#moves.map(
+      ({ source, target, slots }) =>
+        `reshard ${node.address} --cluster-from ${source} --cluster-to ${target} --cluster-slots ${slots.length} --cluster-yes`,
+    );
+    const lines = wrapCommands(commands).map((command) => `\n  redis-cli --cluster ${command}`);
+    return new OperatorError(
+      `${node.address} does not support CLUSTER MIGRATESLOTS; it may be a redis-server. Nothing was changed. ` +
+        `Use redis-cli to move the slots key by key:${lines.join("")}`,
+    );
+  }
+
+  async run(): Promise<void> {
+    if (this.isEmpty) return;
+    const startedAtMs = nowMs();
+    this.dialogue.interruptMessage = () => this.#interruptMessage();
+    await this.#provideFunctions();
+    for (const move of this.#moves) {
+      for (const batch of splitIntoBatches(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
+        await this.#moveBatch(batch, startedAtMs).catch((error: unknown) => {
+          if (!(error instanceof OperatorError)) throw error;
+          throw new OperatorError(`${error.message}\n${this.#progressSummary()}`, { cause: error });
+        });
+        this.#batch = undefined;
+        this.#movedSlots += batch.slots.length;
+        this.#movedKeys += this.#keysOf(batch);
+        this.#showProgress(0, startedAtMs);
+      }
+    }
+    this.dialogue.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+  }
+
+  /**
+   * Copies the function libraries (FUNCTION LOAD) to each master that is about to receive its first slots.
+   * Such a master may have joined by a plain CLUSTER MEET, which copies no functions. It needs the functions
+   * before clients reach it.
+   */
+  async #provideFunctions(): Promise<void> {
+    const { cluster, dialogue, survey } = this;
+    for (const { id, slots } of this.masters) {
+      const source = this.#moves.find(({ target }) => target === id)?.source;
+      if (slots.length > 0 || source === undefined) continue;
+      try {
+        await copyFunctions(
+          cluster.node(source),
+          cluster.node(id),
+          (reason) => dialogue.printLine(reason),
+          "keep",
+        );
+      } catch (error) {
+        // The FUNCTION command may be renamed or forbidden. The slots can still be moved, so only print a
+        // message.
+        if (!(error instanceof NodeReplyError)) throw error;
+        dialogue.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
+      }
+    }
+  }
+
+  async #moveBatch(batch: SlotMove, startedAtMs: number): Promise<void> {
+    const source = this.cluster.node(batch.source);
+    const before = new Set((await exportsOf(source))?.map(({ name }) => name));
+    const ranges = rangesOf(batch.slots);
+    const words = rangeWords(ranges);
+    await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", batch.target);
+    this.#batch = batch;
+    for (let waitMs = FIRST_POLL_MS; ; waitMs = Math.min(waitMs * 1.5, MAX_POLL_MS)) {
+      await pause(waitMs);
+      const job = (await exportsOf(source))?.find(
+        ({ name, target }) => !before.has(name) && target === batch.target,
+      );
+      if (job?.state === "success") return;
+      if (job?.state !== "active") throw this.#failureError(batch, job);
+      this.#showProgress(job.keysSent ?? 0, startedAtMs);
+    }
+  }
+
+  #failureError(batch: SlotMove, job: Job | undefined): OperatorError {
+    const { nameOf } = this.survey;
+    const reason =
+      job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;
+    return new OperatorError(
+      `the migration of slots ${rangesText(rangesOf(batch.slots))} from ${nameOf(batch.source)} to ${nameOf(batch.target)} did not complete: ${reason}`,
+    );
+  }
+
+  #showProgress(keysSent: number, startedAtMs: number): void {
+    const elapsedMs = nowMs() - startedAtMs;
+    const text =
+      this.#keys === 0
+        ? progressText(this.#movedSlots, this.#slots, "slot", elapsedMs)
+        : progressText(Math.min(this.#keys, this.#movedKeys + keysSent), this.#keys, "key", elapsedMs);
+    this.dialogue.showBar(text);
+  }
+
+  #interruptMessage(): string {
+    const { keys, nameOf } = this.survey;
+    const inProgress =
+      this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;
+    return ["Interrupted.", inProgress, this.#progressSummary()].filter(Boolean).join("\n");
+  }
+
+  #progressSummary(): string {
+    return (
+      `Moved so far: ${countOf(this.#movedSlots, this.#slots, "slot")}, with ${count(this.#movedKeys, "key")}. ` +
+      "Run the same command again to resume."
+    );
+  }
+
+  #keysOf({ slots }: SlotMove): number {
+    return sumOf(slots, this.survey.keys);
+  }
+}

@@ -1,0 +1,170 @@
+// Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and load
+// of each slot. Load is the quantity to balance (slots, keys or memory).
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { pause } from "../../io/clock.ts";
+import { countSlots, type NodeLine, type NodeView } from "../node-view.ts";
+import { OperatorError } from "../operator-error.ts";
+import { exportsIn, fieldsOf, type Job } from "./jobs.ts";
+import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
+import type { Dialogue, Measure } from "./operation.ts";
+import { loadOf } from "./slot-plan.ts";
+
+const POLL_INTERVAL_MS = 100;
+const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
+
+export interface Survey {
+  readonly nodes: readonly NodeLine[];
+  /** The masters that are not marked as failed, including those without slots. */
+  readonly masters: readonly NodeLine[];
+  /** Key count by slot. */
+  readonly keys: Float64Array;
+  /** Load by slot: the quantity to balance. */
+  readonly loads: Float64Array;
+  readonly nameOf: (id: string) => string;
+}
+
+/**
+ * Waits for running migrations to finish, then queries all masters. Rejects with an OperatorError if the
+ * cluster needs repair first.
+ */
+export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue: Dialogue): Promise<Survey> {
+  const view = await untilNoMigrations(cluster, dialogue);
+  const nodes = view.nodes.length === 1 ? [onlyNode(cluster, view)] : view.nodes;
+  const nameOf = namesOf(nodes);
+  const masters = nodes.filter((line) => line.masterId === undefined && isAlive(line));
+  const served = countSlots(masters.flatMap(({ slots }) => slots));
+  if (served < SLOT_COUNT)
+    throw new OperatorError(
+      `${SLOT_COUNT - served} slots have no reachable master: start the master, or wait for a replica to take over`,
+    );
+  const keys = new Float64Array(SLOT_COUNT);
+  const loads = new Float64Array(SLOT_COUNT).fill(1);
+  await Promise.all(
+    masters.map(async ({ id, slots }) => {
+      const node = cluster.node(id);
+      await countKeys(node, slots, keys);
+      if (by !== "slots") await computeLoads(node, slots, by, keys, loads);
+    }),
+  );
+  return { nodes, masters, keys, loads, nameOf };
+}
+
+/**
+ * Returns the CLUSTER NODES entry of a single-node cluster, with the missing parts filled in. The node does
+ * not know its own address yet. If the node has never been in a cluster, it serves every slot without listing
+ * any slot as its own.
+ */
+function onlyNode({ entry, isAlone }: LiveCluster, { myself }: NodeView): NodeLine {
+  return { ...myself, ip: entry.target.host, slots: isAlone ? [ALL_SLOTS] : myself.slots };
+}
+
+/**
+ * Waits for atomic slot migrations, which finish by themselves. Rejects if a slot is MIGRATING or IMPORTING,
+ * because an abandoned key-by-key migration never finishes.
+ */
+async function untilNoMigrations(cluster: LiveCluster, dialogue: Dialogue): Promise<NodeView> {
+  let printed = "";
+  for (;;) {
+    const view = await cluster.untilAgreed();
+    const nameOf = namesOf(view.nodes);
+    const masters = view.nodes.filter((line) => line.masterId === undefined && isAlive(line));
+    const moving = await Promise.all(
+      masters.map(async ({ id }) => {
+        const node = cluster.node(id);
+        const [open] = (await node.fetchView()).myself.openSlots;
+        if (open !== undefined)
+          throw new OperatorError(
+            `slot ${open} of ${nameOf(id)} has an unfinished key-by-key migration: see redis-cli --cluster fix ${node.address}`,
+          );
+        const jobs = (await exportsOf(node)) ?? [];
+        return jobs
+          .filter(({ state }) => state === "active")
+          .map(
+            ({ slots, target }) =>
+              `waiting for the migration of slots ${slots} from ${nameOf(id)} to ${nameOf(target)}`,
+          );
+      }),
+    );
+    const text = moving.flat().join("\n");
+    if (text === "") return await cluster.untilAgreed(); // a migration may have just finished
+    if (text !== printed) dialogue.printLine(text);
+    printed = text;
+    await pause(POLL_INTERVAL_MS);
+  }
+}
+
+/**
+ * Returns the node's export jobs (the atomic slot migrations in which it is the source), or undefined if the
+ * node does not support atomic slot migration.
+ */
+export async function exportsOf(node: LiveNode): Promise<Job[] | undefined> {
+  try {
+    return exportsIn(await node.ask("CLUSTER", "GETSLOTMIGRATIONS"));
+  } catch (error) {
+    if (error instanceof NodeReplyError && /unknown (sub)?command/i.test(error.reply)) return undefined;
+    throw error;
+  }
+}
+
+async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Float64Array): Promise<void> {
+  const counts: Promise<void>[] = [];
+  for (const { start, end } of slots) {
+    for (let slot = start; slot <= end; slot++)
+      counts.push(
+        node.ask("CLUSTER", "COUNTKEYSINSLOT", slot).then((count) => {
+          keys[slot] = Number(count);
+        }),
+      );
+  }
+  await Promise.all(counts);
+}
+
+/**
+ * Computes the load of each of the node's slots. One extra key is added to every slot, because even an empty
+ * slot will receive keys eventually.
+ */
+async function computeLoads(
+  node: LiveNode,
+  slots: readonly SlotRange[],
+  by: "keys" | "memory",
+  keys: Float64Array,
+  loads: Float64Array,
+): Promise<void> {
+  const stats = by === "memory" ? await memoryOfSlots(node) : new Map<number, number>();
+  let bytes = 1;
+  if (by === "memory" && stats.size === 0) bytes = await averageKeyBytes(node, slots, keys);
+  for (const { start, end } of slots)
+    for (let slot = start; slot <= end; slot++)
+      loads[slot] = (stats.get(slot) ?? keys[slot]! * bytes) + bytes;
+}
+
+/**
+ * Returns the bytes used by each slot, from CLUSTER SLOT-STATS. Redis 8.4 reports this figure if it is
+ * configured to. The map is empty if the node does not report it.
+ */
+async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
+  const found = new Map<number, number>();
+  try {
+    const reply = await node.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, SLOT_COUNT - 1);
+    for (const each of Array.isArray(reply) ? reply : []) {
+      const [slot, fields] = Array.isArray(each) ? each : [];
+      const bytes = fieldsOf(fields ?? null).get("memory-bytes");
+      if (typeof slot === "number" && typeof bytes === "number") found.set(slot, bytes);
+    }
+  } catch (error) {
+    if (!(error instanceof NodeReplyError)) throw error;
+  }
+  return found;
+}
+
+/** Returns the average size in bytes of a key on this node. */
+async function averageKeyBytes(
+  node: LiveNode,
+  slots: readonly SlotRange[],
+  keys: Float64Array,
+): Promise<number> {
+  const info = await node.text("INFO", "memory");
+  const bytes = Number(/^used_memory_dataset:(\d+)/m.exec(info)?.[1] ?? 0);
+  return Math.max(1, bytes / Math.max(1, loadOf(slots, keys)));
+}

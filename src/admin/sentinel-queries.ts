@@ -1,0 +1,83 @@
+// Queries sentinels about the masters that they monitor: whether discovery is complete, and which servers are
+// masters and replicas.
+import { nowMs, pause } from "../io/clock.ts";
+import type { CommandLink } from "../client/command-link.ts";
+
+const POLL_MS = 20;
+
+/** The ports of a master and its replicas. */
+export interface ReplicationGroup {
+  readonly master: number;
+  readonly replicas: readonly number[];
+}
+
+/** Replication groups by master name. */
+export type ReplicationGroups = ReadonlyMap<string, ReplicationGroup>;
+
+/**
+ * Waits until each sentinel sees every master as up, with all its replicas, and knows all other sentinels. On
+ * timeout, rejects with an Error that describes the unmet condition.
+ */
+export async function untilSentinelsReady(
+  links: readonly CommandLink[],
+  names: readonly string[],
+  replicas: number,
+  timeoutMs: number,
+): Promise<ReplicationGroups> {
+  const deadlineMs = nowMs() + timeoutMs;
+  for (;;) {
+    const results = await Promise.all(
+      links.flatMap((link) => names.map((name) => checkSentinel(link, name, replicas, links.length - 1))),
+    );
+    const unmet = results.find((result) => result !== undefined);
+    if (unmet === undefined) break;
+    if (nowMs() > deadlineMs) throw new Error(`the sentinels are not ready: ${unmet}`);
+    await pause(POLL_MS);
+  }
+  const [first] = links;
+  if (first === undefined) throw new Error("there are no sentinels");
+  return new Map(
+    await Promise.all(names.map(async (name) => [name, await replicationGroupOf(first, name)] as const)),
+  );
+}
+
+async function checkSentinel(
+  link: CommandLink,
+  name: string,
+  replicas: number,
+  others: number,
+): Promise<string | undefined> {
+  const master = await instance(link, "MASTER", name);
+  const healthy = (await replicasOf(link, name)).filter(
+    (replica) => replica.get("flags") === "slave" && replica.get("master-link-status") === "ok",
+  ).length;
+  const knownSentinels = Number(master.get("num-other-sentinels"));
+  const at = `sentinel ${link.target.port}`;
+  if (master.get("flags") !== "master") return `${at} sees ${name} as ${master.get("flags")}`;
+  if (healthy < replicas) return `${at} sees ${healthy} of ${replicas} replicas of ${name} as healthy`;
+  if (knownSentinels < others) return `${at} knows ${knownSentinels} of ${others} other sentinels`;
+  return undefined;
+}
+
+async function instance(
+  link: CommandLink,
+  ...request: readonly string[]
+): Promise<ReadonlyMap<string, string>> {
+  return pairsOf(await link.ask("SENTINEL", ...request));
+}
+
+function pairsOf(reply: unknown): ReadonlyMap<string, string> {
+  const flat = Array.isArray(reply) ? reply.map(String) : [];
+  return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1] ?? ""] as const] : [])));
+}
+
+async function replicasOf(link: CommandLink, name: string): Promise<readonly ReadonlyMap<string, string>[]> {
+  const replicas = await link.ask("SENTINEL", "REPLICAS", name);
+  return Array.isArray(replicas) ? replicas.map(pairsOf) : [];
+}
+
+export async function replicationGroupOf(link: CommandLink, name: string): Promise<ReplicationGroup> {
+  const master = await instance(link, "MASTER", name);
+  const ports = (await replicasOf(link, name)).map((replica) => Number(replica.get("port")));
+  return { master: Number(master.get("port")), replicas: ports.toSorted((a, b) => a - b) };
+}

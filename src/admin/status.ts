@@ -1,0 +1,95 @@
+// Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
+// statistics from its INFO. This also works with a cluster of redis-server nodes.
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import { reasonOf } from "../io/reason.ts";
+import { isUnreachable, type NodeLine, type NodeView, parseView } from "./node-view.ts";
+import type { LiveCluster, LiveNode } from "./live-cluster.ts";
+
+const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
+
+/** Statistics that a node reports about itself. */
+export interface NodeStats {
+  readonly keys: number;
+  readonly memoryBytes: number;
+  readonly opsPerSecond: number;
+  readonly clients: number;
+  /** Number of healthy peers to which the node has a cluster bus link. */
+  readonly links: number;
+  /** True if a replica's link to its master is up. Undefined for a master. */
+  readonly isReplicating: boolean | undefined;
+}
+
+export interface ClusterStatus {
+  /** True if CLUSTER INFO reports `ok` and every master that owns slots answers. */
+  readonly isOk: boolean;
+  /** Masters that own slots and do not answer. The cluster may not have detected their failure yet. */
+  readonly unreachable: readonly NodeLine[];
+  readonly nodes: readonly NodeLine[];
+  /** Statistics by node ID, or an error message for a node that does not respond. */
+  readonly stats: ReadonlyMap<string, NodeStats | string>;
+}
+
+export class StatusCollector {
+  #view: NodeView;
+
+  constructor(private readonly cluster: LiveCluster) {
+    this.#view = cluster.entry.initialView;
+  }
+
+  async collect(): Promise<ClusterStatus> {
+    const source = await this.#refreshView();
+    const state = await source?.text("CLUSTER", "INFO").catch(reasonOf);
+    const isOk = /^cluster_state:ok\r?$/m.test(state ?? "");
+    // A node that has never met another node does not know its own address. Such a node serves every slot,
+    // although CLUSTER NODES lists no slots for it.
+    const isAlone = isOk && this.#view.nodes.length === 1 && this.#view.myself.slots.length === 0;
+    const nodes = this.#view.nodes.map((line) => ({
+      ...line,
+      ip: line.ip || this.cluster.entry.target.host,
+      slots: isAlone ? [ALL_SLOTS] : line.slots,
+    }));
+    const stats = await Promise.all(
+      nodes.map(async (line) => [line.id, await this.#statsOf(line).catch(reasonOf)] as const),
+    );
+    const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
+    return { isOk: isOk && unreachable.length === 0, unreachable, nodes, stats: new Map(stats) };
+  }
+
+  /**
+   * Refreshes the topology and returns the node that supplied it. Asks the same node as last time, and then
+   * the other nodes in turn if that request fails. Returns undefined if no node responds.
+   */
+  async #refreshView(): Promise<LiveNode | undefined> {
+    const { myself, nodes } = this.#view;
+    for (const line of [myself, ...nodes.filter(({ id }) => id !== myself.id)]) {
+      try {
+        const node = await this.cluster.connectTo(line);
+        this.#view = await node.fetchView();
+        return node;
+      } catch {
+        // Try the next node. The node that failed will be shown as not responding.
+      }
+    }
+    return undefined;
+  }
+
+  async #statsOf(line: NodeLine): Promise<NodeStats> {
+    const node = await this.cluster.connectTo(line);
+    const [nodes, info] = await Promise.all([node.text("CLUSTER", "NODES"), node.text("INFO")]);
+    const fields = new Map(
+      Array.from(info.matchAll(/^(\w+):(.*?)\r?$/gm), ([, name, value]) => [name, value]),
+    );
+    const number = (name: string): number => Number(fields.get(name) ?? 0);
+    const keys = Array.from(info.matchAll(/^db\d+:keys=(\d+)/gm), ([, count]) => Number(count));
+    return {
+      keys: keys.reduce((sum, count) => sum + count, 0),
+      memoryBytes: number("used_memory"),
+      opsPerSecond: number("instantaneous_ops_per_sec"),
+      clients: number("connected_clients"),
+      links: parseView(nodes).nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other))
+        .length,
+      isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
+    };
+  }
+}

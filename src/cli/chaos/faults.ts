@@ -1,0 +1,273 @@
+// Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. This code runs in
+// the supervisor (the `slotmesh cluster` process, which starts one child process per node) and executes one
+// request at a time.
+import { nowMs, pause, Sequence } from "../../io/clock.ts";
+import { remove } from "../../io/disk.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import { type NodeLine, parseView } from "../../admin/node-view.ts";
+import { COMMANDS } from "../command-line/commands.ts";
+import { nodesNamed, portOf, type RunningNode } from "../cluster/running-node.ts";
+import { suggestion } from "../../config/nearest.ts";
+import { NetworkFaults } from "./network-faults.ts";
+import { describeData, type NodeData } from "./persistence.ts";
+
+/**
+ * The cluster's ports and `cluster-node-timeout`. `slotmesh chaos --for <seconds>` fetches them with a
+ * request named `shape`, and uses them to choose the targets and durations of random faults.
+ */
+export interface ClusterShape {
+  readonly ports: readonly number[];
+  readonly nodeTimeoutMs: number;
+}
+
+/** The operations of the supervisor, which owns the node processes. */
+export interface Supervised {
+  readonly nodeTimeoutMs: number;
+  readonly nodes: readonly RunningNode[];
+  /** Connects to a node, retrying until the node listens or a timeout expires. */
+  connectTo(node: RunningNode): Promise<CommandLink>;
+  /** Starts a node that has exited. Resolves when the node responds or exits again. */
+  start(node: RunningNode): Promise<void>;
+  /**
+   * Waits until a node that has exited can safely be restarted. If the node was a master with replicas, one
+   * of the replicas must be promoted first. Returns undefined if the node may be restarted, or otherwise the
+   * reason why it must not be.
+   */
+  untilReplaced(port: number): Promise<string | undefined>;
+  /**
+   * Waits until the cluster is healthy. On timeout, rejects with an Error that describes the unmet condition.
+   */
+  untilHealthy(): Promise<void>;
+}
+
+/** Timeout for a manual failover. The nodes themselves abort a manual failover after five seconds. */
+const FAILOVER_TIMEOUT_MS = 6000;
+const POLL_INTERVAL_MS = 10;
+/** Maximum time to wait for a node's process to exit. */
+const EXIT_TIMEOUT_MS = 60_000;
+
+/** The request that `restart --keep-data` sends. */
+export const RESTART_WITH_DATA = "restart-with-data";
+
+/** The states in which a node has a process. */
+const UP = ["running", "paused"] as const;
+
+export class Faults {
+  readonly #requests = new Sequence();
+  readonly network: NetworkFaults;
+
+  constructor(private readonly cluster: Supervised) {
+    this.network = new NetworkFaults(cluster.nodes);
+  }
+
+  /**
+   * Executes a control request and returns a one-line result. Rejects with an Error if the request is invalid
+   * or fails.
+   */
+  execute(words: readonly string[]): Promise<string> {
+    return this.#requests.run(() => this.#execute(words));
+  }
+
+  async #execute([fault = "", ...args]: readonly string[]): Promise<string> {
+    switch (fault) {
+      case "shape": {
+        const { nodes, nodeTimeoutMs } = this.cluster;
+        return JSON.stringify({ ports: nodes.map(portOf), nodeTimeoutMs } satisfies ClusterShape);
+      }
+      case "heal":
+        if (args.length > 0) throw new Error("heal takes no arguments: it undoes all faults");
+        return await this.#heal();
+      case "kill":
+        return await this.#each(args, UP, (node) => this.#end(node, "SIGKILL"));
+      case "stop":
+        return await this.#each(args, UP, (node) => this.#end(node, "SIGTERM"));
+      case "restart":
+        return await this.#each(args, [...UP, "down", "ended"], (node) => this.#restart(node));
+      case RESTART_WITH_DATA:
+        return await this.#each(args, UP, (node) => this.#restartWithData(node));
+      case "pause":
+        return await this.#each(args, UP, (node) => this.#pause(node));
+      case "resume":
+        return await this.#each(args, UP, (node) => this.#resume(node));
+      case "failover":
+        return await this.#each(args, ["running"], (node) => this.#failover(node));
+      case "partition":
+        return this.network.partition(args);
+      case "delay":
+        return this.network.delay(args);
+      case "drop":
+        return this.network.drop(args);
+      default:
+        throw new Error(`unknown fault '${fault}'${suggestion(fault, Object.keys(COMMANDS.chaos.words))}`);
+    }
+  }
+
+  /**
+   * Applies `work` to every node that `args` names, and joins the results.
+   * @param wanted the allowed states; if any named node is in another state, the call rejects before any work
+   * starts
+   */
+  async #each(
+    args: readonly string[],
+    wanted: readonly RunningNode["state"][],
+    work: (node: RunningNode) => string | Promise<string>,
+  ): Promise<string> {
+    if (args.length === 0) throw new Error("specify the port of a node");
+    const nodes = new Set(args.flatMap((ports) => nodesNamed(ports, this.cluster.nodes)));
+    for (const node of nodes) this.#require(node, ...wanted);
+    const results = await Promise.all([...nodes].map(async (node) => `${node.port} ${await work(node)}`));
+    return results.join("; ");
+  }
+
+  /** Removes network faults and resumes paused nodes, so that every node can make progress. */
+  releaseAll(): void {
+    this.network.heal();
+    for (const node of this.cluster.nodes) if (node.state === "paused") this.#resume(node);
+  }
+
+  #pause(node: RunningNode): string {
+    node.state = "paused";
+    node.child.signal("SIGSTOP");
+    return "is paused";
+  }
+
+  #resume(node: RunningNode): string {
+    node.state = "running";
+    node.child.signal("SIGCONT");
+    return "was resumed";
+  }
+
+  #require({ port, state }: RunningNode, ...wanted: readonly RunningNode["state"][]): void {
+    if (!wanted.includes(state)) throw new Error(`node ${port} is ${state}, not ${wanted[0]}`);
+  }
+
+  async #end(node: RunningNode, signal: "SIGKILL" | "SIGTERM"): Promise<string> {
+    const { child } = node;
+    node.state = "down";
+    child.signal(signal);
+    child.signal("SIGCONT"); // a paused process cannot handle SIGTERM
+    await this.#untilEnded(node);
+    return `${signal === "SIGKILL" ? "was killed" : "was shut down"}, and stays down until it is restarted`;
+  }
+
+  async #untilEnded(node: RunningNode): Promise<void> {
+    if ((await Promise.race([node.child.ended, pause(EXIT_TIMEOUT_MS)])) === undefined) {
+      node.state = "running";
+      throw new Error(
+        `node ${node.port} has not exited: it is still saving its data, or cannot save it. Its log: ${node.logPath}`,
+      );
+    }
+  }
+
+  async #restart(node: RunningNode): Promise<string> {
+    if (node.state === "running" || node.state === "paused") await this.#end(node, "SIGTERM");
+    const { role, loadedKeys, unmaintainedSnapshot } = await this.#start(node);
+    const running = `was restarted as process ${node.child.pid}`;
+    if (role !== "master" || loadedKeys > 0 || unmaintainedSnapshot === undefined) return running;
+    return `${running}, without its keys: persistence is off. Its replicas lose theirs too if it stays master. Use --keep-data to keep them`;
+  }
+
+  /**
+   * Restarts a node after saving a snapshot, even if persistence is off. If the save fails, the node keeps
+   * running.
+   */
+  async #restartWithData(node: RunningNode): Promise<string> {
+    if (node.state === "paused") this.#resume(node);
+    const before = await this.#describeData(node);
+    if (before.role === "sentinel") return await this.#restart(node);
+    await this.#saveAndStop(node);
+    const { unmaintainedSnapshot } = await this.#start(node);
+    // If persistence is off, delete the snapshot that was created for this restart. Nothing would update the
+    // file, so a later restart would load stale keys from it.
+    if (unmaintainedSnapshot !== undefined && before.unmaintainedSnapshot?.exists === false)
+      remove(unmaintainedSnapshot.path);
+    return `was restarted as process ${node.child.pid}, with its keys`;
+  }
+
+  async #saveAndStop(node: RunningNode): Promise<void> {
+    const link = await this.cluster.connectTo(node);
+    node.state = "down";
+    // On success there is no reply: the connection closes.
+    const outcome = await link.ask("SHUTDOWN", "SAVE").catch((error: unknown) => error);
+    link.close();
+    if (!(outcome instanceof ReplyError)) return await this.#untilEnded(node);
+    node.state = "running";
+    throw new Error(
+      `node ${node.port} could not save its data and keeps running (${outcome.message}). Its log: ${node.logPath}`,
+    );
+  }
+
+  async #start(node: RunningNode): Promise<NodeData> {
+    await this.cluster.start(node);
+    this.#require(node, "running");
+    return await this.#describeData(node);
+  }
+
+  async #describeData(node: RunningNode): Promise<NodeData> {
+    const link = await this.cluster.connectTo(node);
+    return await describeData(link).finally(() => link.close());
+  }
+
+  async #failover(node: RunningNode): Promise<string> {
+    const link = await this.cluster.connectTo(node);
+    try {
+      await this.#requireReplica(node, link);
+      await link.ask("CLUSTER", "FAILOVER");
+      const deadlineMs = nowMs() + FAILOVER_TIMEOUT_MS;
+      while (parseView(await link.text("CLUSTER", "NODES")).myself.masterId !== undefined) {
+        if (nowMs() > deadlineMs)
+          throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);
+        await pause(POLL_INTERVAL_MS);
+      }
+    } finally {
+      link.close();
+    }
+    return "was promoted to master";
+  }
+
+  /**
+   * Rejects if the node cannot start a manual failover. Where possible, the error suggests a command to run
+   * instead.
+   */
+  async #requireReplica({ port }: RunningNode, link: CommandLink): Promise<void> {
+    if (!/^cluster_enabled:1/m.test(await link.text("INFO", "cluster")))
+      throw new Error(
+        "sentinels control these failovers: send SENTINEL FAILOVER <master name> to a sentinel",
+      );
+    const { myself, nodes } = parseView(await link.text("CLUSTER", "NODES"));
+    const isRunning = (line: NodeLine): boolean =>
+      this.cluster.nodes.some((each) => each.port === line.port && each.state === "running");
+    const master = nodes.find(({ id }) => id === myself.masterId);
+    if (master !== undefined && !isRunning(master))
+      throw new Error(
+        `a manual failover needs the master, and ${master.port} is down or paused: run slotmesh chaos heal first`,
+      );
+    if (myself.masterId !== undefined) return;
+    const replicas = nodes.filter((line) => line.masterId === myself.id && isRunning(line));
+    if (replicas.length === 0)
+      throw new Error(`node ${port} is a master without a running replica to promote`);
+    const commands = replicas.map((replica) => `slotmesh chaos failover ${replica.port}`);
+    throw new Error(`node ${port} is a master; name the replica to promote: ${commands.join(" or ")}`);
+  }
+
+  /**
+   * Undoes all faults. A stopped master restarts only after its replica has been promoted. Otherwise the
+   * replica would resync from the master's files, which may be older than the replica's data.
+   */
+  async #heal(): Promise<string> {
+    const { nodes } = this.cluster;
+    this.releaseAll();
+    const ended = nodes.filter(({ state }) => state === "down" || state === "ended");
+    await Promise.all(
+      ended.map(async (node) => {
+        const reason = await this.cluster.untilReplaced(node.port);
+        if (reason !== undefined) throw new Error(`node ${node.port} is not restarted, because ${reason}`);
+        await this.cluster.start(node);
+        this.#require(node, "running");
+      }),
+    );
+    await this.cluster.untilHealthy();
+    return "the cluster is healthy";
+  }
+}

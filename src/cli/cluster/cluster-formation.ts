@@ -1,0 +1,81 @@
+// Defines how `slotmesh cluster` starts and checks its nodes in cluster mode, where masters divide the slots
+// among themselves and may have replicas. Implements the `Formation` interface (see formation.ts).
+import { BUS_OFFSET } from "../../cluster/options.ts";
+import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
+import { nowMs } from "../../io/clock.ts";
+import type { ClusterPlan } from "./cluster-plan.ts";
+import type { CommandLink, LinkTarget } from "../../client/command-link.ts";
+import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
+import { join, untilHealthy } from "../../admin/join.ts";
+import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
+import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
+import { untilTakenOver } from "../../admin/takeover.ts";
+
+/** Time allowed for a failover, in addition to the time that failure detection takes. */
+const FAILOVER_TIMEOUT_MS = 5000;
+
+export class ClusterFormation implements Formation {
+  constructor(private readonly plan: ClusterPlan) {}
+
+  get ports(): Formation["ports"] {
+    const { ports } = this.plan;
+    const own = ports.map((port) => ({ port, what: `port ${port}` }));
+    const bus = ports.map((port) => ({
+      port: port + BUS_OFFSET,
+      what: `port ${port + BUS_OFFSET}, the bus port of node ${port},`,
+    }));
+    return [...own, ...bus];
+  }
+
+  prepare(dir: string): readonly Member[] {
+    const { ports, directives, file, password } = this.plan;
+    const dirs = makeNodeDirectories(dir, ports.length);
+    return ports.map((port, i) => {
+      const own = dirs[i]!;
+      const flags = [...directives, "--port", String(port), "--dir", own];
+      return { port, dir: own, args: ["server", makeNodeConfiguration(own, file), ...flags], password };
+    });
+  }
+
+  async untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready> {
+    const { masters, replicas, ports } = this.plan;
+    const { view, externalNodes, created } = await join(links, { masters, replicas, timeoutMs });
+    const managed = view.nodes.filter((node) => !externalNodes.includes(node));
+    const unreachable = externalNodes.filter(isUnreachable).map(({ ip, port }) => `${ip}:${port}`);
+    return {
+      headline: created ? "created a new cluster:" : "restarted the existing cluster:",
+      rows: [
+        ...ports.map((port) => rowOf(port, managed, view)),
+        ...externalNodes.map((node) => rowOf(node.port, [node], view)),
+      ],
+      summary:
+        unreachable.length === 0
+          ? "all 16384 slots served"
+          : `without ${unreachable.join(", ")} (unreachable; must be started separately)`,
+      next: `-c -p ${ports[0]}`,
+    };
+  }
+
+  async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
+    await untilHealthy(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // a failed master that was not replaced keeps its FAIL flag for two node timeouts
+  }
+
+  async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
+    const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
+    return (await untilTakenOver(port, others, untilMs))
+      ? undefined
+      : "its replica has the data but was not promoted: send CLUSTER FAILOVER TAKEOVER to the replica";
+  }
+}
+
+function rowOf(port: number, among: readonly NodeLine[], { nodes }: NodeView): ReadyNode {
+  const line = among.find((node) => node.port === port);
+  if (line === undefined) return { port, role: "-", serves: "removed from the cluster", jsonFields: {} };
+  const { masterId, slots } = line;
+  if (masterId !== undefined) {
+    const replicaOf = nodes.find(({ id }) => id === masterId)?.port ?? masterId;
+    return { port, role: "replica", serves: `replica of ${replicaOf}`, jsonFields: { replicaOf } };
+  }
+  const jsonFields = { slots: slots.map(({ start, end }) => [start, end]) };
+  return { port, role: "master", serves: `slots ${slots.map(rangeText).join(" ")}`, jsonFields };
+}

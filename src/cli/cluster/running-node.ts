@@ -1,0 +1,36 @@
+// The state that the `slotmesh cluster` process keeps for each node process that it starts.
+import type { Child } from "../../io/children.ts";
+import type { RestartLimiter } from "./restarts.ts";
+
+export interface RunningNode {
+  readonly port: number;
+  readonly password: Uint8Array | undefined;
+  readonly logPath: string;
+  readonly command: readonly string[];
+  readonly restarts: RestartLimiter;
+  child: Child;
+  /**
+   * `paused` and `down` mean that `slotmesh chaos` paused or stopped the node. `crashed` means that a restart
+   * is pending. `ended` means that the node exited and is not restarted automatically.
+   */
+  state: "running" | "paused" | "crashed" | "starting" | "ended" | "down";
+  /** After a crash, failed restarts are retried until this time. */
+  retryUntilMs: number;
+}
+
+export const portOf = ({ port }: RunningNode): number => port;
+
+/**
+ * Returns the nodes that an argument names. Throws an Error that lists the valid ports if a port is unknown.
+ * @param text comma-separated ports, or `all`
+ */
+export function nodesNamed(text: string, nodes: readonly RunningNode[]): readonly RunningNode[] {
+  if (text === "all") return nodes;
+  return text.split(",").map((word) => {
+    const node = nodes.find(({ port }) => String(port) === word);
+    if (node !== undefined) return node;
+    throw new Error(
+      `'${word}' is not a node of this cluster, whose ports are ${nodes.map(portOf).join(", ")}`,
+    );
+  });
+}

@@ -1,0 +1,159 @@
+// Defines how `slotmesh cluster --sentinels` starts and checks its nodes: masters and replicas with cluster
+// mode disabled, and sentinels that monitor them. Implements the `Formation` interface (see formation.ts).
+import { exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
+import { nowMs, pause } from "../../io/clock.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import type { ClusterPlan } from "./cluster-plan.ts";
+import { CommandLink, type LinkTarget } from "../../client/command-link.ts";
+import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
+import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
+import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "../../admin/sentinel-files.ts";
+import {
+  type ReplicationGroup,
+  replicationGroupOf,
+  untilSentinelsReady,
+} from "../../admin/sentinel-queries.ts";
+
+/** The sentinels' `down-after-milliseconds`. */
+const DOWN_AFTER_MS = 1000;
+/** Timeout for the sentinels to complete a failover, including failed attempts. */
+const FAILOVER_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 100;
+const REPLY_TIMEOUT_MS = 2000;
+
+export class SentinelFormation implements Formation {
+  /** The path of each server's configuration file, by port. */
+  readonly #configurations = new Map<number, string>();
+
+  constructor(private readonly plan: ClusterPlan) {}
+
+  get #names(): readonly string[] {
+    return Array.from({ length: this.plan.masters }, (_, i) => masterName(i));
+  }
+
+  get ports(): Formation["ports"] {
+    return [...this.plan.ports, ...this.plan.sentinelPorts].map((port) => ({ port, what: `port ${port}` }));
+  }
+
+  /**
+   * Creates the files of all servers and sentinels. The sentinels' files record failovers from earlier runs,
+   * so each server's `replicaof` is derived from those files.
+   */
+  prepare(dir: string): readonly Member[] {
+    const { ports, directives, file, host, masters, password } = this.plan;
+    const dirs = makeNodeDirectories(dir, ports.length);
+    const sentinels = this.plan.sentinelPorts.map((port, i) =>
+      this.#sentinel(`${dir}/sentinel-${i + 1}`, port),
+    );
+    const saved = savedMasters(sentinels.map((sentinel) => readByteText(`${sentinel.dir}/sentinel.conf`)));
+    const servers = ports.map((port, i): Member => {
+      const own = dirs[i]!;
+      const configuration = makeNodeConfiguration(own, file);
+      this.#configurations.set(port, configuration);
+      const master = saved.get(masterName(i % masters)) ?? ports[i % masters]!;
+      setMaster(configuration, master === port ? undefined : `${host} ${master}`);
+      const flags = [...directives, "--port", String(port), "--dir", own];
+      return { port, dir: own, args: ["server", configuration, ...flags], password };
+    });
+    return [...servers, ...sentinels];
+  }
+
+  #sentinel(dir: string, port: number): Member {
+    const { sentinelPorts, host, ports, password } = this.plan;
+    const path = `${dir}/sentinel.conf`;
+    makeDirectory(dir);
+    if (!exists(path)) {
+      const monitored = this.#names.map((name, i) => ({ name, host, port: ports[i]!, password }));
+      replaceFile(path, bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS)));
+    }
+    const args = ["sentinel", path, "--bind", host, "--port", String(port), "--dir", dir];
+    return { port, dir, args, password: undefined };
+  }
+
+  async untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready> {
+    const { replicas, ports } = this.plan;
+    const names = this.#names;
+    const groups = await untilSentinelsReady(links.slice(ports.length), names, replicas, timeoutMs);
+    const rows = ports.map((port): ReadyNode => {
+      const [name, found] = [...groups].find(([, group]) => isIn(group, port)) ?? [];
+      if (found === undefined) throw new StartError(`no sentinel knows the server on port ${port}`);
+      const { master } = found;
+      return master === port
+        ? { port, role: "master", serves: `${name}`, jsonFields: { name } }
+        : {
+            port,
+            role: "replica",
+            serves: `${name}, replica of ${master}`,
+            jsonFields: { name, replicaOf: master },
+          };
+    });
+    const sentinels = this.plan.sentinelPorts.map((port): ReadyNode => ({
+      port,
+      role: "sentinel",
+      serves: `monitors ${names.join(", ")}`,
+      jsonFields: { watches: names },
+    }));
+    return {
+      headline: "masters and replicas monitored by sentinels:",
+      rows: [...rows, ...sentinels],
+      summary: `a failover starts when ${majorityOf(this.plan.sentinelPorts.length)} sentinels agree that a master is down`,
+      next: `-p ${this.plan.sentinelPorts[0]} sentinel get-master-addr-by-name ${masterName(0)}`,
+    };
+  }
+
+  async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
+    await untilSentinelsReady(
+      links.slice(this.plan.ports.length),
+      this.#names,
+      this.plan.replicas,
+      timeoutMs,
+    );
+  }
+
+  /**
+   * Waits until another server is master, then configures the stopped server as a replica of the new master.
+   * If the stopped server restarted as master, it would load old or no data from disk, and its replicas would
+   * resync from it and lose their newer data. Returns undefined if the server may restart, or otherwise the
+   * reason why it must not.
+   */
+  async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
+    const configuration = this.#configurations.get(port);
+    if (configuration === undefined || this.plan.replicas === 0) return undefined; // a sentinel, or no replica to promote
+    const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
+    while (nowMs() < untilMs) {
+      const sentinels = others().filter((target) => this.plan.sentinelPorts.includes(target.port));
+      if (sentinels.length === 0) return undefined; // the supervisor is stopping, or no sentinel is running
+      const found = (
+        await Promise.all(sentinels.map((target) => this.#groupContaining(target, port)))
+      ).filter((group) => group !== undefined);
+      const masters = new Set(found.map(({ master }) => master));
+      if (masters.size === 1 && !masters.has(port)) {
+        setMaster(configuration, `${this.plan.host} ${[...masters][0]}`);
+        return undefined;
+      }
+      await pause(POLL_INTERVAL_MS);
+    }
+    return "its replica has the data but was not promoted: send SENTINEL FAILOVER to a sentinel";
+  }
+
+  /**
+   * Asks a sentinel for the master and replicas of the group that contains `port`. Returns undefined if the
+   * sentinel does not respond or does not know the port.
+   */
+  async #groupContaining(target: LinkTarget, port: number): Promise<ReplicationGroup | undefined> {
+    let link: CommandLink | undefined;
+    try {
+      const opened = (link = await CommandLink.open(target, REPLY_TIMEOUT_MS));
+      const groups = await Promise.all(this.#names.map((name) => replicationGroupOf(opened, name)));
+      return groups.find((group) => isIn(group, port));
+    } catch {
+      return undefined;
+    } finally {
+      link?.close();
+    }
+  }
+}
+
+const isIn = ({ master, replicas }: ReplicationGroup, port: number): boolean =>
+  master === port || replicas.includes(port);

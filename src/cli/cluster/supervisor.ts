@@ -1,0 +1,392 @@
+// The supervisor process of `slotmesh cluster`. It starts one process per node, forms the cluster, and
+// monitors the processes.
+//
+// A node that exits or is killed is reported but not restarted, so that the user can watch the cluster handle
+// the failure. Only a node that crashes because of an internal error is restarted automatically, a limited
+// number of times. The supervisor also listens on a control socket, through which `slotmesh chaos` injects
+// faults.
+import { startChild, type ExitStatus } from "../../io/children.ts";
+import { after, nowMs, pause } from "../../io/clock.ts";
+import {
+  absolute,
+  bytesInDirectory,
+  directoryOf,
+  DiskError,
+  makeTemporaryDirectory,
+  pathAndReasonOf,
+  readText,
+  removeDirectory,
+} from "../../io/disk.ts";
+import {
+  exit,
+  ignoreSignals,
+  isIgnored,
+  onSignal,
+  ownCommand,
+  print,
+  printError,
+  SAME_SIGNAL_MS,
+} from "../../io/process.ts";
+import { codeOf, reasonOf } from "../../io/reason.ts";
+import { listen, type Listener } from "../../io/sockets.ts";
+import { jsonOf, tableOf } from "./announcement.ts";
+import { ClusterFormation } from "./cluster-formation.ts";
+import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
+import { CommandLink, retryWhileLoading, type LinkTarget } from "../../client/command-link.ts";
+import { listenForControl } from "../chaos/control-socket.ts";
+import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
+import { describeExit } from "../describe-exit.ts";
+import { provideEngine } from "../engine-build.ts";
+import { Faults, type Supervised } from "../chaos/faults.ts";
+import type { Formation, Ready } from "./formation.ts";
+import { RestartLimiter } from "./restarts.ts";
+import type { RunningNode } from "./running-node.ts";
+import { SentinelFormation } from "./sentinel-formation.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+
+/**
+ * Base timeout for the nodes to respond. The same timeout then applies again for the nodes to agree about the
+ * topology.
+ */
+const READY_TIMEOUT_MS = 30_000;
+/**
+ * The slowest expected loading speed on a busy machine, in bytes per millisecond. Used to extend
+ * READY_TIMEOUT_MS for large snapshots.
+ */
+const LOAD_BYTES_PER_MS = 5000;
+/**
+ * Time allowed for a node to exit. After this time, a node in a temporary directory is killed. A node whose
+ * files are kept (`--dir`) may still be saving, so only a warning is printed.
+ */
+const STOP_TIMEOUT_MS = 15_000;
+const POLL_MS = 10;
+/** Number of log lines to show for a node that fails to start. */
+const SHOWN_LINES = 8;
+
+/** A crashed node is restarted at most this many times within `RESTARTS_WITHIN_MS`. */
+const MAX_RESTARTS = 3;
+const RESTARTS_WITHIN_MS = 10_000;
+/**
+ * How long and how often to retry a failed restart. Another socket may be using the node's port for a moment.
+ */
+const RETRY_MS = 60_000;
+const RETRY_EVERY_MS = 1000;
+
+/** Runs a cluster until a signal stops it or all nodes have exited, then exits the process. */
+export async function runCluster(args: readonly string[]): Promise<never> {
+  try {
+    const plan = planCluster(args);
+    await new Supervisor(plan).run();
+  } catch (error) {
+    if (!(error instanceof StartError || error instanceof DiskError)) throw error;
+    printError(`slotmesh cluster: ${pathAndReasonOf(error)}\n`);
+    exit(1);
+  }
+  return exit(0);
+}
+
+class Supervisor implements Supervised {
+  readonly #dir: string;
+  readonly #formation: Formation;
+  readonly nodes: RunningNode[] = [];
+  readonly #links: CommandLink[] = [];
+  readonly #faults = new Faults(this);
+  #isReady = false;
+  #isStopping = false;
+  #isStopRequested = false;
+  #stopRequestedAtMs = 0;
+  #end: () => void = () => {};
+  /** Resolves when a stop is requested or the last node has exited. */
+  readonly #ended = new Promise<void>((resolve) => {
+    this.#end = resolve;
+  });
+
+  constructor(private readonly plan: ClusterPlan) {
+    this.#formation =
+      plan.sentinelPorts.length > 0 ? new SentinelFormation(plan) : new ClusterFormation(plan);
+    this.#dir = plan.dir === undefined ? makeTemporaryDirectory("slotmesh-") : absolute(plan.dir);
+  }
+
+  get nodeTimeoutMs(): number {
+    return this.plan.nodeTimeoutMs;
+  }
+
+  async run(): Promise<void> {
+    for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => this.#requestStop());
+    // Stop when the terminal closes, unless started with `nohup`.
+    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#requestStop());
+    ignoreSignals("SIGALRM");
+    const startedAtMs = nowMs();
+    try {
+      await this.#checkPorts();
+      provideEngine(this.plan.engine);
+      this.#startNodes();
+      const ready = await this.#untilReady();
+      if (ready !== undefined) {
+        const control = await this.#openControlSocket();
+        this.#announce(ready, nowMs() - startedAtMs);
+        await this.#ended;
+        control?.stop();
+      }
+    } finally {
+      await this.#stopNodes();
+      if (this.plan.dir === undefined) removeDirectory(this.#dir);
+    }
+    if (!this.#isStopRequested) throw new StartError("all nodes have exited");
+  }
+
+  /** Opens the control socket. A failure is only reported, because the cluster works without it. */
+  async #openControlSocket(): Promise<Listener | undefined> {
+    try {
+      return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.execute(words));
+    } catch (error) {
+      printError(`slotmesh chaos is unavailable for this cluster: ${pathAndReasonOf(error)}\n`);
+      return undefined;
+    }
+  }
+
+  #requestStop(): void {
+    if (this.#isStopRequested) return this.#forceStop();
+    this.#isStopRequested = true;
+    this.#stopRequestedAtMs = nowMs();
+    this.#isStopping = true;
+    if (!this.plan.isJson) print("stopping all nodes\n");
+    for (const link of this.#links) link.close();
+    this.#end();
+  }
+
+  /** Handles a second stop signal: kills all nodes, even those that are still saving. */
+  #forceStop(): void {
+    if (nowMs() - this.#stopRequestedAtMs < SAME_SIGNAL_MS) return;
+    for (const { child } of this.nodes) child.signal("SIGKILL");
+  }
+
+  /** Rejects with a StartError if a required port is in use. Runs before any node is started. */
+  async #checkPorts(): Promise<void> {
+    const { host } = this.plan;
+    for (const { port, what } of this.#formation.ports) {
+      try {
+        (await listen(host, port)).stop();
+      } catch (error) {
+        if (codeOf(error) === "EADDRINUSE") throw new StartError(`${what} is in use`);
+        throw new StartError(`cannot listen on ${host}, ${what}: ${reasonOf(error)}`);
+      }
+    }
+  }
+
+  #startNodes(): void {
+    for (const { port, dir, args, password } of this.#formation.prepare(this.#dir)) {
+      const logPath = `${dir}/node.log`;
+      const command = [...ownCommand(), ...args];
+      const restarts = new RestartLimiter(MAX_RESTARTS, RESTARTS_WITHIN_MS);
+      const child = startChild(command, logPath);
+      const node: RunningNode = {
+        port,
+        password,
+        logPath,
+        command,
+        restarts,
+        child,
+        state: "running",
+        retryUntilMs: 0,
+      };
+      this.nodes.push(node);
+      this.#watch(node);
+    }
+  }
+
+  #watch(node: RunningNode): void {
+    void node.child.ended.then((ending) => this.#onNodeExit(node, ending));
+  }
+
+  #onNodeExit(node: RunningNode, ending: ExitStatus): void {
+    if (node.state === "down") return;
+    const wasStarting = node.state === "starting";
+    node.state = "ended";
+    if (this.#isStopping || !this.#isReady) return;
+    const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
+    if (isCrash && node.restarts.tryRestart(nowMs())) return void this.#restartAfterCrash(node);
+    if (!isCrash && wasStarting && nowMs() < node.retryUntilMs) {
+      node.state = "crashed";
+      after(RETRY_EVERY_MS, () => void this.start(node));
+      return;
+    }
+    const limitNote = isCrash ? `, more than ${MAX_RESTARTS} times in ${RESTARTS_WITHIN_MS / 1000} s` : "";
+    printError(
+      `node ${node.port} (process ${node.child.pid}) ${describe(ending)}${limitNote}. ${this.#reportRemaining()}\n`,
+    );
+    printError(`its log: ${node.logPath}\n`);
+  }
+
+  /**
+   * Returns a sentence about the remaining nodes after one has exited. If none remains, also ends the run.
+   */
+  #reportRemaining(): string {
+    if (this.nodes.some(({ state }) => state !== "ended")) return "The other nodes keep running.";
+    this.#end();
+    return "All nodes have exited.";
+  }
+
+  async #restartAfterCrash(node: RunningNode): Promise<void> {
+    node.state = "crashed";
+    const { port, child, logPath } = node;
+    const ending = describe({ code: CRASH_EXIT_CODE });
+    printError(`node ${port} (process ${child.pid}) ${ending}; see ${logPath}\n`);
+    const reason = await this.untilReplaced(port);
+    if (reason !== undefined && !this.#isStopping) {
+      node.state = "ended";
+      return printError(`node ${port} is not restarted, because ${reason}. ${this.#reportRemaining()}\n`);
+    }
+    node.retryUntilMs = nowMs() + RETRY_MS;
+    await this.start(node);
+  }
+
+  /**
+   * Waits until a node that has exited is replaced by one of its replicas, if it has any. Returns undefined
+   * if the node may be restarted, or otherwise the reason why it must not be.
+   */
+  untilReplaced(port: number): Promise<string | undefined> {
+    const { host } = this.plan;
+    const others = (): LinkTarget[] =>
+      this.#isStopping
+        ? []
+        : this.nodes
+            .filter(({ state }) => state === "running")
+            .map((each) => ({ host, port: each.port, password: each.password }));
+    return this.#formation.untilReplaced(port, others);
+  }
+
+  /**
+   * Restarts a node that has exited, and prints a message once the node responds. Resolves when the node
+   * responds or exits again.
+   */
+  async start(node: RunningNode): Promise<void> {
+    if (this.#isStopping) return;
+    const { port, logPath } = node;
+    try {
+      node.child = startChild(node.command, logPath, undefined, this.#faults.network.activeFaultMessages);
+    } catch (error) {
+      node.state = "ended";
+      const reason = `${logPath}: ${reasonOf(error)}`;
+      return printError(`node ${port} cannot be restarted: ${reason}. ${this.#reportRemaining()}\n`);
+    }
+    node.state = "starting";
+    this.#watch(node);
+    const { child } = node;
+    const answered = async (): Promise<void> => {
+      const link = await this.connectTo(node);
+      await retryWhileLoading(nowMs() + this.#readyTimeoutMs(), () => link.ask("PING"));
+      link.close();
+      if (node.child !== child || node.state !== "starting") return;
+      node.state = "running";
+      printError(`node ${port} was restarted as process ${child.pid}\n`);
+    };
+    await Promise.race([answered().catch(() => {}), child.ended]); // `#watch` handles an exit
+  }
+
+  async untilHealthy(): Promise<void> {
+    const links = await Promise.all(this.nodes.map((node) => this.connectTo(node)));
+    try {
+      await this.#formation.untilHealthy(links, this.#readyTimeoutMs());
+    } finally {
+      for (const link of links) link.close();
+    }
+  }
+
+  /**
+   * Waits until all nodes are ready. Returns undefined if a stop is requested first. Throws a StartError if a
+   * node exits first.
+   */
+  async #untilReady(): Promise<Ready | undefined> {
+    const failure = Promise.race(this.nodes.map(async (node) => ({ node, ending: await node.child.ended })));
+    const ready = this.#connect().then((links) => this.#formation.untilReady(links, this.#readyTimeoutMs()));
+    try {
+      const first = await Promise.race([ready, failure]);
+      if (this.#isStopping) return undefined;
+      if ("node" in first) throw new StartError(describeFailure(first.node, first.ending));
+      this.#isReady = true;
+      return first;
+    } catch (error) {
+      if (this.#isStopRequested) return undefined;
+      this.#isStopping = true;
+      if (error instanceof StartError || !(error instanceof Error)) throw error;
+      throw new StartError(error.message);
+    } finally {
+      ready.catch(() => {}); // already reported, or no longer needed
+      for (const link of this.#links) link.close();
+    }
+  }
+
+  /** Returns the readiness timeout, extended by the time that the nodes may need to load their RDB files. */
+  #readyTimeoutMs(): number {
+    const dirs = this.nodes.map(({ logPath }) => directoryOf(logPath));
+    const bytes = dirs.reduce((sum, dir) => sum + bytesInDirectory(dir, ".rdb"), 0);
+    return READY_TIMEOUT_MS + bytes / LOAD_BYTES_PER_MS;
+  }
+
+  /** Connects to all nodes, and returns the links in the order of `nodes`. */
+  async #connect(): Promise<readonly CommandLink[]> {
+    const attempts = this.nodes.map(async (node) => {
+      const link = await this.connectTo(node);
+      this.#links.push(link);
+      return link;
+    });
+    return await Promise.all(attempts);
+  }
+
+  /** Connects to a node, retrying until the node listens or the readiness timeout expires. */
+  async connectTo({ port, password }: RunningNode): Promise<CommandLink> {
+    const { host } = this.plan;
+    const timeoutMs = this.#readyTimeoutMs();
+    const deadlineMs = nowMs() + timeoutMs;
+    for (;;) {
+      try {
+        return await CommandLink.open({ host, port, password }, timeoutMs);
+      } catch (error) {
+        if (this.#isStopping || nowMs() > deadlineMs) throw error;
+        await pause(POLL_MS);
+      }
+    }
+  }
+
+  #announce(ready: Ready, tookMs: number): void {
+    const { plan } = this;
+    const pidOf = (port: number): number | undefined =>
+      this.nodes.find((node) => node.port === port)?.child.pid;
+    const announcement = { ready, plan, dir: this.#dir, tookMs, pidOf };
+    print(plan.isJson ? jsonOf(announcement) : tableOf(announcement));
+  }
+
+  async #stopNodes(): Promise<void> {
+    this.#isStopping = true;
+    this.#faults.releaseAll(); // otherwise masters would wait for unreachable replicas
+    const ending = this.nodes.map(async (node) => {
+      node.child.signal("SIGTERM");
+      const timer = after(STOP_TIMEOUT_MS, () => {
+        if (this.plan.dir !== undefined) {
+          const where = `node ${node.port} has not exited: it is still saving its data, or cannot save it. Its log: ${node.logPath}`;
+          return printError(`${where}\npress Ctrl-C again to kill it; unsaved data will be lost\n`);
+        }
+        printError(`node ${node.port} did not exit in time: killing process ${node.child.pid}\n`);
+        node.child.signal("SIGKILL");
+      });
+      await node.child.ended;
+      timer.stop();
+    });
+    await Promise.all(ending);
+  }
+}
+
+function describe(ending: ExitStatus): string {
+  const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
+  return isCrash
+    ? `crashed because of an internal error (exit code ${CRASH_EXIT_CODE})`
+    : describeExit(ending);
+}
+
+function describeFailure(node: RunningNode, ending: ExitStatus): string {
+  const tail = readText(node.logPath).trimEnd().split("\n").slice(-SHOWN_LINES);
+  return [`node ${node.port} ${describe(ending)} before it was ready; the end of its log:`, ...tail].join(
+    "\n  ",
+  );
+}

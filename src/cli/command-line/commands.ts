@@ -1,0 +1,242 @@
+// The table of `slotmesh` subcommands, with their flags and exit statuses. Flag parsing, `--help`, shell
+// completion and docs/command-line.md are all derived from this table.
+import { MEASURES } from "../../admin/reshard/operation.ts";
+import type { Name } from "../../config/directives.ts";
+
+export interface Flag {
+  /** Placeholder for the flag's value in the help text. Undefined for a boolean flag. */
+  readonly value?: string;
+  /** The allowed values, if the flag accepts only a fixed set. */
+  readonly choices?: readonly string[];
+  readonly about: string;
+}
+
+export interface Command {
+  readonly summary: string;
+  /** The arguments shown after the subcommand in the usage line. */
+  readonly synopsis: string;
+  /** The choices for the first positional argument, with their descriptions. */
+  readonly words?: Readonly<Record<string, string>>;
+  readonly flags?: Readonly<Record<string, Flag>>;
+  /** True if the subcommand also accepts redis.conf directives as flags. */
+  readonly takesDirectives?: true;
+  /** The most commonly used directives, which `--help` lists by name. */
+  readonly commonDirectives?: readonly Name[];
+  readonly exits: Readonly<Record<number, string>>;
+}
+
+/** Exit status after Ctrl-C. By shell convention it is 128 plus the number of SIGINT. */
+export const INTERRUPTED = 130;
+/** Exit status for an invalid command line. */
+export const USAGE_ERROR = 1;
+
+/** Flags of every subcommand that accepts directives. */
+const NODE_FLAGS = {
+  engine: {
+    value: "build",
+    choices: ["release", "debug"],
+    about: "build of the WebAssembly keyspace: release (default), or debug, which checks itself and is slow",
+  },
+} as const satisfies Record<string, Flag>;
+
+/** Flags that specify how to connect to a running cluster. */
+const CONNECTION_FLAGS = {
+  port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
+  host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
+  user: {
+    value: "name",
+    about: "ACL user to authenticate as, on redis-server nodes (default: the default user)",
+  },
+  pass: {
+    value: "password",
+    about: "password; prefer the REDISCLI_AUTH environment variable, which ps does not show",
+  },
+} as const satisfies Record<string, Flag>;
+
+const RESHARD_FLAGS = {
+  ...CONNECTION_FLAGS,
+  by: {
+    value: "measure",
+    choices: MEASURES,
+    about: "what to balance across masters: slots, keys or memory (default: slots)",
+  },
+  weight: {
+    value: "node=weight",
+    about:
+      "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default weight: 1)",
+  },
+  "dry-run": { about: "show the plan without changing anything" },
+  yes: { about: "do not ask for confirmation; required in scripts" },
+} as const satisfies Record<string, Flag>;
+
+const SERVER_EXITS = {
+  0: "shut down on request",
+  1: "failed to start, or a disk error occurred; see standard error or the log",
+  70: "crashed because of an internal error; the log has a crash report",
+};
+const RESHARD_EXITS = {
+  0: "success, or nothing to do",
+  1: "the operation was rejected or failed, or the plan was not confirmed",
+  [INTERRUPTED]: "interrupted by Ctrl-C",
+};
+
+export const COMMANDS = {
+  server: {
+    summary: "run a single node, in cluster mode unless you pass --cluster-enabled no",
+    synopsis: "[redis.conf] [--directive value ...]",
+    takesDirectives: true,
+    commonDirectives: [
+      "port",
+      "dir",
+      "bind",
+      "requirepass",
+      "maxmemory",
+      "appendonly",
+      "replicaof",
+      "daemonize",
+    ],
+    exits: SERVER_EXITS,
+  },
+  cluster: {
+    summary: "run a local cluster, one process per node, until Ctrl-C",
+    synopsis: "[redis.conf] [--masters 3] [--replicas 1] [--port 8001] [--directive value ...]",
+    flags: {
+      masters: { value: "count", about: "number of masters (default: 3, or 1 with --sentinels)" },
+      replicas: { value: "count", about: "number of replicas per master (default: 1)" },
+      port: {
+        value: "port",
+        about: "first of the nodes' consecutive ports (default: 8001, or 6379 with --sentinels)",
+      },
+      dir: {
+        value: "path",
+        about: "keep the nodes' files here for the next start (default: a temporary directory)",
+      },
+      sentinels: {
+        value: "count",
+        about: "disable cluster mode and monitor the masters with this many sentinels",
+      },
+      "sentinel-port": { value: "port", about: "port of the first sentinel (default: --port + 20000)" },
+      json: { about: "print only one line of JSON, when all nodes are ready" },
+    },
+    takesDirectives: true,
+    exits: { 0: "shut down on request", 1: "failed to start, or all nodes have exited" },
+  },
+  sentinel: {
+    summary: "run a sentinel, which monitors masters and performs automatic failover",
+    synopsis: "sentinel.conf [--port 26379] [--directive value ...]",
+    takesDirectives: true,
+    exits: SERVER_EXITS,
+  },
+  proxy: {
+    summary: "run a sharding proxy in front of several masters or a cluster",
+    synopsis: "proxy.yml [--port 22121]",
+    flags: { port: { value: "port", about: "port to listen on; overrides the configuration file" } },
+    exits: { 0: "shut down on request", 1: "failed to start" },
+  },
+  status: {
+    summary: "show the roles, slots, keys, memory, throughput and bus links of a running cluster",
+    synopsis: "[host:port] [--watch] [--json]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      watch: { about: "refresh every second until Ctrl-C" },
+      json: { about: "print one line of JSON instead of a table" },
+    },
+    exits: {
+      0: "the cluster serves all slots",
+      1: "the cluster is down or unreachable, or a master that owns slots does not respond",
+      [INTERRUPTED]: "interrupted by Ctrl-C",
+    },
+  },
+  rebalance: {
+    summary: "balance the slots of a running cluster across its masters",
+    synopsis: "[--by slots|keys|memory] [--weight node=2]",
+    flags: RESHARD_FLAGS,
+    exits: RESHARD_EXITS,
+  },
+  "add-node": {
+    summary: "add a running, empty node to a cluster, as a master with a share of the slots or as a replica",
+    synopsis: "host:port [--replica-of <node>|fewest]",
+    flags: {
+      ...RESHARD_FLAGS,
+      "replica-of": {
+        value: "node",
+        about: 'add the node as a replica of this master; "fewest" picks the master with the fewest replicas',
+      },
+    },
+    exits: RESHARD_EXITS,
+  },
+  drain: {
+    summary: "move a node's slots and replicas to other masters, then remove the node from the cluster",
+    synopsis: "port|host:port|node-id",
+    flags: RESHARD_FLAGS,
+    exits: RESHARD_EXITS,
+  },
+  chaos: {
+    summary: "inject node and network faults into a running `slotmesh cluster`",
+    synopsis: "<fault> <port>... | heal | --for <seconds>",
+    words: {
+      kill: "kill the nodes on the given ports, like kill -9; they stay down until restarted: kill 8001 8002",
+      stop: "shut nodes down gracefully, like SHUTDOWN; they stay down until restarted",
+      restart:
+        "restart nodes; a restarted master and its replicas lose all keys, unless you pass --keep-data or the cluster has a --dir",
+      pause: "pause nodes, like SIGSTOP: connections stay open, but nothing is answered",
+      resume: "resume paused nodes",
+      failover: "promote a replica to master without losing writes",
+      partition:
+        "split the network into groups; unlisted nodes form one more group: partition 8001,8004 8002",
+      delay: "delay traffic between nodes: delay <from> <to> <milliseconds>, where 'all' means every node",
+      drop: "simulate packet loss between nodes; lost data is retransmitted and arrives late: drop 0.01",
+      heal: "undo all faults and wait until the cluster is healthy",
+    },
+    flags: {
+      "keep-data": { about: "with restart: save a snapshot first, so that the node keeps its keys" },
+      for: {
+        value: "seconds",
+        about: "inject random faults for this long, healing each one before the next",
+      },
+      seed: { value: "number", about: "with --for: repeat the faults of the run that printed this seed" },
+      port: {
+        value: "port",
+        about: "first port of the target cluster; required if several clusters are running",
+      },
+    },
+    exits: { 0: "success", 1: "the fault could not be injected, or the cluster did not recover" },
+  },
+  "check-config": {
+    summary: "validate a configuration without starting a node",
+    synopsis: "redis.conf|sentinel.conf|proxy.yml [--directive value ...]",
+    takesDirectives: true,
+    exits: { 0: "the configuration is valid", 1: "the configuration is invalid" },
+  },
+  completion: {
+    summary: "print a shell completion script",
+    synopsis: "bash|zsh|fish",
+    words: {
+      bash: "load with: source <(slotmesh completion bash)",
+      zsh: "load after compinit with: source <(slotmesh completion zsh)",
+      fish: "load with: slotmesh completion fish | source",
+    },
+    exits: { 0: "success", [USAGE_ERROR]: "unknown shell" },
+  },
+} as const satisfies Record<string, Command>;
+
+export type CommandName = keyof typeof COMMANDS;
+export type Shell = keyof typeof COMMANDS.completion.words;
+
+/** Subcommands that reshard a running cluster. */
+const OPERATIONS = ["rebalance", "add-node", "drain"] as const satisfies readonly CommandName[];
+export type Operation = (typeof OPERATIONS)[number];
+
+/**
+ * Subcommands that act on a running cluster. They also accept a `cluster` prefix: `slotmesh cluster drain`.
+ */
+export const RUNNING_CLUSTER_COMMANDS = [
+  "status",
+  "chaos",
+  ...OPERATIONS,
+] as const satisfies readonly CommandName[];
+
+export const commandEntries = Object.entries<Command>(COMMANDS);
+
+export const flagsOf = ({ flags = {}, takesDirectives }: Command): [name: string, flag: Flag][] =>
+  Object.entries(takesDirectives ? { ...flags, ...NODE_FLAGS } : flags);

@@ -1,0 +1,72 @@
+// Terminal interaction for the resharding commands: the plan and its confirmation prompt, the progress bar,
+// and Ctrl-C handling.
+import { after, nowMs } from "../../io/clock.ts";
+import { exit, isIgnored, onSignal, print } from "../../io/process.ts";
+import { readLine, replaceLine, terminalWidth } from "../../io/terminal.ts";
+import { INTERRUPTED } from "../command-line/commands.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import type { Dialogue } from "../../admin/reshard/operation.ts";
+import type { CommandOptions } from "./options.ts";
+
+/** Maximum time that the cleanup may delay the exit after Ctrl-C. */
+const CLEANUP_TIMEOUT_MS = 1000;
+/** Interval between progress lines when the output is not a terminal. */
+const PROGRESS_INTERVAL_MS = 10_000;
+
+export class TerminalDialogue implements Dialogue {
+  interruptMessage: (() => string) | undefined = () => "Nothing was changed.";
+  cleanUp: () => Promise<void> = async () => {};
+  #hasBar = false;
+  #printedAtMs = nowMs();
+
+  constructor(private readonly options: CommandOptions) {
+    onSignal("SIGINT", () => this.#onInterrupt());
+    onSignal("SIGTERM", () => this.#onInterrupt());
+    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#onInterrupt());
+  }
+
+  #onInterrupt(): void {
+    if (this.interruptMessage === undefined) return;
+    this.printLine(this.interruptMessage());
+    after(CLEANUP_TIMEOUT_MS, () => exit(INTERRUPTED));
+    void this.cleanUp().then(() => exit(INTERRUPTED));
+  }
+
+  /**
+   * Prints the plan and asks for confirmation. Rejects with an OperatorError if the user does not confirm, so
+   * that a script does not continue as if the plan had been carried out.
+   * @returns true to carry out the plan; false for a dry run
+   */
+  async confirm(plan: string, question: string): Promise<boolean> {
+    this.printLine(plan);
+    if (this.options.isDryRun) return false;
+    if (this.options.skipsConfirmation) return true;
+    print(`${question} (yes/no) `);
+    const answer = (await readLine()).trim();
+    if (/^y(es)?$/i.test(answer)) return true;
+    if (answer === "") print("\n"); // standard input may have ended without a newline
+    throw new OperatorError(
+      "the plan was not confirmed. Nothing was changed. Answer yes, or pass --yes in a script.",
+    );
+  }
+
+  printLine(text: string): void {
+    print(this.#hasBar ? `\n${text}\n` : `${text}\n`);
+    this.#hasBar = false;
+  }
+
+  /**
+   * Shows a progress line. On a terminal, the line overwrites the previous progress line. Otherwise a line is
+   * printed at most every `PROGRESS_INTERVAL_MS`.
+   */
+  showBar(text: string): void {
+    const width = terminalWidth();
+    if (width !== undefined) {
+      replaceLine(text.slice(0, width - 1));
+      this.#hasBar = true;
+    } else if (nowMs() - this.#printedAtMs >= PROGRESS_INTERVAL_MS) {
+      this.#printedAtMs = nowMs();
+      print(`${text}\n`);
+    }
+  }
+}

@@ -1,0 +1,28 @@
+// The entry point of the resharding commands `slotmesh rebalance`, `add-node` and `drain`, which act on a
+// running cluster.
+import { exit, printError } from "../../io/process.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { addNode } from "../../admin/reshard/add-node.ts";
+import { TerminalDialogue } from "./dialogue.ts";
+import { drain } from "../../admin/reshard/drain.ts";
+import { LiveCluster } from "../../admin/live-cluster.ts";
+import type { Operation } from "../command-line/commands.ts";
+import { readOptions } from "./options.ts";
+import { rebalance } from "../../admin/reshard/rebalance.ts";
+
+const RUN = { rebalance, "add-node": addNode, drain } as const satisfies Record<Operation, unknown>;
+
+/** @param args the arguments after the subcommand, as byte strings (one character per byte) */
+export async function runOperation(operation: Operation, args: readonly string[]): Promise<void> {
+  try {
+    const options = readOptions(operation, args);
+    const dialogue = new TerminalDialogue(options);
+    const cluster = await LiveCluster.connect(options.entry);
+    await RUN[operation](cluster, options, dialogue);
+    exit(0); // standard input may still be open
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    printError(`slotmesh ${operation}: ${error.message.trimEnd()}\n`);
+    exit(1);
+  }
+}

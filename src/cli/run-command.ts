@@ -1,0 +1,104 @@
+// Dispatches every subcommand except `server` and `sentinel`, which main.ts handles directly to keep their
+// startup fast. Each subcommand's code is imported on demand.
+import { exists } from "../io/disk.ts";
+import { exit, exitAtEnd, print, printError } from "../io/process.ts";
+import { runtime } from "../io/runtime.ts";
+import { toUnicode } from "../resp/byte-text.ts";
+import { suggestion } from "../config/nearest.ts";
+import { VERSION } from "../config/version.ts";
+import {
+  type CommandName,
+  COMMANDS,
+  USAGE_ERROR,
+  RUNNING_CLUSTER_COMMANDS,
+  type Operation,
+  type Shell,
+} from "./command-line/commands.ts";
+import { helpOf, overview } from "./command-line/help.ts";
+
+const HELP_WORDS: ReadonlySet<string> = new Set(["help", "--help", "-h"]);
+
+type Run = (args: readonly string[]) => Promise<void>;
+
+const operate =
+  (operation: Operation): Run =>
+  async (args) =>
+    (await import("./reshard/run.ts")).runOperation(operation, args);
+
+const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = {
+  cluster: async (args) => (await import("./cluster/supervisor.ts")).runCluster(args),
+  proxy: async (args) => (await import("../proxy/run.ts")).runProxy(args.map(toUnicode)),
+  rebalance: operate("rebalance"),
+  "add-node": operate("add-node"),
+  drain: operate("drain"),
+  chaos: async (args) => (await import("./chaos/run.ts")).runChaos(args),
+  status: async (args) => (await import("./status/run.ts")).runStatus(args),
+  "check-config": check,
+  completion: complete,
+};
+
+/**
+ * @param args all command-line arguments, as byte strings (one character per byte), because a password may
+ * not be valid UTF-8
+ */
+export async function runCommand(args: readonly string[]): Promise<void> {
+  const [first = "help", ...others] = args;
+  if (["--version", "-v", "version"].includes(first)) return print(`slotmesh ${VERSION} (${runtime})\n`);
+  if (HELP_WORDS.has(first)) return printHelp(others);
+  const [command = first, ...rest] = withoutClusterPrefix(args);
+  if (!isRunnable(command)) return exitUnknownCommand(toUnicode(command));
+  const asksForHelp =
+    rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
+  return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
+}
+
+/**
+ * Drops the word `cluster` before a command that acts on a running cluster: `slotmesh cluster drain` means
+ * `slotmesh drain`.
+ */
+function withoutClusterPrefix(args: readonly string[]): readonly string[] {
+  const [first, second] = args;
+  return first === "cluster" && RUNNING_CLUSTER_COMMANDS.some((name) => name === second)
+    ? args.slice(1)
+    : args;
+}
+
+function printHelp(topic: readonly string[]): void {
+  const [command = "help"] = withoutClusterPrefix(topic);
+  if (HELP_WORDS.has(command)) return print(overview());
+  return Object.hasOwn(COMMANDS, command)
+    ? print(helpOf(command as CommandName))
+    : exitUnknownCommand(toUnicode(command));
+}
+
+const isRunnable = (word: string): word is keyof typeof RUN => Object.hasOwn(RUN, word);
+
+function exitUnknownCommand(command: string): never {
+  const isArgument = /^-|\.(conf|ya?ml)$/.test(command);
+  const hint = isArgument
+    ? `: the command comes first, as in 'slotmesh ${ownerOf(command)} ${command}'`
+    : suggestion(command, Object.keys(COMMANDS));
+  printError(`slotmesh: unknown command '${command}'${hint}\nslotmesh help lists all commands\n`);
+  return exit(USAGE_ERROR);
+}
+
+/** Returns the subcommand that most likely accepts this flag or file. */
+function ownerOf(argument: string): CommandName {
+  if (/\.ya?ml$/.test(argument)) return "proxy";
+  if (argument.includes("sentinel.conf")) return "sentinel";
+  return /^--(masters|replicas|sentinels)(=|$)/.test(argument) ? "cluster" : "server";
+}
+
+async function check(args: readonly string[]): Promise<void> {
+  if (args.length === 0) return print(helpOf("check-config"));
+  const { report, isValid } = await (await import("./check-config.ts")).checkConfig(args);
+  print(report);
+  exitAtEnd(isValid ? 0 : 1);
+}
+
+async function complete([shell = ""]: readonly string[]): Promise<void> {
+  if (Object.hasOwn(COMMANDS.completion.words, shell))
+    return print((await import("./command-line/completion.ts")).completionFor[shell as Shell]());
+  printError(helpOf("completion"));
+  exitAtEnd(USAGE_ERROR);
+}

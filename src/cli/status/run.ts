@@ -1,0 +1,43 @@
+// Implements `slotmesh status`: prints the state of a running cluster, once or every second.
+import { pause } from "../../io/clock.ts";
+import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
+import { onOutputClosed, replaceScreen } from "../../io/terminal.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
+import { Flags, usageError } from "../command-line/flags.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { LiveCluster, parseAddress } from "../../admin/live-cluster.ts";
+import { readEntry } from "../reshard/options.ts";
+import { StatusCollector } from "../../admin/status.ts";
+import { statusJson, statusTable } from "./texts.ts";
+
+/** Request timeout. A node that takes longer is shown as down. */
+const REPLY_TIMEOUT_MS = 2000;
+const REFRESH_MS = 1000;
+
+/** @param args the arguments after `status`, as byte strings (one character per byte) */
+export async function runStatus(args: readonly string[]): Promise<void> {
+  try {
+    const flags = new Flags("status", args);
+    const [address, ...more] = flags.words;
+    if (more.length > 0) throw usageError("status", "expected at most one address");
+    const entry = readEntry(flags);
+    const target =
+      address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
+    const cluster = await LiveCluster.connect(target, REPLY_TIMEOUT_MS);
+    const collector = new StatusCollector(cluster);
+    const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
+    onOutputClosed(() => exit(0));
+    while (flags.has("watch")) {
+      show(textOf(await collector.collect()));
+      await pause(REFRESH_MS);
+    }
+    const status = await collector.collect();
+    print(textOf(status));
+    cluster.close();
+    exitAtEnd(status.isOk ? 0 : 1);
+  } catch (error) {
+    if (!(error instanceof OperatorError)) throw error;
+    printError(`slotmesh status: ${error.message}\n`);
+    exitAtEnd(1);
+  }
+}

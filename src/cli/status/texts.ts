@@ -1,0 +1,89 @@
+// Formats the output of `slotmesh status`: a table, or one line of JSON with `--json`.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { inColour } from "../../io/terminal.ts";
+import { ROLE_COLOURS } from "../cluster/announcement.ts";
+import { countSlots, type NodeLine } from "../../admin/node-view.ts";
+import { namesOf } from "../../admin/live-cluster.ts";
+import { columns, count, countOf, grouped, rangesText } from "../../admin/reshard/texts.ts";
+import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
+
+const MEGABYTE = 2 ** 20;
+const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "clients", "links"];
+/** Number of leading text columns, which are left-aligned. The numeric columns are right-aligned. */
+const TEXT_COLUMNS = 3;
+
+/** The statistics cells of a node that does not respond. */
+const EMPTY_CELLS: readonly string[] = ["", "", "", "", ""];
+
+const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
+  masterId === undefined ? "master" : "replica";
+
+const slotsOf = (nodes: readonly NodeLine[]): number => countSlots(nodes.flatMap(({ slots }) => slots));
+
+export function statusTable({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
+  const nameOf = namesOf(nodes);
+  const inOrder = nodes.toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
+  const rows = inOrder.map((line) => {
+    const { id, masterId, slots } = line;
+    const own = stats.get(id);
+    const hasStats = typeof own === "object";
+    const link = hasStats && own.isReplicating === false ? ", link down" : "";
+    const serves = masterId === undefined ? rangesText(slots) : `replica of ${nameOf(masterId)}${link}`;
+    const slotCount = masterId === undefined ? grouped(countSlots(slots)) : "";
+    const cells = hasStats ? cellsOf(own, nodes.length - 1) : EMPTY_CELLS;
+    return [nameOf(id), roleOf(line), serves, slotCount, ...cells];
+  });
+  const [head = "", ...lines] = columns([HEAD, ...rows], TEXT_COLUMNS);
+  const served = countOf(slotsOf(nodes) - slotsOf(unreachable), SLOT_COUNT, "slot");
+  const missing = unreachable.length === 0 ? "" : `, ${grouped(slotsOf(unreachable))} unreachable`;
+  const state = inColour(isOk ? "ok" : "fail", isOk ? "green" : "red");
+  return [
+    `cluster ${state}: ${count(nodes.length, "node")}, ${served} served${missing}`,
+    inColour(head, "dim"),
+    ...lines.map((text, i) => {
+      const line = inOrder[i]!;
+      const own = stats.get(line.id);
+      if (typeof own === "string") return inColour(`${text.trimEnd()}  ${own}`, "red");
+      return text.replace(roleOf(line), (role) => inColour(role, ROLE_COLOURS[roleOf(line)]));
+    }),
+    "",
+  ].join("\n");
+}
+
+const cellsOf = (
+  { keys, memoryBytes, opsPerSecond, clients, links }: NodeStats,
+  others: number,
+): string[] => [
+  grouped(keys),
+  `${(memoryBytes / MEGABYTE).toFixed(1)} MB`,
+  grouped(opsPerSecond),
+  grouped(clients),
+  `${links}/${others}`,
+];
+
+/** Scripts depend on these key names, so they are spelled out and do not follow the names in NodeStats. */
+const jsonStats = (stats: NodeStats): Readonly<Record<string, number | boolean | undefined>> => ({
+  keys: stats.keys,
+  memoryBytes: stats.memoryBytes,
+  opsPerSecond: stats.opsPerSecond,
+  clients: stats.clients,
+  links: stats.links,
+  isFollowing: stats.isReplicating,
+});
+
+export function statusJson({ isOk, unreachable, nodes, stats }: ClusterStatus): string {
+  const each = nodes.map((line) => {
+    const { id, ip: host, port, masterId, slots } = line;
+    const own = stats.get(id);
+    return {
+      id,
+      host,
+      port,
+      role: roleOf(line),
+      masterId,
+      slots: slots.map(({ start, end }) => [start, end]),
+      ...(typeof own === "object" ? jsonStats(own) : { failure: own }),
+    };
+  });
+  return `${JSON.stringify({ state: isOk ? "ok" : "fail", unreachableSlots: slotsOf(unreachable), nodes: each })}\n`;
+}

@@ -1,0 +1,54 @@
+// Tests the command-line parsing of `add-node`, `drain` and `rebalance`.
+import { expect, test } from "bun:test";
+import { OperatorError } from "../../../src/admin/operator-error.ts";
+import type { Operation } from "../../../src/cli/command-line/commands.ts";
+import { readOptions } from "../../../src/cli/reshard/options.ts";
+
+const read = (operation: Operation, line: string) => readOptions(operation, line.split(" ").filter(Boolean));
+
+test("the defaults are 127.0.0.1:8001 and balancing by slot count, and flags override them", () => {
+  expect(read("rebalance", "")).toMatchObject({
+    entry: { host: "127.0.0.1", port: 8001, username: undefined },
+    by: "slots",
+    weights: new Map(),
+    skipsConfirmation: false,
+    isDryRun: false,
+  });
+  const parsed = read(
+    "add-node",
+    "db7:8007 --host db1 --port=7000 --by keys --weight 8007=2 --weight a:1=0.5 --yes",
+  );
+  expect(parsed).toMatchObject({
+    entry: { host: "db1", port: 7000 },
+    node: "db7:8007",
+    by: "keys",
+    weights: new Map([
+      ["8007", 2],
+      ["a:1", 0.5],
+    ]),
+    skipsConfirmation: true,
+  });
+  expect(read("drain", "--dry-run 8003").isDryRun).toBe(true);
+  expect(read("add-node", "8007 --replica-of fewest").replicaOf).toBe("fewest");
+});
+
+test("a password is read as raw bytes", () => {
+  const { entry } = readOptions("rebalance", ["--user", "ops", "--pass", "\xff b"]);
+  expect(entry).toMatchObject({ username: "ops", password: Uint8Array.of(0xff, 0x20, 0x62) });
+});
+
+test.each([
+  ["add-node", "", /expected exactly one node/],
+  ["drain", "8001 8002", /expected exactly one node/],
+  ["rebalance", "8001", /unexpected argument 8001/],
+  ["rebalance", "--port", /--port needs a value/],
+  ["rebalance", "--port 70000", /70000 is not a valid address/],
+  ["rebalance", "--by size", /slots, keys, memory, not size/],
+  ["rebalance", "--weight 8001", /node=number, not 8001/],
+  ["rebalance", "--weight 8001=-1", /node=number/],
+  ["rebalance", "--replicas 1", /unknown flag --replicas/],
+  ["drain", "8001 --replica-of 8002", /it belongs to add-node/],
+] as const)("%s %s is rejected with a clear message", (operation, line, message) => {
+  expect(() => read(operation, line)).toThrow(message);
+  expect(() => read(operation, line)).toThrow(OperatorError);
+});
