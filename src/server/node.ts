@@ -35,7 +35,7 @@ import type { ClientConnection, ClientHost } from "./connections/client.ts";
 import { limitClients } from "./connections/limit.ts";
 import { Clients } from "./connections/clients.ts";
 import { Cluster } from "./cluster/cluster.ts";
-import { SlotKeyInvalidator } from "./cluster/slot-key-invalidator.ts";
+import { SlotKeyInvalidator } from "./writes/slot-key-invalidator.ts";
 import { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
 import { NodeSlotStats } from "./cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";

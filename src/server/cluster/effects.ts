@@ -17,7 +17,7 @@ import type { NodePubSub } from "../pubsub/pubsub.ts";
 import type { Cron } from "../lifecycle/cron.ts";
 import type { NodeDatabases } from "../persistence/databases.ts";
 import type { Cluster } from "./cluster.ts";
-import type { SlotKeyInvalidator } from "./slot-key-invalidator.ts";
+import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
 import type { NodeSlotStats } from "./slot-stats.ts";
 

@@ -6,7 +6,7 @@ import type { SlotMetric, SlotStats } from "../../commands/cluster/slot-stats.ts
 import type { ClientConnection } from "../connections/client.ts";
 import type { SlotCount } from "../../config/lists.ts";
 import type { Cluster } from "./cluster.ts";
-import { BYTES_IN, BYTES_OUT, CPU_US, SlotCounters } from "./slot-counters.ts";
+import { BYTES_IN, BYTES_OUT, CPU_US, SlotCounters } from "../base/slot-counters.ts";
 import { SlotMemory, type SlotMemoryParts } from "./slot-memory.ts";
 
 export interface SlotStatsParts extends SlotMemoryParts {

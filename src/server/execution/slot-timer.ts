@@ -7,7 +7,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Transaction } from "../connections/transaction.ts";
-import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../cluster/slot-counters.ts";
+import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../base/slot-counters.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Stats } from "../base/stats.ts";
 import type { NodeReplication } from "../replication/replication.ts";

@@ -14,7 +14,7 @@ import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { Clients } from "../connections/clients.ts";
-import type { SlotKeyInvalidator } from "../cluster/slot-key-invalidator.ts";
+import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
 import type { ImportStaging } from "../migration/atomic/import-staging.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";

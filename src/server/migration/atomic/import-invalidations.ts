@@ -4,7 +4,7 @@
 import { LOOKUP_PEEK } from "../../../engine/keys.ts";
 import { SlotSet } from "../../../cluster/bus/slot-map.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
-import { SlotKeyInvalidator, type SlotKeyInvalidatorParts } from "../../cluster/slot-key-invalidator.ts";
+import { SlotKeyInvalidator, type SlotKeyInvalidatorParts } from "../../writes/slot-key-invalidator.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
 
 /** Cached keys looked at in one step: some hundred microseconds. */

@@ -5,7 +5,7 @@ import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import { type Keys, slotAt } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import type { KeyChangeSink } from "../writes/key-feed.ts";
+import type { KeyChangeSink } from "./key-feed.ts";
 
 /** Keys told of in one step: some hundred microseconds. */
 const STEP_KEYS = 128;
