@@ -1,6 +1,6 @@
 // The clock that all embedded nodes of a process share. Tests can advance it.
 import { advance, restoreWallClock } from "../io/clock.ts";
-import { replaceClocks } from "../io/time/real-time.ts";
+import { replaceTime } from "../io/time/real-time.ts";
 import type { Node } from "../server/node.ts";
 import type { EmbeddedClock } from "./api.ts";
 import { readAmount } from "./arguments.ts";
@@ -26,7 +26,7 @@ export function trackNode(node: Node): void {
  * clock back to real time.
  */
 export function prepareClock(): void {
-  if (!hasRealClocks) replaceClocks(createRealClocks());
+  if (!hasRealClocks) replaceTime(createRealClocks());
   hasRealClocks = true;
   for (const reference of started) {
     const node = reference.deref();

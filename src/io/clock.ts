@@ -4,6 +4,7 @@
 import { contained, FaultDomain } from "./fault-domain.ts";
 import {
   elapsedMs,
+  isOneEventLoop,
   originMs,
   type RealTimeout,
   setImmediate,
@@ -37,10 +38,7 @@ export const monotonicMs = (): number => elapsedMs() + aheadMs;
 /** Returns monotonic time in milliseconds, unaffected by `advance`. Only differences are meaningful. */
 export const processMs = (): number => elapsedMs();
 
-/** Blocks this thread, and with it every node in the process, for `ms` milliseconds. */
-export function blockMs(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
-}
+export { blockMs } from "./time/real-time.ts";
 
 export interface Timer {
   stop(): void;
@@ -59,7 +57,7 @@ class SharedInterval {
   #lastAtMs = monotonicMs();
 
   private constructor(private readonly periodMs: number) {
-    SharedInterval.#byPeriod.set(periodMs, this);
+    if (isOneEventLoop) SharedInterval.#byPeriod.set(periodMs, this);
     this.#timeout = startTimeout(this.#tick, periodMs);
   }
 
@@ -87,7 +85,8 @@ class SharedInterval {
   }
 
   static of(periodMs: number): SharedInterval {
-    return SharedInterval.#byPeriod.get(periodMs) ?? new SharedInterval(periodMs);
+    const shared = isOneEventLoop ? SharedInterval.#byPeriod.get(periodMs) : undefined;
+    return shared ?? new SharedInterval(periodMs);
   }
 
   add(run: () => void): void {
@@ -99,7 +98,7 @@ class SharedInterval {
     this.#round = undefined;
     if (!this.#runs.delete(run) || this.#runs.size > 0) return;
     this.#timeout.cancel();
-    SharedInterval.#byPeriod.delete(this.periodMs);
+    if (isOneEventLoop) SharedInterval.#byPeriod.delete(this.periodMs);
   }
 }
 

@@ -26,7 +26,14 @@ import { nodeTransport } from "./transport/node.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "./time/real-time.ts";
 import { type Outlet, type OutputBuffer, writeBatch } from "./write-batch.ts";
 
-const transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
+let transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
+
+/** Replaces the runtime's sockets, for the simulator. Returns the previous transport. */
+export function replaceTransport(next: Transport): Transport {
+  const previous = transport;
+  transport = next;
+  return previous;
+}
 
 /** Time for the peer to close its side after this side has shut down. */
 const LINGER_MS = 5_000;

@@ -176,7 +176,12 @@ export class WriteBatch implements OutputBuffer {
 }
 
 /** The write batch of this process, shared by all its nodes. */
-export const writeBatch = new WriteBatch();
+export let writeBatch = new WriteBatch();
+
+/** Selects the batch of another process. The simulator calls this whenever it switches processes. */
+export function replaceWriteBatch(batch: WriteBatch): void {
+  writeBatch = batch;
+}
 
 /**
  * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use this

@@ -9,7 +9,6 @@ import timers from "node:timers";
 import { runtimeName } from "../runtime.ts";
 
 const { clearTimeout, setTimeout } = timers;
-export const { setImmediate } = timers;
 
 /**
  * Returns true while Bun's `jest.useFakeTimers()` is active. Bun then adds a `clock` property to
@@ -26,13 +25,39 @@ export interface Clocks {
   readonly originMs: number;
 }
 
-export let wallMs: Clocks["wallMs"] = Date.now;
-export let elapsedMs: Clocks["elapsedMs"] = performance.now.bind(performance);
-export let originMs: Clocks["originMs"] = performance.timeOrigin;
+export interface Time extends Clocks {
+  /**
+   * Calls `run` after `delayMs` milliseconds. Unlike the timers of clock.ts, the timeout belongs to no fault
+   * domain, so it also fires if the node is paused or has crashed.
+   */
+  readonly startTimeout: (run: () => void, delayMs: number) => RealTimeout;
+  readonly setImmediate: (run: () => void) => void;
+  /** Blocks this thread, and with it every node in the process. */
+  readonly blockMs: (ms: number) => void;
+  /** True if all nodes run on one event loop, so that they can share their periodic timers. */
+  readonly isOneEventLoop: boolean;
+}
 
-/** Replaces the clocks. The embedding API (src/embed) calls this once, before its first node starts. */
-export function replaceClocks(clocks: Clocks): void {
-  ({ wallMs, elapsedMs, originMs } = clocks);
+let time: Time = {
+  wallMs: Date.now,
+  elapsedMs: performance.now.bind(performance),
+  originMs: performance.timeOrigin,
+  startTimeout: startRealTimeout,
+  setImmediate: timers.setImmediate,
+  blockMs: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+  isOneEventLoop: true,
+};
+export let { wallMs, elapsedMs, originMs, startTimeout, setImmediate, blockMs, isOneEventLoop } = time;
+
+/**
+ * Replaces clocks or timers, and returns the previous set. The embedding API replaces the clocks before its
+ * first node starts, and the simulator replaces everything.
+ */
+export function replaceTime(changes: Partial<Time>): Time {
+  const previous = time;
+  time = { ...time, ...changes };
+  ({ wallMs, elapsedMs, originMs, startTimeout, setImmediate, blockMs, isOneEventLoop } = time);
+  return previous;
 }
 
 export interface RealTimeout {
@@ -41,11 +66,7 @@ export interface RealTimeout {
   unref(): void;
 }
 
-/**
- * Calls `run` after `delayMs` milliseconds of real time. Unlike the timers of clock.ts, the timeout belongs
- * to no node, so it also fires if the node is paused or has crashed.
- */
-export function startTimeout(run: () => void, delayMs: number): RealTimeout {
+function startRealTimeout(run: () => void, delayMs: number): RealTimeout {
   if (areBunTimersFake()) return startAtomicsTimeout(run, delayMs);
   const timeout = setTimeout(run, delayMs);
   return { cancel: () => clearTimeout(timeout), unref: () => void timeout.unref() };
