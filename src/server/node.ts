@@ -21,8 +21,7 @@ import { Rdb } from "../engine/rdb.ts";
 import { RequestArena } from "../engine/request-memory.ts";
 import { nowMs } from "../io/clock.ts";
 import { absolute, checkDirectoryAccess } from "../io/disk.ts";
-import { FaultDomain } from "../io/fault-domain.ts";
-import { printError } from "../io/process.ts";
+import type { FaultDomain } from "../io/fault-domain.ts";
 import { randomFraction, randomWords } from "../io/random.ts";
 import { MutationLog } from "../log/mutation-log.ts";
 import { Backlog } from "../replication/backlog.ts";
@@ -41,7 +40,12 @@ import { NodeSlotStats } from "./cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
 import { crashReport, errorLine } from "./introspection/crash-report.ts";
-import { Cron } from "./lifecycle/cron.ts";
+import { Cron } from "./base/cron.ts";
+import { NodeStatus } from "./base/status.ts";
+import { checkClients } from "./connections/client-checks.ts";
+import { ActiveExpiry } from "./writes/active-expiry.ts";
+import { Defrag } from "./writes/defrag.ts";
+import { IdleMemory, lazyFree } from "./writes/idle-memory.ts";
 import { CallTimer } from "./execution/call-timer.ts";
 import { Dispatcher } from "./execution/dispatch.ts";
 import { watchEncodingLimits } from "./writes/encoding-limits.ts";
@@ -105,12 +109,6 @@ const GATE_DIRECTIVES = [
 /** What is loaded in so long is in memory before the node serves at all, microseconds. */
 const FIRST_LOAD_US = 50_000;
 
-/** What ends a node that was told to fail, for a test of those around it. */
-export class SimulatedFailure extends Error {}
-
-/** What ends a node that cannot keep what it has promised; the log says why. */
-export class DiskFailure extends Error {}
-
 export class Node implements ClientHost, Server {
   readonly table: CommandTable;
   readonly memory = new Memory({ seed: randomWords() });
@@ -129,7 +127,11 @@ export class Node implements ClientHost, Server {
   readonly log: Log;
   readonly clients: Clients;
   readonly ports: Ports;
+  readonly status: NodeStatus;
   readonly cron: Cron;
+  readonly expiry: ActiveExpiry;
+  readonly defrag: Defrag;
+  readonly idleMemory: IdleMemory;
   readonly eviction: Eviction;
   readonly gates: Gates;
   /** What a test wants answered otherwise. */
@@ -184,14 +186,13 @@ export class Node implements ClientHost, Server {
   readonly admin: Admin;
   readonly shutdown = new Shutdown(this);
   /** Whatever the node does by itself or is asked for over its sockets runs in it. */
-  readonly domain = new FaultDomain((cause) => this.#crash(cause));
+  readonly domain: FaultDomain;
   /** A fault of our own has ended the node, which is closed: whoever runs it need not stop it. */
   onCrash: (cause: unknown) => void = () => {};
   /** SHUTDOWN was said; whoever runs the node may have more to do than stopping it. */
   onShutdown: () => void = () => this.stop();
   /** Started, and the data of the last run is not in memory yet. */
   #isStarting = false;
-  #isStopped = false;
 
   /** Throws StartError when the directory or nodes.conf cannot be used, FatalConfigError where a command cannot be renamed. */
   constructor(
@@ -199,9 +200,9 @@ export class Node implements ClientHost, Server {
     /** False when the directory is removed once this process ends: nothing in it needs to survive a crash. */
     readonly isDurable = true,
     /** With the configuration of a sentinel: it holds no data and knows other commands. */
-    role?: typeof SentinelRole,
+    sentinelRole?: typeof SentinelRole,
   ) {
-    const table = role?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
+    const table = sentinelRole?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
     this.table = renameCommands(table, config.renames);
     this.stats = new Stats(this.table.rows.length);
     this.busPort = config.busPort;
@@ -212,7 +213,7 @@ export class Node implements ClientHost, Server {
     config.recordPath("dir", this.directory); // as CONFIG GET and a rewritten file are to name it
     const logfile = config.path("logfile");
     this.log = new Log(logfile === "" ? undefined : absolute(logfile, this.directory), nowMs);
-    if (role !== undefined) this.log.role = "X";
+    if (sentinelRole !== undefined) this.log.role = "X";
     const logError = this.log.checkWritable();
     if (logError !== undefined) throw new StartError(`cannot open the log file ${logfile}: ${logError}`);
     config.watch("loglevel", (level) => (this.log.level = level));
@@ -221,7 +222,15 @@ export class Node implements ClientHost, Server {
     this.mutations.add(this.backlog);
     limitClients(config, this.log);
 
+    const { backlog, changes, keys, latencyMonitor, log, memory, pushes, stats } = this;
+
     // base
+    const status = (this.status = new NodeStatus(log));
+    this.domain = status.domain;
+    status.failed.on((cause) => this.#logCrash(cause));
+    status.crashed.on((cause) => this.onCrash(cause));
+    const frame = (this.frame = new ExecutionFrame(memory, changes, backlog));
+    const cron = (this.cron = new Cron({ config, table: this.table, memory, stats, frame }));
     this.gates = new Gates(this.table, new NodeGateContext(this));
 
     // connections
@@ -229,11 +238,15 @@ export class Node implements ClientHost, Server {
     this.ports = new Ports(this);
 
     // writes
-    this.feed = new KeyFeed(this.memory);
-    this.frame = new ExecutionFrame(this);
-    this.pauses = new Pauses(this);
-    this.eviction = new Eviction(this);
-    this.replicaExpiries = new ReplicaExpiries(this);
+    const { clients, gates, role } = this;
+    const feed = (this.feed = new KeyFeed(memory));
+    const pauses = (this.pauses = new Pauses({ gates, clients, memory, role, conditions: this }));
+    const deletions = { config, keys, changes, latencyMonitor, pauses };
+    this.eviction = new Eviction({ ...deletions, memory, role, conditions: this, cron });
+    this.replicaExpiries = new ReplicaExpiries({ clients, config, feed, keys, memory, role });
+    this.expiry = new ActiveExpiry({ ...deletions, stats, replicaExpiries: this.replicaExpiries });
+    this.defrag = new Defrag({ config, memory, keys });
+    this.idleMemory = new IdleMemory(memory, config);
 
     // pubsub
     this.pubsub = new NodePubSub(this);
@@ -258,6 +271,10 @@ export class Node implements ClientHost, Server {
     // replication
     this.replication = new NodeReplication(this);
 
+    const { blocking, scripting, tracking } = this;
+    frame.hooks = { pushes, tracking, blocking, scripting, replicas: this.replication.master };
+    frame.stalled.on(() => this.cluster?.reportReplication());
+
     // migration
     this.migration = new NodeMigration(this);
     this.slotDeletions = new SlotDeletions(this, EXPORTED_DATABASE, (slots) =>
@@ -272,14 +289,14 @@ export class Node implements ClientHost, Server {
     this.disownedKeys = new SlotKeyInvalidator(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
-    this.sentinel = role === undefined ? undefined : new role.Sentinel(this);
+    this.sentinel = sentinelRole === undefined ? undefined : new sentinelRole.Sentinel(this);
 
     // introspection
     this.admin = new Admin(this);
     this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
 
     // lifecycle
-    this.cron = new Cron(this);
+    this.#scheduleTasks();
 
     // execution, until its dependencies on higher layers are removed
     this.router = new Router(this.table, this.requests, this.args, this.cluster?.routing, this.declared);
@@ -296,6 +313,17 @@ export class Node implements ClientHost, Server {
       if (this.feed.isActive && isChange(event.kind)) this.feed.onEngineEvent(event);
       this.notifications.notify(event);
     };
+  }
+
+  /** Registers the periodic and background tasks, in the order in which they run. */
+  #scheduleTasks(): void {
+    const { clients, config, cron, defrag, eviction, expiry, idleMemory, memory, tracking } = this;
+    const { disownedKeys, importInvalidations, importStaging, slotDeletions, slotStats } = this;
+    cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
+    cron.addPeriodic(expiry, this.persistence, this.aof, idleMemory, defrag);
+    cron.addBackground(lazyFree(this.keys), expiry, eviction, slotDeletions, disownedKeys);
+    cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory);
+    eviction.reclaimers.push(slotDeletions, importStaging);
   }
 
   #watchConfig(): void {
@@ -329,7 +357,7 @@ export class Node implements ClientHost, Server {
   }
 
   get isStopped(): boolean {
-    return this.#isStopped;
+    return this.status.isStopped;
   }
 
   /**
@@ -348,7 +376,7 @@ export class Node implements ClientHost, Server {
       while (!isLoaded) {
         await new Promise<void>((resolve) => pacer.next(resolve));
         if (this.domain.hasEnded) throw new Error("the node crashed while loading its data");
-        if (this.#isStopped) throw new StartError("shutdown requested before the data was loaded");
+        if (this.status.isStopped) throw new StartError("shutdown requested before the data was loaded");
         isLoaded = this.domain.within(() => this.#load());
         if (isLoaded) this.domain.within(() => this.#onLoaded());
       }
@@ -386,7 +414,6 @@ export class Node implements ClientHost, Server {
     this.replication.start();
     if (isLoaded) this.cluster?.loaded();
     this.sentinel?.start();
-    this.cron.run();
     this.cron.start();
     return isLoaded;
   }
@@ -424,7 +451,7 @@ export class Node implements ClientHost, Server {
 
   /** Closes everything at once. What is to be saved has been saved before: see shutdown.ts. */
   stop(): void {
-    this.#isStopped = true;
+    this.status.isStopped = true;
     this.cron.stop();
     this.shutdown.stop();
     this.pauses.stop();
@@ -441,31 +468,17 @@ export class Node implements ClientHost, Server {
     this.sentinel?.stop();
   }
 
-  /** Nothing of the node can be trusted any more: it says why and is gone, as if the process were. */
-  #crash(cause: unknown): void {
-    try {
-      const lines = this.config.flag("crash-log-enabled") ? crashReport(this, cause) : [errorLine(cause)];
-      for (const line of lines) this.log.write("warning", line);
-    } catch (error) {
-      printError(`slotmesh: the crash report failed: ${String(error)}\n`);
-    }
-    try {
-      this.domain.abort();
-    } finally {
-      this.onCrash(cause);
-    }
+  #logCrash(cause: unknown): void {
+    const lines = this.config.flag("crash-log-enabled") ? crashReport(this, cause) : [errorLine(cause)];
+    for (const line of lines) this.log.write("warning", line);
   }
 
-  /** As `kill -9` would have it, for a failure that is simulated. */
   simulateCrash(): void {
-    this.domain.abort();
-    this.onCrash(new SimulatedFailure("simulated failure"));
+    this.status.simulateCrash();
   }
 
   exitOnDiskError(reason: string): void {
-    this.log.warn(`${reason}. Exiting...`);
-    this.domain.abort();
-    this.onCrash(new DiskFailure(reason));
+    this.status.exitOnDiskError(reason);
   }
 
   onClientClosed(client: ClientConnection): void {

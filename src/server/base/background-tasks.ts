@@ -1,32 +1,36 @@
-// Background tasks: work that may be delayed but must never delay a request, such as deleting expired keys and freeing
-// memory. While there is any, it runs in short slices between requests.
+// Runs work that may be delayed but must not delay requests, such as deleting expired keys and freeing
+// memory. The work runs in short slices between requests.
 import { after, monotonicUs, type Timer } from "../../io/clock.ts";
 
-/** The longest slice, but for the step it ends with. */
+/** Time limit of a slice. Its last step may exceed the limit. */
 const SLICE_US = 500;
-/** Between two slices, so that requests get at least twice the time background tasks take. */
+/** Pause between two slices, so that requests get at least twice as much time as background tasks. */
 const REST_MS = 1;
 
-/** Does some tens of microseconds of the work; returns whether there is more. */
-export type BackgroundTask = () => boolean;
+export interface BackgroundTask {
+  /** Works for some tens of microseconds. Returns true if work remains. */
+  step(): boolean;
+}
+
+/** The execution frame (writes/frame.ts), which propagates what `work` changes. */
+export interface Frame {
+  run<T>(work: () => T): T;
+}
 
 export class BackgroundTasks {
+  readonly tasks: BackgroundTask[] = [];
   #timer: Timer | undefined;
-  /** Each slice begins with another task, so that none waits for the end of the others. */
+  /** Each slice starts with the next task, so that no task starves. */
   #firstTask = 0;
 
-  /** @param run runs a slice, and tells whoever is to know what it changed */
-  constructor(
-    private readonly tasks: readonly BackgroundTask[],
-    private readonly run: (slice: () => boolean) => boolean,
-  ) {}
+  constructor(private readonly frame: Frame) {}
 
-  /** Looks whether there is work, and goes on until there is none. */
+  /** Runs a slice now, and further slices until no work remains. */
   wake(): void {
     if (this.#timer === undefined) this.#runSlice();
   }
 
-  /** As `wake`, once what runs now is done. */
+  /** Like `wake`, but the first slice runs from a timer. */
   wakeSoon(): void {
     this.#timer ??= after(0, () => this.#runSlice());
   }
@@ -40,17 +44,13 @@ export class BackgroundTasks {
     const endUs = monotonicUs() + SLICE_US;
     const { tasks } = this;
     this.#firstTask = (this.#firstTask + 1) % tasks.length;
-    const hasMore = this.run(() => {
-      for (let i = 0; i < tasks.length; i++)
-        if (runUntil(tasks[(this.#firstTask + i) % tasks.length]!, endUs)) return true;
+    const hasMore = this.frame.run(() => {
+      for (let i = 0; i < tasks.length; i++) {
+        const task = tasks[(this.#firstTask + i) % tasks.length]!;
+        while (task.step()) if (monotonicUs() >= endUs) return true;
+      }
       return false;
     });
     this.#timer = hasMore ? after(REST_MS, () => this.#runSlice()) : undefined;
   }
-}
-
-/** Runs a task until it has nothing more to do, or time is up; whether it has more. */
-function runUntil(task: BackgroundTask, endUs: number): boolean {
-  while (task()) if (monotonicUs() >= endUs) return true;
-  return false;
 }

@@ -1,35 +1,36 @@
-// Whether a node is idle. Its cron makes one round a second then, instead of `hz`: a round would find nothing to do, but reads much
-// memory to learn that, and a process may hold a hundred such nodes.
+// Detects that a node is idle, so that its cron can run once per second. An idle run has no work but reads
+// much memory, and one process may contain a hundred nodes.
 import type { CommandTable } from "../../commands/table.ts";
 import type { Stats } from "./stats.ts";
 
-/** A node is idle once it has had no work for so long. */
+/** A node is idle after this long without work. */
 const QUIET_MS = 2000;
-/** Commands that keep links alive are no work. */
+/** These commands do not count as work. */
 const KEEPALIVES = ["ping", "replconf"];
-/** More bytes than this between two looks are work, even without a command: publications, half a long request, a copy. */
+/**
+ * More traffic per update counts as work even without a command: messages, a partial request, a full sync.
+ */
 const QUIET_BYTES = 256;
 
 export class IdleDetector {
   readonly #stats: Stats;
   readonly #keepaliveIds: readonly number[];
-  /** As they were at the last look: bytes from and to clients and replicas, and commands other than keepalives. */
+  /** Totals at the last update: client and replication traffic, and commands other than keepalives. */
   #bytes = 0;
   #commands = 0;
-  /** Undefined = there was work since the last look. */
+  /** Undefined if there was work since the last update. */
   #quietSinceMs: number | undefined;
   #isIdle = false;
 
-  constructor({ stats, table }: { readonly stats: Stats; readonly table: CommandTable }) {
+  constructor(stats: Stats, table: CommandTable) {
     this.#stats = stats;
-    this.#keepaliveIds = KEEPALIVES.flatMap((name) => table.named(name)?.id ?? []); // a sentinel lacks one
+    this.#keepaliveIds = KEEPALIVES.flatMap((name) => table.named(name)?.id ?? []); // a sentinel has no REPLCONF
   }
 
   get isIdle(): boolean {
     return this.#isIdle;
   }
 
-  /** Takes the traffic since the last look into account. @param nowMs unix milliseconds */
   update(nowMs: number): void {
     this.#checkTraffic();
     this.#quietSinceMs ??= nowMs;

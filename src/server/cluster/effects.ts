@@ -14,7 +14,7 @@ import type { NodeReplication } from "../replication/replication.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
-import type { Cron } from "../lifecycle/cron.ts";
+import type { Cron } from "../base/cron.ts";
 import type { NodeDatabases } from "../persistence/databases.ts";
 import type { Cluster } from "./cluster.ts";
 import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";

@@ -5,7 +5,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
-import type { Cron } from "../lifecycle/cron.ts";
+import type { Cron } from "../base/cron.ts";
 
 /** Keys that are looked at while the request runs, about a millisecond. */
 const MAX_IMMEDIATE_KEYS = 10_000;

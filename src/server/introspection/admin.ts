@@ -113,12 +113,12 @@ export class Admin implements Administration {
       clusterLinks,
       pendingFreeObjects: keys.lazyFreePendingObjects,
       releasedObjects: keys.lazyFreedObjects,
-      defragPercent: this.node.cron.defrag.percent,
+      defragPercent: this.node.defrag.percent,
     };
   }
 
   purgeMemory(): boolean {
-    const { idleMemory } = this.node.cron;
+    const { idleMemory } = this.node;
     idleMemory.purge();
     return idleMemory.isSupported;
   }
@@ -135,7 +135,7 @@ export class Admin implements Administration {
     stats.reset(memory.usedBytes);
     keys.resetLookups();
     keys.resetLazyFreed();
-    this.node.cron.defrag.resetStatistics();
+    this.node.defrag.resetStatistics();
     changes.expiredKeys = 0;
     changes.evictedKeys = 0;
     eviction.exceededMs = 0;

@@ -34,11 +34,11 @@ export class NodeDebugging implements Debugging {
   }
 
   get expiresActively(): boolean {
-    return this.node.cron.activeExpire;
+    return this.node.expiry.isEnabled;
   }
 
   set expiresActively(isOn: boolean) {
-    this.node.cron.activeExpire = isOn;
+    this.node.expiry.isEnabled = isOn;
   }
 
   get isCronPaused(): boolean {

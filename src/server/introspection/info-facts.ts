@@ -120,7 +120,7 @@ export class NodeFacts implements InfoFacts {
   }
 
   get defrag(): InfoFacts["defrag"] {
-    return this.node.cron.defrag;
+    return this.node.defrag;
   }
 
   sentinel(): readonly Field[] | undefined {

@@ -258,6 +258,10 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#table.clear();
   }
 
+  tick(): void {
+    if (this.isActive) this.enforceKeyLimit();
+  }
+
   /** What has no room in the table is told as if it had changed. To be called before a request runs, and now and then. */
   enforceKeyLimit(): void {
     if (this.maxKeys === 0 || this.clientCount === 0 || this.#table.keyCount <= this.maxKeys) {

@@ -13,7 +13,7 @@ const CHECK_INTERVAL_MS = 1000;
 const MIN_GAIN_FRACTION = 0.2;
 const BACKOFF_MS = 60_000;
 
-export interface DefragParts {
+interface DefragParts {
   readonly config: Config;
   readonly memory: Memory;
   readonly keys: Keys;
@@ -37,12 +37,15 @@ export class Defrag {
     });
   }
 
-  /** A round of the cron begins; there are `rate` of them a second. */
-  round(rate: number): void {
+  get needsFullRate(): boolean {
+    return this.percent > 0;
+  }
+
+  tick(): void {
     const { config, memory } = this.parts;
     if (!config.flag("activedefrag")) return;
     if (this.percent === 0 && memory.nowMs >= this.#nextCheckAtMs) this.#startIfNeeded();
-    this.#dueUs = (1e6 / rate) * (this.percent / 100);
+    this.#dueUs = (1e6 / config.number("hz")) * (this.percent / 100);
   }
 
   /** A little of what is due in this round; whether more is. */

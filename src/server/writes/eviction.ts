@@ -15,12 +15,11 @@ import {
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
-import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
-import type { ImportStaging } from "../migration/atomic/import-staging.ts";
+import type { BackgroundTask } from "../base/background-tasks.ts";
 import type { LatencyMonitor } from "../base/latency-monitor.ts";
 import type { Pauses } from "./pauses.ts";
-import type { NodeReplication } from "../replication/replication.ts";
-import type { Cron } from "../lifecycle/cron.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { Cron } from "../base/cron.ts";
 import type { Changes } from "./changes.ts";
 import type { Config } from "../../config/config.ts";
 
@@ -35,18 +34,16 @@ const RULES: Readonly<Record<string, number>> = {
 /** The largest word the engine takes. */
 const MAX_U32 = 2 ** 32 - 1;
 
-export interface EvictionParts {
-  readonly importStaging: ImportStaging;
-  readonly slotDeletions: SlotDeletions;
+interface EvictionParts {
   readonly config: Config;
   readonly memory: Memory;
   readonly keys: Keys;
   readonly changes: Changes;
-  readonly replication: NodeReplication;
+  readonly role: NodeRole;
   readonly pauses: Pauses;
   readonly latencyMonitor: LatencyMonitor;
   readonly cron: Cron;
-  readonly isLoading: boolean;
+  readonly conditions: { readonly isLoading: boolean };
 }
 
 /** Microseconds a request may wait for eviction, by maxmemory-eviction-tenacity (Redis's curve). */
@@ -56,6 +53,8 @@ export function evictionTimeLimitUs(tenacity: number): number {
 }
 
 export class Eviction {
+  /** Tasks that delete keys which the node does not serve. They run before any key is evicted. */
+  readonly reclaimers: BackgroundTask[] = [];
   /** Milliseconds memory was above its ceiling for longer than a request waits, but for the time that lasts still. */
   exceededMs = 0;
   #maxMemoryBytes = 0;
@@ -131,9 +130,9 @@ export class Eviction {
 
   /** A replica leaves it to its master; while writes are held nothing may reach the log. */
   get #isAllowed(): boolean {
-    const { config, pauses, replication, isLoading } = this.parts;
-    if (isLoading || pauses.areWritesPaused) return false;
-    return !replication.isReplicating || !config.flag("replica-ignore-maxmemory");
+    const { config, pauses, role, conditions } = this.parts;
+    if (conditions.isLoading || pauses.areWritesPaused) return false;
+    return !role.isReplica || !config.flag("replica-ignore-maxmemory");
   }
 
   /** Memory exceeds its ceiling. */
@@ -151,9 +150,9 @@ export class Eviction {
 
   /** Keys of slots that have left, or will not arrive, go first; whether there are more. */
   #deleteUnserved(): boolean {
-    const { importStaging, memory, slotDeletions } = this.parts;
+    const { memory } = this.parts;
     const { database, slot } = memory; // of the request that waits for room
-    const hasMore = slotDeletions.step() || importStaging.step();
+    const hasMore = this.reclaimers.some((task) => task.step());
     memory.database = database;
     memory.slot = slot;
     return hasMore;

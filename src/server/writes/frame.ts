@@ -1,99 +1,100 @@
-// The execution frame: whatever changes keys does so inside one. A client's batch of requests is a frame; so is what the
-// node changes by itself, such as keys found expired, keys that left for another server, a slot that is not ours any more.
+// The execution frame. Every change to keys runs inside a frame: a client's batch of requests, or work that
+// the node starts itself, such as expiry or the deletion of migrated keys.
 //
-//   begin   the clock stands still, and what clients are to be told gathers
-//   end     replicas are sent what was logged, then clients are told: of keys they cache, of what they subscribed to
+//   begin   freezes the clock and starts to buffer pushes
+//   end     follows the flush of the log to replicas; sends invalidations, then the buffered pushes
 //
-// A frame inside another is part of it: all of it is told when the outermost ends.
+// A nested frame is part of the outermost frame.
 import type { Memory } from "../../engine/memory.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { NodeReplication } from "../replication/replication.ts";
-import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
-import type { Pushes } from "../pubsub/pushes.ts";
-import type { KeyTracking } from "../pubsub/tracking.ts";
+import { Emitter } from "../base/emitter.ts";
 import type { Changes } from "./changes.ts";
 
-/** Nothing has run for so long: the process may have been stopped, or its machine asleep, unless the node was only idle. */
 const STALL_MS = 1000;
 
-export interface FrameParts {
-  readonly cluster: { reportReplication(): void } | undefined;
-  readonly memory: Memory;
-  readonly changes: Changes;
-  readonly backlog: Backlog;
-  readonly pushes: Pushes;
-  readonly tracking: KeyTracking;
-  readonly blocking: BlockedKeys;
-  /** While a script runs for long, nobody is served what it has half done. */
+/** The modules of higher layers that act in every frame. They are called directly: this is the hot path. */
+interface FrameHooks {
+  readonly pushes: { beginBatch(): void; endBatch(): void };
+  readonly tracking: { readonly isActive: boolean; flush(): void };
+  readonly blocking: { readonly hasReady: boolean; serve(): void };
+  /** Blocked clients are not served while a script is suspended, because its writes are incomplete. */
   readonly scripting: { readonly busy: ReplyError | undefined };
-  readonly replication: NodeReplication;
+  readonly replicas: { flush(): void };
 }
 
 export class ExecutionFrame {
-  /** Frames begun and not ended, one within the other. */
+  /**
+   * Emitted when no frame has run for `STALL_MS`: the node was idle, or its process or machine was suspended.
+   * A failover may have replaced the node meanwhile. Requests that waited in sockets run before any timer, so
+   * the cluster must check the time now.
+   */
+  readonly stalled = new Emitter();
+  /** Must be assigned before the first frame. */
+  hooks!: FrameHooks;
   #depth = 0;
 
-  constructor(private readonly parts: FrameParts) {}
+  constructor(
+    private readonly memory: Memory,
+    private readonly changes: Changes,
+    private readonly backlog: Backlog,
+  ) {}
 
   /**
-   * Runs changes that no client's request makes. A ReplyError is a refusal like any other. After any other error the node
-   * ends, and neither replicas nor clients are told what was done halfway.
+   * Runs `work` in a frame. A ReplyError is rethrown after the frame has ended normally. Any other error
+   * crashes the node, and the partial changes reach neither replicas nor clients.
    */
   run<T>(work: () => T): T {
     if (this.#depth > 0) return work();
     this.begin();
-    let outcome: { readonly value: T } | { readonly refusal: ReplyError };
+    let outcome: { readonly value: T } | { readonly error: ReplyError };
     try {
       outcome = { value: work() };
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      outcome = { refusal: error };
+      outcome = { error };
     }
-    this.parts.changes.handleEvents();
+    this.changes.handleEvents();
     this.serveBlocked();
     this.flushLog();
     this.end();
-    if ("refusal" in outcome) throw outcome.refusal;
+    if ("error" in outcome) throw outcome.error;
     return outcome.value;
   }
 
-  /** For a client's batch, which need not pay for a closure. */
+  /** A client's batch calls `begin` and `end` instead of `run`, to avoid allocating a closure. */
   begin(): void {
     if (this.#depth++ > 0) return;
     this.#readClock();
-    this.parts.pushes.beginBatch();
+    this.hooks.pushes.beginBatch();
   }
 
   #readClock(): void {
-    const { cluster, memory } = this.parts;
+    const { memory } = this;
     const lastMs = memory.nowMs;
     memory.nowMs = nowMs();
-    // Requests that waited in sockets meanwhile come before any timer: the cluster looks at the clock first, for this node may
-    // have been replaced.
-    if (memory.nowMs - lastMs > STALL_MS) cluster?.reportReplication();
+    if (memory.nowMs - lastMs > STALL_MS) this.stalled.emit();
   }
 
-  /** To be called after `flushLog`: whoever hears of a change can find it on a replica soon. */
+  /** Call `flushLog` first, so that a client that is notified of a change soon finds it on a replica. */
   end(): void {
     if (--this.#depth > 0) return;
-    const { pushes, tracking } = this.parts;
+    const { pushes, tracking } = this.hooks;
     if (tracking.isActive) tracking.flush();
     pushes.endBatch();
   }
 
-  /** Clients that wait for keys which have come to be get them, unless their time has come since the request that made them began. */
+  /** Serves the clients that are blocked on ready keys. Reads the clock first: a key may have expired since. */
   serveBlocked(): void {
-    if (!this.parts.blocking.hasReady || this.parts.scripting.busy !== undefined) return;
+    if (!this.hooks.blocking.hasReady || this.hooks.scripting.busy !== undefined) return;
     this.#readClock();
-    this.parts.blocking.serve();
+    this.hooks.blocking.serve();
   }
 
-  /** What was logged so far goes to replicas. */
+  /** Sends all logged records to the replicas. */
   flushLog(): void {
-    const { backlog, changes } = this.parts;
-    changes.flush();
-    if (backlog.wanted) this.parts.replication.master.flush();
+    this.changes.flush();
+    if (this.backlog.wanted) this.hooks.replicas.flush();
   }
 }

@@ -1,8 +1,11 @@
 // Returns the pages of deleted values to the operating system. Not at once: a keyspace whose values are deleted and written
 // again would return and request the same pages over and over. Each cron round returns a part of the idle pages, so half
 // of them are gone after some seconds.
+import type { Config } from "../../config/config.ts";
+import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { releasePages } from "../../io/pages.ts";
+import type { BackgroundTask } from "../base/background-tasks.ts";
 
 /** The part given back each second. */
 const RELEASE_FRACTION = 0.2;
@@ -13,22 +16,30 @@ const RETAINED_FRACTION = 1 / 32;
 /** Given back at a time: some hundred microseconds. */
 const STEP_BYTES = 4 * 2 ** 20;
 
+/** Blocks freed per step: tens of microseconds, or hundreds if they are not in the CPU cache (a long stream). */
+const LAZY_FREE_BLOCKS = 128;
+
+/** Frees the blocks of deleted values. */
+export const lazyFree = (keys: Keys): BackgroundTask => ({ step: () => keys.release(LAZY_FREE_BLOCKS) });
+
 export class IdleMemory {
   /** False once the system has shown that it takes nothing back. */
   isSupported = true;
   #dueBytes = 0;
 
-  constructor(private readonly memory: Memory) {}
+  constructor(
+    private readonly memory: Memory,
+    private readonly config: Config,
+  ) {}
 
-  /** A round of the cron begins; there are `rate` of them a second. */
-  round(rate: number): void {
+  tick(): void {
     const { idleBytes, activeBytes } = this.memory;
     const surplus = idleBytes - activeBytes * RETAINED_FRACTION;
-    this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * RELEASE_FRACTION) / rate, MIN_RELEASE_BYTES);
+    const hz = this.config.number("hz");
+    this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * RELEASE_FRACTION) / hz, MIN_RELEASE_BYTES);
   }
 
-  /** Whether this round has something to give back. */
-  get isDue(): boolean {
+  get needsFullRate(): boolean {
     return this.isSupported && this.#dueBytes > 0;
   }
 

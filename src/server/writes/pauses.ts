@@ -4,7 +4,7 @@ import { EXPIRED_DELETED, EXPIRED_HIDDEN, STATE_KEEP_EXPIRED } from "../../../as
 import type { Memory } from "../../engine/memory.ts";
 import { after, nowMs, soon, type Timer } from "../../io/clock.ts";
 import type { Clients } from "../connections/clients.ts";
-import type { NodeReplication } from "../replication/replication.ts";
+import type { NodeRole } from "../base/role.ts";
 import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
 export type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
@@ -16,12 +16,12 @@ interface Pause {
   readonly timer: Timer;
 }
 
-export interface PausesParts {
+interface PausesParts {
   readonly gates: Gates;
   readonly clients: Clients;
   readonly memory: Memory;
-  readonly replication: NodeReplication;
-  readonly isLoading: boolean;
+  readonly role: NodeRole;
+  readonly conditions: { readonly isLoading: boolean };
 }
 
 export class Pauses {
@@ -39,7 +39,7 @@ export class Pauses {
    * master, while writes are held nothing may reach the log, and what is being loaded is whole first.
    */
   get allowsLocalDeletions(): boolean {
-    return !this.areWritesPaused && !this.parts.isLoading && !this.parts.replication.isReplicating;
+    return !this.areWritesPaused && !this.parts.conditions.isLoading && !this.parts.role.isReplica;
   }
 
   /** Holds requests until then; a pause never makes one of its purpose that lasts already shorter or weaker. */
@@ -73,11 +73,11 @@ export class Pauses {
 
   #setGates(): void {
     const modes = new Set([...this.#active.values()].map((pause) => pause.mode));
-    const { gates, memory, replication } = this.parts;
+    const { gates, memory, role } = this.parts;
     gates.set(NEEDS_UNPAUSED, modes.has("all"));
     gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write"));
     // Nothing may reach the log, the death of keys included: they are hidden until then. A replica hides them anyway.
-    if (!replication.isReplicating)
+    if (!role.isReplica)
       memory.setU32(STATE_KEEP_EXPIRED, this.areWritesPaused ? EXPIRED_HIDDEN : EXPIRED_DELETED);
   }
 }

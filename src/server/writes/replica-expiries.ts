@@ -6,19 +6,19 @@ import type { Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Config } from "../../config/config.ts";
-import type { NodeReplication } from "../replication/replication.ts";
+import type { NodeRole } from "../base/role.ts";
 import type { KeyFeed, KeyListener } from "./key-feed.ts";
 
 /** Keys looked at in a round of the cron. */
 const KEYS_PER_CYCLE = 256;
 
-export interface ReplicaExpiriesParts {
+interface ReplicaExpiriesParts {
   readonly clients: Clients;
   readonly config: Config;
   readonly feed: KeyFeed;
   readonly keys: Keys;
   readonly memory: Memory;
-  readonly replication: NodeReplication;
+  readonly role: NodeRole;
 }
 
 export class ReplicaExpiries implements KeyListener {
@@ -37,8 +37,8 @@ export class ReplicaExpiries implements KeyListener {
 
   /** The node may follow a master now, or none any more. */
   refresh(): void {
-    const { config, feed, replication } = this.parts;
-    const isOn = replication.isReplicating && !config.flag("replica-read-only");
+    const { config, feed, role } = this.parts;
+    const isOn = role.isReplica && !config.flag("replica-read-only");
     if (isOn === this.isActive) return;
     this.isActive = isOn;
     this.#changed.clear();

@@ -30,7 +30,7 @@ import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { ImportInvalidations } from "./import-invalidations.ts";
 import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
 import type { SlotOwnership } from "../../pubsub/pubsub.ts";
-import type { Cron } from "../../lifecycle/cron.ts";
+import type { Cron } from "../../base/cron.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import type { Eviction } from "../../writes/eviction.ts";
 

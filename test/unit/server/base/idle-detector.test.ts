@@ -105,7 +105,7 @@ describe("a node is never idle", () => {
 
   test("while it defragments", () => {
     const clocked = new ClockedNode({ activedefrag: "no" }); // Disabled, so that the defragmentation pass never finishes.
-    clocked.node.cron.defrag.percent = 1;
+    clocked.node.defrag.percent = 1;
     expect(clocked.rate).toBe(10);
   });
 });

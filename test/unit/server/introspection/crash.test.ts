@@ -74,7 +74,7 @@ describe("an engine trap crashes the node", () => {
 
   test("while memory is returned to the operating system", async () => {
     const { node, report } = await startNode();
-    node.cron.idleMemory.step = () => trap(node);
+    node.idleMemory.step = () => trap(node);
     expect(await report()).toContain("at assembly/keyspace/fault/fault");
   });
 

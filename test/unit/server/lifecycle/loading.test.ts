@@ -162,7 +162,7 @@ test("a truncated file fails the startup and closes client connections", async (
 
 test("a crash during loading fails the startup", async () => {
   const { node, client, started } = await startLoading(dumpOf(ONE_KEY));
-  node.cron.idleMemory.step = () => node.memory.fault(FAULT_UNREACHABLE);
+  node.idleMemory.step = () => node.memory.fault(FAULT_UNREACHABLE);
   await expect(started).rejects.toThrow("crashed");
   await client.closed;
 });
