@@ -2,29 +2,13 @@
 // small files atomically: the new content is on disk before the rename, so a crash leaves either the old file
 // or the new file.
 import {
-  accessSync,
-  appendFileSync,
   chmodSync,
-  close as closeFile,
-  closeSync,
   constants,
-  fstatSync,
-  ftruncateSync,
-  lstatSync,
-  mkdirSync,
   mkdtempSync,
-  openSync,
-  readdirSync,
   readFileSync,
   readlinkSync,
-  readSync,
   realpathSync,
-  renameSync,
-  rm,
-  rmSync,
-  statSync,
   symlinkSync,
-  writeSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
@@ -32,6 +16,7 @@ import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncFile } from "./files/fsync.ts";
 import { renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
+import { fs } from "./files/file-system.ts";
 
 /**
  * The value to store in a file descriptor field after the file is closed. The old descriptor number may be
@@ -104,7 +89,7 @@ export function absolute(path: string, base = "."): string {
  */
 export function exists(path: string): boolean {
   try {
-    statSync(path);
+    fs.statSync(path);
     return true;
   } catch (error) {
     if (codeOf(error) === "ENOENT") return false;
@@ -113,7 +98,8 @@ export function exists(path: string): boolean {
 }
 
 /** Returns true if the path is a regular file or a symbolic link to a regular file. Throws DiskError. */
-export const isFile = (path: string): boolean => exists(path) && attempt(path, () => statSync(path).isFile());
+export const isFile = (path: string): boolean =>
+  exists(path) && attempt(path, () => fs.statSync(path).isFile());
 
 /**
  * Returns the modification time in Unix milliseconds, or 0 if `stat` fails. The error is not reported here,
@@ -121,7 +107,7 @@ export const isFile = (path: string): boolean => exists(path) && attempt(path, (
  */
 export function changedAtMs(path: string): number {
   try {
-    return statSync(path).mtimeMs;
+    return fs.statSync(path).mtimeMs;
   } catch {
     return 0;
   }
@@ -134,7 +120,7 @@ export function changedAtMs(path: string): number {
  */
 export function versionOf(path: string): string {
   try {
-    const stats = statSync(path);
+    const stats = fs.statSync(path);
     // Use only the inode for a pipe, whose timestamps change whenever it is read.
     return stats.isFile() ? [stats.ino, stats.size, stats.mtimeMs, stats.ctimeMs].join() : String(stats.ino);
   } catch {
@@ -143,54 +129,54 @@ export function versionOf(path: string): string {
 }
 
 /** Reads a file as UTF-8. Throws DiskError. */
-export const readText = (path: string): string => attempt(path, () => readFileSync(path, "utf8"));
+export const readText = (path: string): string => attempt(path, () => fs.readFileSync(path, "utf8"));
 
 /** Reads a file as a string with one character per byte. Throws DiskError. */
-export const readByteText = (path: string): string => attempt(path, () => readFileSync(path, "latin1"));
+export const readByteText = (path: string): string => attempt(path, () => fs.readFileSync(path, "latin1"));
 
 /** Reads standard input to its end, as a string with one character per byte. */
 export const readStandardInput = (): string => attempt("standard input", () => readFileSync(0, "latin1"));
 
 export const append = (path: string, data: string | Uint8Array): void =>
-  attempt(path, () => appendFileSync(path, data));
+  attempt(path, () => fs.appendFileSync(path, data));
 
-export const remove = (path: string): void => attempt(path, () => rmSync(path, { force: true }));
+export const remove = (path: string): void => attempt(path, () => fs.rmSync(path, { force: true }));
 
 /**
  * Deletes a file in the background, because freeing the blocks of a large file is slow. Errors are ignored.
  */
-export const removeLater = (path: string): void => rm(path, { force: true }, () => {});
+export const removeLater = (path: string): void => fs.rm(path, { force: true }, () => {});
 
 /** Truncates a file and syncs it. Throws DiskError. */
 export function truncate(path: string, length: number): void {
   attempt(path, () => {
-    const file = openSync(path, "r+");
+    const file = fs.openSync(path, "r+");
     try {
-      ftruncateSync(file, length);
+      fs.ftruncateSync(file, length);
       syncFile(file);
     } finally {
-      closeSync(file);
+      fs.closeSync(file);
     }
   });
 }
 
 /** Returns the size of a file in bytes. Throws DiskError. */
-export const sizeOf = (path: string): number => attempt(path, () => statSync(path).size);
+export const sizeOf = (path: string): number => attempt(path, () => fs.statSync(path).size);
 
 /**
  * Renames a file. A symbolic link is recreated so that it still points to the same target. Throws DiskError.
  */
 export const rename = (from: string, to: string): void =>
   attempt(to, () => {
-    if (!lstatSync(from).isSymbolicLink()) return renameSync(from, to);
-    rmSync(to, { force: true });
+    if (!fs.lstatSync(from).isSymbolicLink()) return fs.renameSync(from, to);
+    fs.rmSync(to, { force: true });
     symlinkSync(realpathSync(from), to);
-    rmSync(from);
+    fs.rmSync(from);
   });
 
 /** Creates a directory and its parents if they do not exist. Throws DiskError. */
 export const makeDirectory = (path: string): void => {
-  attempt(path, () => mkdirSync(path, { recursive: true }));
+  attempt(path, () => fs.mkdirSync(path, { recursive: true }));
 };
 
 const temporaryDirectories = new Set<string>();
@@ -212,8 +198,8 @@ export function userDirectory(): string {
   const user = process.getuid?.() ?? 0;
   const path = join(tmpdir(), `slotmesh-${user}`);
   return attempt(path, () => {
-    mkdirSync(path, { recursive: true, mode: 0o700 });
-    const stats = lstatSync(path); // another user may have created it, possibly as a symbolic link
+    fs.mkdirSync(path, { recursive: true, mode: 0o700 });
+    const stats = fs.lstatSync(path); // another user may have created it, possibly as a symbolic link
     // Windows reports no owner or mode, and gives each user a temporary directory.
     const isPrivate = process.platform === "win32" || (stats.uid === user && (stats.mode & 0o77) === 0);
     if (!stats.isDirectory() || !isPrivate)
@@ -233,7 +219,7 @@ export function removeDirectory(path: string): void {
   let left = MAX_REMOVE_ATTEMPTS;
   // Windows keeps a deleted file in its directory until a background thread has closed it.
   const retries = process.platform === "win32" ? { maxRetries: 5, retryDelay: 20 } : {};
-  do attempt(path, () => rmSync(path, { recursive: true, force: true, ...retries }));
+  do attempt(path, () => fs.rmSync(path, { recursive: true, force: true, ...retries }));
   while (--left > 0 && exists(path));
   temporaryDirectories.delete(path);
 }
@@ -246,8 +232,8 @@ export const directoryOf = (path: string): string => dirname(path);
  */
 export function bytesInDirectory(path: string, ending: string): number {
   try {
-    const names = readdirSync(path).filter((name) => name.endsWith(ending));
-    return names.reduce((sum, name) => sum + statSync(join(path, name)).size, 0);
+    const names = fs.readdirSync(path).filter((name) => name.endsWith(ending));
+    return names.reduce((sum, name) => sum + fs.statSync(join(path, name)).size, 0);
   } catch {
     return 0;
   }
@@ -255,7 +241,7 @@ export function bytesInDirectory(path: string, ending: string): number {
 
 /** Returns the sorted names in a directory, or an empty array if it does not exist. Throws DiskError. */
 export const listDirectory = (path: string): readonly string[] =>
-  exists(path) ? attempt(path, () => readdirSync(path).toSorted()) : [];
+  exists(path) ? attempt(path, () => fs.readdirSync(path).toSorted()) : [];
 
 /**
  * Returns the reason why a directory cannot be entered or, with `mustBeWritable`, written to. Returns
@@ -264,8 +250,8 @@ export const listDirectory = (path: string): readonly string[] =>
 export function checkDirectoryAccess(path: string, mustBeWritable = true): string | undefined {
   try {
     attempt(path, () => {
-      if (!statSync(path).isDirectory()) throw new DiskError(path, "Not a directory");
-      accessSync(path, mustBeWritable ? constants.W_OK | constants.X_OK : constants.X_OK);
+      if (!fs.statSync(path).isDirectory()) throw new DiskError(path, "Not a directory");
+      fs.accessSync(path, mustBeWritable ? constants.W_OK | constants.X_OK : constants.X_OK);
     });
     return undefined;
   } catch (error) {
@@ -276,7 +262,7 @@ export function checkDirectoryAccess(path: string, mustBeWritable = true): strin
 /** Returns true if the path exists and this process may execute it. */
 export function isExecutable(path: string): boolean {
   try {
-    accessSync(path, constants.X_OK);
+    fs.accessSync(path, constants.X_OK);
     return true;
   } catch {
     return false;
@@ -289,7 +275,7 @@ export function isExecutable(path: string): boolean {
  */
 export function refuseSpecialFile(path: string): void {
   attempt(path, () => {
-    const stats = statSync(path, { throwIfNoEntry: false });
+    const stats = fs.statSync(path, { throwIfNoEntry: false });
     if (stats === undefined || stats.isFile() || stats.isDirectory()) return;
     throw new DiskError(path, "Not a regular file");
   });
@@ -310,17 +296,17 @@ export function readBeforeRewrite(path: string): string {
  * reader.
  */
 export function refusePipe(path: string): void {
-  if (attempt(path, () => statSync(path, { throwIfNoEntry: false }))?.isFIFO() === true)
+  if (attempt(path, () => fs.statSync(path, { throwIfNoEntry: false }))?.isFIFO() === true)
     throw new DiskError(path, "Not a regular file");
 }
 
 /** Removes a Unix socket file if it exists. Throws DiskError if the path is not a socket. */
 export function removeSocket(path: string): void {
   attempt(path, () => {
-    const stats = lstatSync(path, { throwIfNoEntry: false });
+    const stats = fs.lstatSync(path, { throwIfNoEntry: false });
     if (stats === undefined) return;
     if (!stats.isSocket()) throw new DiskError(path, "The path exists and is not a socket");
-    rmSync(path);
+    fs.rmSync(path);
   });
 }
 
@@ -334,7 +320,7 @@ export const setMode = (path: string, mode: number): void => attempt(path, () =>
 export function replaceablePath(path: string): string {
   refuseSpecialFile(path);
   return attempt(path, () => {
-    if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return path;
+    if (fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return path;
     return exists(path) ? realpathSync(path) : resolve(dirname(path), readlinkSync(path));
   });
 }
@@ -360,22 +346,22 @@ export function replaceFile(name: string, data: string | Uint8Array, isDurable =
     const temporary = temporaryOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
     try {
-      const file = openSync(temporary, "w", 0o644);
+      const file = fs.openSync(temporary, "w", 0o644);
       try {
-        for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at);
+        for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at);
         if (isDurable) syncFile(file);
       } finally {
-        closeSync(file);
+        fs.closeSync(file);
       }
       // If durability is not needed, delete the target first. Some file systems flush a file that is renamed
       // over an existing file, and that flush would be the slowest step.
-      if (!isDurable) rmSync(path, { force: true });
+      if (!isDurable) fs.rmSync(path, { force: true });
       const replace = (): void => renameOver(temporary, path);
       if (isDurable) syncDirectory(path, replace);
       else replace();
     } catch (error) {
       try {
-        rmSync(temporary, { force: true });
+        fs.rmSync(temporary, { force: true });
       } catch {} // report the original error
       throw error;
     }
@@ -391,9 +377,9 @@ export class InputFile implements Resource {
 
   constructor(private readonly path: string) {
     refuseSpecialFile(path); // opening a pipe would block until it has a writer
-    this.#file = attempt(path, () => openSync(path, "r"));
+    this.#file = attempt(path, () => fs.openSync(path, "r"));
     this.#domain?.own(this);
-    this.sizeBytes = attempt(path, () => fstatSync(this.#file).size);
+    this.sizeBytes = attempt(path, () => fs.fstatSync(this.#file).size);
   }
 
   /**
@@ -402,7 +388,7 @@ export class InputFile implements Resource {
    */
   read(length: number): Uint8Array | undefined {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length);
-    const count = attempt(this.path, () => readSync(this.#file, this.#buffer, 0, length, null));
+    const count = attempt(this.path, () => fs.readSync(this.#file, this.#buffer, 0, length, null));
     return count === 0 ? undefined : this.#buffer.subarray(0, count);
   }
 
@@ -414,7 +400,7 @@ export class InputFile implements Resource {
   abort(): void {
     const file = this.#file;
     this.#file = NO_FILE;
-    if (file !== NO_FILE) closeSync(file);
+    if (file !== NO_FILE) fs.closeSync(file);
   }
 }
 
@@ -431,7 +417,7 @@ export class Spool implements Resource {
   /** @param directory where to create the file */
   constructor(private readonly directory: string) {
     const path = `${directory}/temp-${process.pid}-${performance.now()}.rdb`;
-    this.#file = attempt(path, () => openSync(path, "w+", 0o600));
+    this.#file = attempt(path, () => fs.openSync(path, "w+", 0o600));
     this.#domain?.own(this);
     remove(path);
   }
@@ -443,7 +429,7 @@ export class Spool implements Resource {
   write(bytes: Uint8Array): void {
     attempt(this.directory, () => {
       for (let at = 0; at < bytes.length;) {
-        const count = writeSync(this.#file, bytes, at, bytes.length - at, this.#written);
+        const count = fs.writeSync(this.#file, bytes, at, bytes.length - at, this.#written);
         at += count;
         this.#written += count;
       }
@@ -466,7 +452,7 @@ export class Spool implements Resource {
     const bytes = new Uint8Array(Math.min(length, this.#written - from));
     if (bytes.length === 0) return bytes;
     return attempt(this.directory, () => {
-      const count = readSync(this.#file, bytes, 0, bytes.length, from);
+      const count = fs.readSync(this.#file, bytes, 0, bytes.length, from);
       if (count === 0) throw new DiskError(this.directory, "the temporary file was truncated");
       return bytes.subarray(0, count);
     });
@@ -477,12 +463,12 @@ export class Spool implements Resource {
     this.#domain?.disown(this);
     const file = this.#file;
     this.#file = NO_FILE;
-    if (file !== NO_FILE) closeFile(file, () => {});
+    if (file !== NO_FILE) fs.close(file, () => {});
   }
 
   abort(): void {
     const file = this.#file;
     this.#file = NO_FILE;
-    if (file !== NO_FILE) closeSync(file);
+    if (file !== NO_FILE) fs.closeSync(file);
   }
 }

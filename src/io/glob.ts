@@ -1,7 +1,7 @@
 // Expands file name patterns for the `include` directive of redis.conf, like glob(3). `*`, `?` and `[...]`
 // match within one path component. A name that starts with a dot matches only a pattern that starts with a
 // dot.
-import { lstatSync, readdirSync } from "node:fs";
+import { fs } from "./files/file-system.ts";
 
 const SPECIAL = /[*?[\\]/;
 const MARKS = /\\(.)|\*|\?|\[([!^]?)(\]?[^\]]*)\]|[^]/g;
@@ -24,7 +24,7 @@ export function expand(path: string): readonly string[] {
 /** Returns true if the path exists. A dangling symbolic link counts, so that opening it reports the error. */
 function pathExists(path: string): boolean {
   try {
-    lstatSync(path);
+    fs.lstatSync(path);
     return true;
   } catch {
     return false;
@@ -33,7 +33,7 @@ function pathExists(path: string): boolean {
 
 function namesIn(folder: string): readonly string[] {
   try {
-    return readdirSync(folder === "" ? "." : folder);
+    return fs.readdirSync(folder === "" ? "." : folder);
   } catch {
     return []; // not a directory, or not readable
   }

@@ -9,11 +9,12 @@
 // The record is valid only if both hashes match. A record that was torn by a machine crash, or that predates
 // the current main file, is ignored.
 import { Buffer } from "node:buffer";
-import { closeSync, constants, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { constants } from "node:fs";
 import { attempt, exists, NO_FILE, refuseSpecialFile } from "./disk.ts";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncData } from "./files/fsync.ts";
 import { digest } from "./hash.ts";
+import { fs } from "./files/file-system.ts";
 
 const HEAD = /^([0-9a-f]{40}) ([0-9a-f]{40}) (\d{10})\n/;
 const HEAD_BYTES = 40 + 1 + 40 + 1 + 10 + 1;
@@ -30,7 +31,7 @@ export function readJournal(path: string, text: string): string | undefined {
   const journal = journalOf(path);
   if (!exists(journal)) return undefined;
   refuseSpecialFile(journal); // reading a pipe would block until it has a writer
-  const bytes = attempt(journal, () => readFileSync(journal));
+  const bytes = attempt(journal, () => fs.readFileSync(journal));
   const [head, baseHash, expected, length] = HEAD.exec(bytes.toString("latin1", 0, 100)) ?? [];
   if (head === undefined || baseHash !== hashOf(text)) return undefined;
   const end = head.length + Number(length);
@@ -113,27 +114,27 @@ export class Journal implements Resource {
   abort(): void {
     const file = this.#file;
     this.#file = NO_FILE;
-    if (file !== NO_FILE) closeSync(file);
+    if (file !== NO_FILE) fs.closeSync(file);
   }
 
   #remove(): void {
     this.abort();
     const journal = journalOf(this.path);
-    attempt(journal, () => rmSync(journal, { force: true }));
+    attempt(journal, () => fs.rmSync(journal, { force: true }));
   }
 
   #open(): void {
     if (this.#file !== NO_FILE) return;
     const journal = journalOf(this.path);
     // Do not truncate: the existing record stays valid until it is overwritten.
-    this.#file = attempt(journal, () => openSync(journal, constants.O_RDWR | constants.O_CREAT, 0o644));
+    this.#file = attempt(journal, () => fs.openSync(journal, constants.O_RDWR | constants.O_CREAT, 0o644));
     this.#domain?.own(this);
   }
 
   #put(bytes: Uint8Array, length: number): void {
     this.#open();
     attempt(journalOf(this.path), () => {
-      for (let at = 0; at < length;) at += writeSync(this.#file, bytes, at, length - at, at);
+      for (let at = 0; at < length;) at += fs.writeSync(this.#file, bytes, at, length - at, at);
     });
   }
 }

@@ -1,11 +1,11 @@
 // An exclusive file lock between processes (flock). It is held until it is released or the process exits for
 // any reason.
-import { closeSync, openSync } from "node:fs";
 import { refusePipe } from "./disk.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { lastSystemError, libc } from "./native.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, isPermitted } from "./runtime.ts";
+import { fs } from "./files/file-system.ts";
 
 const LOCK_EXCLUSIVE = 2;
 const LOCK_NON_BLOCKING = 4;
@@ -61,9 +61,9 @@ export function lockFile(path: string): FileLock | undefined {
  * system's descriptors.
  */
 function open(path: string): { readonly file: number; close(): void } {
-  const file = openSync(path, "a", 0o644); // creates the file, and throws a descriptive error on failure
-  if (libc === undefined) return { file, close: () => closeSync(file) };
-  closeSync(file);
+  const file = fs.openSync(path, "a", 0o644); // creates the file, and throws a descriptive error on failure
+  if (libc === undefined || fs.kernel) return { file, close: () => fs.closeSync(file) };
+  fs.closeSync(file);
   const { close } = libc;
   const same = libc.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | CLOSE_ON_EXEC);
   if (same < 0) throw lastSystemError();
@@ -71,6 +71,7 @@ function open(path: string): { readonly file: number; close(): void } {
 }
 
 function lock(file: number): Outcome {
+  if (fs.kernel) return fs.kernel.tryLock(file) ? "locked" : "taken";
   if (libc === undefined) return lockInChild(file);
   if (libc.flock(file, LOCK_EXCLUSIVE | LOCK_NON_BLOCKING) === 0) return "locked";
   const error = lastSystemError();

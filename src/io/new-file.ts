@@ -1,7 +1,6 @@
 // Writes a large file incrementally under a temporary name, and renames it over the target once all data is
 // on disk. Until then, the old file stays intact. If the caller abandons the write, the temporary file is
 // deleted.
-import { close, closeSync, openSync, writeSync } from "node:fs";
 import {
   asDiskError,
   attempt,
@@ -14,6 +13,7 @@ import {
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncDirectoryInBackground, syncFile, syncFileInBackground } from "./files/fsync.ts";
 import { removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
+import { fs } from "./files/file-system.ts";
 
 /** Size of the write buffer, in bytes. */
 const BUFFER = 262_144;
@@ -49,7 +49,7 @@ export class NewFile implements Resource {
   ) {
     const path = (this.#path = replaceablePath(name));
     this.#temporary = temporaryOf(path);
-    this.#file = attempt(path, () => openSync(this.#temporary, "w", 0o644));
+    this.#file = attempt(path, () => fs.openSync(this.#temporary, "w", 0o644));
     this.#domain?.own(this);
   }
 
@@ -80,7 +80,7 @@ export class NewFile implements Resource {
     problemOf(() =>
       this.#sync(
         undefined,
-        attempt(this.#path, () => openSync(this.#temporary, "r+")),
+        attempt(this.#path, () => fs.openSync(this.#temporary, "r+")),
       ),
     );
   }
@@ -148,13 +148,13 @@ export class NewFile implements Resource {
 
   #close(): void {
     const file = this.#takeFile();
-    if (file !== NO_FILE) closeSync(file);
+    if (file !== NO_FILE) fs.closeSync(file);
   }
 
   /** Closes the deleted file on another thread, because freeing its blocks is slow. */
   #closeLater(): void {
     const file = this.#takeFile();
-    if (file !== NO_FILE) close(file, () => {});
+    if (file !== NO_FILE) fs.close(file, () => {});
   }
 
   #takeFile(): number {
@@ -166,7 +166,7 @@ export class NewFile implements Resource {
 
   #put(bytes: Uint8Array): void {
     attempt(this.#path, () => {
-      for (let at = 0; at < bytes.length;) at += writeSync(this.#file, bytes, at);
+      for (let at = 0; at < bytes.length;) at += fs.writeSync(this.#file, bytes, at);
     });
     this.#written += bytes.length;
     this.#unsynced += bytes.length;
@@ -188,7 +188,7 @@ export class NewFile implements Resource {
       then?.(this.#problem);
     });
     syncFileInBackground(file, (error) => {
-      if (!isOwn) close(file, () => {});
+      if (!isOwn) fs.close(file, () => {});
       this.#isSyncing = false;
       if (this.#isAbandoned) return this.#closeLater(); // Close the file here and not in `synced`, because `synced` does not run once the node has crashed.
       synced(error);

@@ -1,7 +1,7 @@
 // An append-only file with all-or-nothing appends and several fsync modes. If a write fails partway, the
 // partial data is truncated, so that the file ends at an append boundary. Small appends can be made durable
 // by copying them to a journal: a companion file that is faster to sync (see sync-journal.ts).
-import { close, closeSync, fstatSync, ftruncateSync, openSync, truncateSync, writeSync } from "node:fs";
+import { truncateSync } from "node:fs";
 import { asDiskError, attempt, DiskError, NO_FILE, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import { syncData, syncDataInBackground } from "../files/fsync.ts";
@@ -9,6 +9,7 @@ import { journalOf } from "../journal.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
 import { SyncJournal } from "./sync-journal.ts";
+import { fs } from "../files/file-system.ts";
 
 /** Interval for polling an fsync that is still running when the blocking wait of `syncWithin` times out. */
 const POLL_INTERVAL_MS = 1;
@@ -41,13 +42,13 @@ export class AppendFile implements Resource {
     refusePipe(path);
     if (isNew) remove(journalOf(path)); // remove any journal left over from a deleted file with the same name
     this.#file = attempt(path, () => {
-      if (isNew) closeSync(openSync(path, "w", 0o644)); // Deno cannot truncate and open for appending in one call
-      return openSync(path, "a+", 0o644);
+      if (isNew) fs.closeSync(fs.openSync(path, "w", 0o644)); // Deno cannot truncate and open for appending in one call
+      return fs.openSync(path, "a+", 0o644);
     });
     this.sizeBytes =
       this.syncedBytes =
       this.#mainSyncedBytes =
-        attempt(path, () => fstatSync(this.#file).size);
+        attempt(path, () => fs.fstatSync(this.#file).size);
     this.#domain?.own(this);
   }
 
@@ -65,7 +66,7 @@ export class AppendFile implements Resource {
       attempt(this.path, () => {
         for (const piece of pieces)
           for (let at = 0; at < piece.length;) {
-            const count = writeSync(this.#file, piece, at);
+            const count = fs.writeSync(this.#file, piece, at);
             at += count;
             this.sizeBytes += count;
           }
@@ -104,7 +105,7 @@ export class AppendFile implements Resource {
     const isJournaled = this.#writeJournal();
     const file = isJournaled ? this.#journal!.file : this.#file;
     const ended = this.#beginSync(!isJournaled, done);
-    const sync = maxWaitMs === Infinity ? undefined : beginSync(file);
+    const sync = maxWaitMs === Infinity ? undefined : (fs.kernel?.beginSync(file) ?? beginSync(file));
     const poll = (waitMs: number): void => {
       let problem: Error | null = null;
       try {
@@ -190,13 +191,13 @@ export class AppendFile implements Resource {
     this.#isClosed = true;
     this.#journal?.close();
     this.#journal = null;
-    if (!this.isSyncing) closeSync(this.#takeFile());
+    if (!this.isSyncing) fs.closeSync(this.#takeFile());
   }
 
   #closeLater(): void {
     this.#removeJournal();
     this.#journal?.close();
-    close(this.#takeFile(), () => {});
+    fs.close(this.#takeFile(), () => {});
   }
 
   /** Removes the journal, unless some appended bytes have not yet been synced in the file itself. */
@@ -217,7 +218,7 @@ export class AppendFile implements Resource {
     try {
       // Windows does not truncate through a descriptor that was opened for appending.
       if (process.platform === "win32") truncateSync(this.path, size);
-      else ftruncateSync(this.#file, size);
+      else fs.ftruncateSync(this.#file, size);
       this.sizeBytes = size;
     } catch {
       // The partial data remains, and `sizeBytes` reflects that.

@@ -13,23 +13,12 @@
 //
 //   | CRC-32 of the rest u32 | data length u32 | sequence number f64 | offset in the main file f64 | data |
 import { Buffer } from "node:buffer";
-import {
-  closeSync,
-  fstatSync,
-  fsync,
-  openSync,
-  readFileSync,
-  readSync,
-  rmSync,
-  statfsSync,
-  statSync,
-  writeSync,
-} from "node:fs";
 import { attempt, directoryOf, exists, isFile, problemOf, refuseSpecialFile, remove } from "../disk.ts";
 import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { crc32a } from "../../proxy/routing/hashes.ts";
 import { builtin } from "../runtime.ts";
+import { fs } from "../files/file-system.ts";
 
 /**
  * Journal size in bytes. When the journal is full, clients must wait for a sync of the main file. A larger
@@ -97,15 +86,15 @@ export class SyncJournal {
   private constructor(path: string, bootId: string) {
     this.#path = journalOf(path);
     refuseSpecialFile(this.#path);
-    this.file = attempt(this.#path, () => openSync(this.#path, "w", 0o644));
+    this.file = attempt(this.#path, () => fs.openSync(this.#path, "w", 0o644));
     try {
       attempt(this.#path, () => {
         const empty = Buffer.alloc(SIZE);
         empty.write(bootId);
-        for (let at = 0; at < SIZE;) at += writeSync(this.file, empty, at);
+        for (let at = 0; at < SIZE;) at += fs.writeSync(this.file, empty, at);
         this.#prepare(this.file, () => {});
-        const directory = openSync(directoryOf(this.#path), "r");
-        this.#prepare(directory, () => closeSync(directory));
+        const directory = fs.openSync(directoryOf(this.#path), "r");
+        this.#prepare(directory, () => fs.closeSync(directory));
       });
     } catch (error) {
       this.remove(); // free the space, in case the disk is full
@@ -120,12 +109,12 @@ export class SyncJournal {
 
   /** True if the journal file was deleted externally, so it would be missing after a crash. */
   get isDeleted(): boolean {
-    return fstatSync(this.file).nlink === 0;
+    return fs.fstatSync(this.file).nlink === 0;
   }
 
   #prepare(file: number, then: () => void): void {
     this.#preparing++;
-    fsync(file, (error) => {
+    fs.fsync(file, (error) => {
       this.#preparing--;
       this.#isUsable &&= error === null;
       then();
@@ -148,13 +137,13 @@ export class SyncJournal {
     if (this.#at + length > SIZE) return false;
     const record = this.#record;
     attempt(this.#path, () => {
-      if (readSync(mainFile, record, HEAD_BYTES, to - from, from) !== to - from)
+      if (fs.readSync(mainFile, record, HEAD_BYTES, to - from, from) !== to - from)
         throw new Error("the file was truncated by another process");
       record.writeUInt32LE(to - from, 4);
       record.writeDoubleLE(++this.#number, 8);
       record.writeDoubleLE(from, 16);
       record.writeUInt32LE(this.#checksum(record.subarray(4, length)), 0);
-      for (let at = 0; at < length;) at += writeSync(this.file, record, at, length - at, this.#at + at);
+      for (let at = 0; at < length;) at += fs.writeSync(this.file, record, at, length - at, this.#at + at);
     });
     this.#at += length;
     this.#end = to;
@@ -174,7 +163,7 @@ export class SyncJournal {
   }
 
   #closeIfIdle(): void {
-    if (this.#preparing === 0) closeSync(this.file);
+    if (this.#preparing === 0) fs.closeSync(this.file);
   }
 }
 
@@ -196,11 +185,11 @@ export function recoverFromJournal(path: string): void {
   // are ignored here, because they are reported when the file is loaded.
   if (!exists(journal)) return void problemOf(() => isFile(path) && attempt(path, () => restore(path, [])));
   refuseSpecialFile(journal);
-  const bytes = attempt(journal, () => readFileSync(journal));
+  const bytes = attempt(journal, () => fs.readFileSync(journal));
   const records = isEdited(path, bytes) ? [] : readRecords(bytes);
   attempt(path, () => restore(path, records));
   // The file is complete now, so a journal that cannot be removed is harmless.
-  problemOf(() => attempt(journal, () => syncDirectory(journal, () => rmSync(journal))));
+  problemOf(() => attempt(journal, () => syncDirectory(journal, () => fs.rmSync(journal))));
 }
 
 /**
@@ -219,13 +208,13 @@ function isEdited(path: string, journal: Buffer): boolean {
  * a new ctime.
  */
 function touchedAtMs(path: string): number {
-  const times = attempt(path, () => statSync(path));
+  const times = attempt(path, () => fs.statSync(path));
   return Math.max(times.mtimeMs, times.ctimeMs);
 }
 
 function isSafeFileSystem(path: string): boolean {
   try {
-    return !UNSAFE_FILE_SYSTEMS.has(statfsSync(path).type >>> 0);
+    return !UNSAFE_FILE_SYSTEMS.has(fs.statfsSync(path).type >>> 0);
   } catch {
     return false;
   }
@@ -233,7 +222,7 @@ function isSafeFileSystem(path: string): boolean {
 
 function readBootId(): string | undefined {
   try {
-    const text = readFileSync(BOOT_ID_PATH, "latin1").trim();
+    const text = fs.readFileSync(BOOT_ID_PATH, "latin1").trim();
     return UUID.test(text) ? text : undefined;
   } catch {
     return undefined;
@@ -266,15 +255,15 @@ function readRecords(journal: Buffer): readonly JournalRecord[] {
  * data may exist only in the page cache.
  */
 function restore(path: string, records: readonly JournalRecord[]): void {
-  const file = openSync(path, "r+");
+  const file = fs.openSync(path, "r+");
   try {
     for (const { from, bytes } of records) {
       if (!matchesFile(file, from, bytes)) break;
-      for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, from + at);
+      for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at, bytes.length - at, from + at);
     }
     syncData(file);
   } finally {
-    closeSync(file);
+    fs.closeSync(file);
   }
 }
 
@@ -283,9 +272,9 @@ function restore(path: string, records: readonly JournalRecord[]): void {
  * disk before the crash may read as zeros.
  */
 function matchesFile(file: number, from: number, bytes: Uint8Array): boolean {
-  if (from > fstatSync(file).size) return false;
+  if (from > fs.fstatSync(file).size) return false;
   const buffer = Buffer.alloc(bytes.length);
-  const existing = buffer.subarray(0, readSync(file, buffer, 0, buffer.length, from));
+  const existing = buffer.subarray(0, fs.readSync(file, buffer, 0, buffer.length, from));
   return (
     existing.equals(bytes.subarray(0, existing.length)) ||
     existing.every((byte, i) => byte === 0 || byte === bytes[i])

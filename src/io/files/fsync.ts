@@ -1,12 +1,10 @@
 // Wraps fsync so that it gives the same guarantee on every runtime and operating system. On failure, the
 // functions throw the system's error or pass it to their callback.
-import { closeSync, fdatasync, fdatasyncSync, fsync, fsyncSync, openSync } from "node:fs";
 import { dirname } from "node:path";
 import { lastSystemError, libc } from "../native.ts";
 import { codeOf } from "../reason.ts";
 import { runtimeName } from "../runtime.ts";
-
-type Callback = (error: Error | null) => void;
+import { type Callback, fs } from "./file-system.ts";
 
 const F_FULLFSYNC = 51;
 /** Error codes that mean that the file system does not implement the call. */
@@ -19,22 +17,22 @@ const NO_DIRECTORY_SYNC = new Set([...UNSUPPORTED, "EBADF", "EPERM", "EISDIR"]);
 
 /** Blocks until the file's data and metadata are on disk. */
 export function syncFile(file: number): void {
-  fsyncSync(file);
+  fs.fsyncSync(file);
   flushDriveCache(file);
 }
 
 /** Blocks until the file's data and length are on disk. */
 export function syncData(file: number): void {
-  fdatasyncSync(file);
+  fs.fdatasyncSync(file);
   flushDriveCache(file);
 }
 
 export function syncFileInBackground(file: number, done: Callback): void {
-  fsync(file, (error) => done(error ?? errorOf(() => flushDriveCache(file))));
+  fs.fsync(file, (error) => done(error ?? errorOf(() => flushDriveCache(file))));
 }
 
 export function syncDataInBackground(file: number, done: Callback): void {
-  fdatasync(file, (error) => done(error ?? errorOf(() => flushDriveCache(file))));
+  fs.fdatasync(file, (error) => done(error ?? errorOf(() => flushDriveCache(file))));
 }
 
 /**
@@ -47,7 +45,7 @@ export function syncDirectory(path: string, change: () => void): void {
   const directory = openAndChange(path, change);
   if (directory === undefined) return;
   const error = unlessUnsupported(errorOf(() => syncFile(directory)));
-  closeSync(directory);
+  fs.closeSync(directory);
   if (error !== null) throw error;
 }
 
@@ -59,7 +57,7 @@ export function syncDirectoryInBackground(path: string, change: () => void, done
   const directory = openAndChange(path, change);
   if (directory === undefined) return queueMicrotask(() => done(null));
   syncFileInBackground(directory, (error) => {
-    closeSync(directory);
+    fs.closeSync(directory);
     done(unlessUnsupported(error));
   });
 }
@@ -71,15 +69,15 @@ export function syncDirectoryInBackground(path: string, change: () => void, done
 function openAndChange(path: string, change: () => void): number | undefined {
   let directory: number | undefined;
   const error =
-    unlessUnsupported(errorOf(() => (directory = openSync(dirname(path), "r")))) ?? errorOf(change);
+    unlessUnsupported(errorOf(() => (directory = fs.openSync(dirname(path), "r")))) ?? errorOf(change);
   if (error === null) return directory;
-  if (directory !== undefined) closeSync(directory);
+  if (directory !== undefined) fs.closeSync(directory);
   throw error;
 }
 
 /** On macOS, fsync leaves the data in the drive's cache. Node and Deno flush that cache themselves; Bun does not. */
 function flushDriveCache(file: number): void {
-  if (runtimeName !== "Bun" || process.platform !== "darwin" || libc === undefined) return;
+  if (runtimeName !== "Bun" || process.platform !== "darwin" || libc === undefined || fs.kernel) return;
   if (libc.fcntl(file, F_FULLFSYNC) !== -1) return;
   const error = lastSystemError();
   if (!UNSUPPORTED.includes(codeOf(error))) throw error;

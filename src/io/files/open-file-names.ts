@@ -1,7 +1,7 @@
 // Renames and deletes files that may be open. POSIX allows both; Windows restricts them. Functions throw the system's error.
-import { close, openSync, renameSync, rmSync } from "node:fs";
 import { blockMs } from "../clock.ts";
 import { codeOf } from "../reason.ts";
+import { fs } from "./file-system.ts";
 
 /** On Windows, a rename fails with one of these codes if the target file is open. */
 const IN_USE = new Set(["EPERM", "EACCES", "EBUSY"]);
@@ -14,13 +14,13 @@ let deletedCount = 0;
 export function renameOver(from: string, to: string): void {
   for (const delayMs of process.platform === "win32" ? RETRY_DELAYS_MS : []) {
     try {
-      return renameSync(from, to);
+      return fs.renameSync(from, to);
     } catch (error) {
       if (!IN_USE.has(codeOf(error))) throw error;
       blockMs(delayMs);
     }
   }
-  renameSync(from, to);
+  fs.renameSync(from, to);
 }
 
 /**
@@ -33,7 +33,7 @@ export function renameOverLarge(from: string, to: string): void {
   try {
     renameOver(from, to);
   } finally {
-    if (target !== undefined) close(target, () => {});
+    if (target !== undefined) fs.close(target, () => {});
   }
 }
 
@@ -46,18 +46,18 @@ export function removeOpenFile(path: string): void {
   if (process.platform === "win32") {
     const aside = `${path}.deleted-${++deletedCount}`;
     try {
-      renameSync(path, aside);
+      fs.renameSync(path, aside);
       name = aside;
     } catch {
       // The rename failed, so delete the file under its original name.
     }
   }
-  rmSync(name, { force: true });
+  fs.rmSync(name, { force: true });
 }
 
 function tryOpen(path: string): number | undefined {
   try {
-    return openSync(path, "r");
+    return fs.openSync(path, "r");
   } catch {
     return undefined;
   }

@@ -1,9 +1,9 @@
 // Rewrites a file that an operator provides, such as redis.conf. The file may be writable although it cannot be replaced:
 // its directory may be read-only, or the file may be a bind mount.
 import { Buffer } from "node:buffer";
-import { closeSync, fstatSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { attempt, exists, problemOf, replaceFile } from "../disk.ts";
 import { syncFile } from "./fsync.ts";
+import { fs } from "./file-system.ts";
 
 /**
  * Error codes that prevent creating a file next to the target or renaming it over the target, although the
@@ -29,22 +29,22 @@ export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true): 
  * padding, and the file is then truncated. The file is valid after each of these steps.
  */
 function overwrite(path: string, bytes: Uint8Array, isDurable: boolean): void {
-  const file = openSync(path, "r+");
+  const file = fs.openSync(path, "r+");
   try {
-    const { size } = fstatSync(file);
+    const { size } = fs.fstatSync(file);
     const padded = Buffer.alloc(Math.max(size, bytes.length), "\n");
     writeFrom(file, padded, size);
     padded.set(bytes);
     writeFrom(file, padded, 0);
     // The new text must be on disk before the truncation, which could otherwise cut the old text.
     if (isDurable) syncFile(file);
-    ftruncateSync(file, bytes.length);
+    fs.ftruncateSync(file, bytes.length);
   } finally {
-    closeSync(file);
+    fs.closeSync(file);
   }
 }
 
 /** Writes `bytes`, from index `start` to the end, at offset `start` of the file. */
 function writeFrom(file: number, bytes: Uint8Array, start: number): void {
-  for (let at = start; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, at);
+  for (let at = start; at < bytes.length;) at += fs.writeSync(file, bytes, at, bytes.length - at, at);
 }

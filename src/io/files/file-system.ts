@@ -1,0 +1,52 @@
+// The system calls through which a node accesses files. The simulator replaces them with an in-memory disk.
+import type { Buffer } from "node:buffer";
+import * as nodeFs from "node:fs";
+
+export type Callback = (error: Error | null) => void;
+export type FileStats = Pick<
+  nodeFs.Stats,
+  "ino" | "size" | "nlink" | "mode" | "uid" | "mtimeMs" | "ctimeMs"
+> &
+  Record<"isFile" | "isDirectory" | "isSymbolicLink" | "isFIFO" | "isSocket", () => boolean>;
+
+/** The subset of node:fs that a node uses. */
+export interface FileSystem {
+  openSync(path: string, flags: string | number, mode?: number): number;
+  closeSync(file: number): void;
+  close(file: number, done: Callback): void;
+  readSync(file: number, into: Uint8Array, offset: number, length: number, position: number | null): number;
+  writeSync(file: number, bytes: Uint8Array, offset: number, length?: number, position?: number): number;
+  ftruncateSync(file: number, length: number): void;
+  fsyncSync(file: number): void;
+  fdatasyncSync(file: number): void;
+  fsync(file: number, done: Callback): void;
+  fdatasync(file: number, done: Callback): void;
+  fstatSync(file: number): FileStats;
+  statSync(path: string): FileStats;
+  statSync(path: string, options: { throwIfNoEntry: false }): FileStats | undefined;
+  lstatSync: FileSystem["statSync"];
+  statfsSync(path: string): { readonly type: number };
+  accessSync(path: string, mode: number): void;
+  readFileSync(path: string): Buffer;
+  readFileSync(path: string, encoding: "utf8" | "latin1"): string;
+  appendFileSync(path: string, data: string | Uint8Array): void;
+  renameSync(from: string, to: string): void;
+  rmSync(path: string, options?: nodeFs.RmOptions): void;
+  rm(path: string, options: nodeFs.RmOptions, done: Callback): void;
+  mkdirSync(path: string, options: { recursive: true; mode?: number }): unknown;
+  readdirSync(path: string): string[];
+  /** Replacements for the libc calls in lock.ts and limited-sync.ts. Undefined on the real file system. */
+  readonly kernel?: {
+    tryLock(file: number): boolean;
+    beginSync(file: number): { wait(maxWaitMs: number): boolean };
+  };
+}
+
+export let fs: FileSystem = nodeFs;
+
+/** Replaces the file system for the whole process. Returns a function that restores the previous one. */
+export function replaceFileSystem(replacement: FileSystem): () => void {
+  const previous = fs;
+  fs = replacement;
+  return () => void (fs = previous);
+}
