@@ -1,16 +1,16 @@
-// What requests for each slot have cost so far: one array of numbers, of which those of a slot share a cache line.
+// Per-slot request costs in one array. The counters of a slot share a cache line.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 
-/** Words of a slot, as a power of two; what they count is their place. */
+/** log2 of the number of words per slot. The constants below are indexes into these words. */
 export const SLOT_SHIFT = 2;
 export const CPU_US = 0;
 export const BYTES_IN = 1;
 export const BYTES_OUT = 2;
 
 export class SlotCounters {
-  /** Requests without keys have a place of their own, NO_SLOT, so that none need be told apart. */
+  /** Has an extra entry, NO_SLOT, so that requests without keys need no branch. */
   readonly words = new Float64Array((SLOT_COUNT + 1) << SLOT_SHIFT);
-  /** Adds what whoever counts has noted and not added yet. */
+  /** Set by the request timer. Adds the costs that the timer has buffered. */
   flushPending: () => void = () => {};
 
   get(slot: number, counter: number): number {
@@ -22,7 +22,7 @@ export class SlotCounters {
     this.words[(slot << SLOT_SHIFT) + counter]! += n;
   }
 
-  /** Slots from `from` to the one before `to` begin anew. */
+  /** Resets the slots from `from` up to, but not including, `to`. */
   reset(from = 0, to = SLOT_COUNT): void {
     this.flushPending();
     this.words.fill(0, from << SLOT_SHIFT, to << SLOT_SHIFT);

@@ -1,31 +1,34 @@
-// nodes.conf and its journal. What is promised to others is in the file, on disk, before it is on the wire. What
-// operators change slot by slot, some thousand times in a row, is in the journal before they are answered, and in the
-// file soon after: it outlives this process at once, and the machine within a second.
+// nodes.conf and its journal. State that peers rely on, such as a vote, is fsynced to the file before it is
+// sent. Per-slot changes by operators, which come by the thousand, go to the journal before the reply and to
+// the file soon after. They survive a process crash immediately, and a power failure within a second.
 import { monotonicMs } from "../../io/clock.ts";
 import { DiskError, exists, readText, refuseSpecialFile, replaceFile } from "../../io/disk.ts";
 import { Journal, readJournal } from "../../io/journal.ts";
 
 /**
- * What is in the journal alone is put on disk so long after it got there, and the file is replaced so often at most: that holds
- * everybody, and who has just saved something briefly is in a hurry.
+ * Delay between a journal write and the replacement of the file, and minimum time between such replacements.
+ * A replacement blocks the event loop, and more journal writes usually follow the first.
  */
 const REPLACE_INTERVAL_MS = 1000;
 
 export class NodesFile {
   readonly #journal: Journal;
-  /** What the file says; undefined = to be read: a replacement that failed may have been made or not. */
+  /**
+   * The file's content. Undefined if it must be read again: a failed replacement may or may not have
+   * happened.
+   */
   #text: string | undefined;
-  /** What the journal says, where it counts. */
+  /** The journal's content, valid while `isBehind`. */
   #journalText = "";
   #isBehind = false;
-  /** When the file was replaced, or has come to be behind. */
+  /** When the file was last replaced, or fell behind the journal. */
   #changedAtMs = 0;
-  /** The text saved last; undefined = it may be spoilt. */
+  /** The text saved last; undefined if a failed write may have corrupted it. */
   #newest: string | undefined;
 
   /**
-   * @param isDurable false = what is saved is gone with this process anyway
-   * @param clock milliseconds; it never goes back
+   * @param isDurable false if the file need not outlive the process
+   * @param clock monotonic, in milliseconds
    */
   constructor(
     private readonly path: string,
@@ -35,19 +38,19 @@ export class NodesFile {
     this.#journal = new Journal(path);
   }
 
-  /** Something is in the journal alone. */
+  /** True if the journal is newer than the file. */
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
-  /** It is time to replace the file, should there be anything new. */
+  /** True if the file should be replaced now, provided that something has changed. */
   get isDue(): boolean {
     return this.clock() - this.#changedAtMs >= REPLACE_INTERVAL_MS;
   }
 
-  /** The newest text; empty when there is none. Throws DiskError. */
+  /** Returns the newest saved text, or "" if there is none. Throws DiskError. */
   read(): string {
-    refuseSpecialFile(this.path); // reading a pipe would wait for somebody to write into it
+    refuseSpecialFile(this.path); // reading a FIFO would block
     this.#text = undefined;
     const text = this.#fileText();
     const newest = readJournal(this.path, text);
@@ -55,7 +58,7 @@ export class NodesFile {
     return (this.#newest = this.#journalText = newest ?? text);
   }
 
-  /** Throws DiskError; what was saved last still holds then. */
+  /** Throws DiskError, and the previously saved text then remains valid. */
   replace(text: string): void {
     this.#newest = this.#text = undefined;
     replaceFile(this.path, text, this.isDurable);
@@ -66,10 +69,10 @@ export class NodesFile {
   }
 
   /**
-   * Saves it for the time being: `replace` is due. A record that could not be written may have spoilt the one before, so
-   * the file must take it then; or, where the file takes nothing either, the one before is written again: the disk has
-   * its bytes already. What says nothing new is saved: the bus and an operator tell a master of one slot lost, both.
-   * Throws DiskError; what was saved last still holds then.
+   * Saves the text in the journal; `replace` must follow later. Skips an unchanged text: a master learns of a
+   * lost slot from both the bus and the operator. A failed write may corrupt the previous record, so the file
+   * is replaced instead. If that fails too, the previous record is rewritten into its allocated space. Throws
+   * DiskError, and the previously saved text then remains valid.
    */
   writeJournal(text: string): void {
     if (text === this.#newest) return;
@@ -85,7 +88,7 @@ export class NodesFile {
     }
   }
 
-  /** `writeJournal` will be called, by somebody who is in a hurry. Throws DiskError. */
+  /** Opens the journal ahead of a latency-sensitive `writeJournal`. Throws DiskError. */
   prepare(): void {
     this.#journal.prepare(this.#fileText());
   }
@@ -103,13 +106,12 @@ export class NodesFile {
     }
   }
 
-  /** The node stops; what was saved stays. */
   close(): void {
     try {
       if (this.#isBehind) this.#journal.abort();
       else this.#journal.remove();
     } catch (error) {
-      // It stays, and does not count.
+      // A leftover journal does not match the file and is ignored.
       if (!(error instanceof DiskError)) throw error;
     }
   }

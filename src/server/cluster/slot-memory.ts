@@ -1,5 +1,5 @@
-// The memory that the keys of slots take, added up when somebody asks for it: to keep count of it every write would have to
-// pay. Where there are many keys that takes long, so it is a background task, and the client waits.
+// Measures the memory of slots on demand, because a running count would slow every write. With many keys, the
+// measurement runs as a background task while the client is blocked.
 import type { SlotBytes, SlotStats } from "../../commands/cluster/slot-stats.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -7,9 +7,9 @@ import { connectionOf, type ClientConnection } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { Cron } from "../base/cron.ts";
 
-/** Keys that are looked at while the request runs, about a millisecond. */
+/** Up to this many keys are measured inside the request, which takes about a millisecond. */
 const MAX_IMMEDIATE_KEYS = 10_000;
-/** Buckets looked at in one step, of some ten keys each: some tens of microseconds. */
+/** Buckets of about ten keys each per step, which takes tens of microseconds. */
 const STEP_BUCKETS = 64;
 
 export interface SlotMemoryParts {
@@ -19,11 +19,10 @@ export interface SlotMemoryParts {
   readonly blockedClients: BlockedClients;
 }
 
-/** Slots whose memory is being added up. */
 class MemorySum {
   readonly bytes = new Map<number, number>();
   #at = 0;
-  /** Bucket to go on with in the slot at hand. */
+  /** The next bucket of the current slot. */
   #bucket = 0;
 
   constructor(
@@ -51,12 +50,11 @@ interface PendingRequest {
 }
 
 export class SlotMemory {
-  /** In the order in which they are answered. */
   readonly #pending = new Set<PendingRequest>();
 
   constructor(private readonly parts: SlotMemoryParts) {}
 
-  weigh(...[client, slots, answer]: Parameters<SlotStats["measureMemory"]>): void {
+  measure(...[client, slots, answer]: Parameters<SlotStats["measureMemory"]>): void {
     const { cron, keys, reply, blockedClients } = this.parts;
     const sum = new MemorySum(keys, slots);
     const keyCount = slots.reduce((count, slot) => count + keys.countInSlot(slot, 0), 0);
@@ -70,7 +68,7 @@ export class SlotMemory {
     cron.wake();
   }
 
-  /** Adds up a few keys; whether there are more. */
+  /** Advances the oldest request. Returns true if work remains. */
   step(): boolean {
     for (const { client, sum, answer } of this.#pending) {
       sum.step();

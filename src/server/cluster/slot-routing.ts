@@ -75,7 +75,7 @@ export class SlotRouting implements SlotAuthority {
     return text === undefined ? undefined : new ReplyError(text);
   }
 
-  /** Slots have other owners, or are served again: routes the waiting requests again. */
+  /** Retries the postponed requests after a change of slot ownership or cluster state. */
   routesChanged(): void {
     this.#postponed.retryAll();
   }

@@ -1,5 +1,5 @@
-// What CLUSTER SLOT-STATS tells. Requests are counted by request/slot-timer.ts, which is there only while
-// somebody wants that; what comes to a slot in other ways is counted here. A slot that changes hands begins anew.
+// The statistics of CLUSTER SLOT-STATS. slot-timer.ts counts ordinary requests; this file counts blocked
+// requests and shard messages. The counters of a slot are reset when its owner changes.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { SlotMetric, SlotStats } from "../../commands/cluster/slot-stats.ts";
@@ -13,7 +13,7 @@ export interface SlotStatsParts extends SlotMemoryParts {
   readonly cluster: Cluster | undefined;
 }
 
-/** Which word of the directive stands for a figure, and where it is counted. */
+/** For each metric, its word in `cluster-slot-stats-enabled` and its counter. */
 const METRIC_SOURCES = {
   "memory-bytes": ["mem", -1],
   "cpu-usec": ["cpu", CPU_US],
@@ -21,7 +21,7 @@ const METRIC_SOURCES = {
   "network-bytes-out": ["net", BYTES_OUT],
 } as const satisfies Record<Exclude<SlotMetric, "key-count">, readonly [SlotCount, number]>;
 
-/** What a request that is answered later has cost so far. */
+/** The cost of a request up to the moment at which it blocked. */
 export interface BlockedRequestCost {
   readonly slot: number;
   readonly us: number;
@@ -30,11 +30,9 @@ export interface BlockedRequestCost {
 
 export class NodeSlotStats implements SlotStats {
   readonly #memory: SlotMemory;
-  /** What is told beside the number of keys. */
   #enabled: readonly SlotCount[] = [];
-  /** Undefined while no requests are counted. */
   #counters: SlotCounters | undefined;
-  /** Who owned each slot when that was looked at last. */
+  /** The owner of each slot at the last `routesChanged`. */
   readonly #owners: (ClusterNode | undefined)[] = [];
   readonly #blockedCosts = new WeakMap<ClientConnection, BlockedRequestCost>();
 
@@ -52,20 +50,20 @@ export class NodeSlotStats implements SlotStats {
   }
 
   measureMemory(...args: Parameters<SlotStats["measureMemory"]>): void {
-    this.#memory.weigh(...args);
+    this.#memory.measure(...args);
   }
 
-  /** Adds up some memory that was asked for; whether there is more. */
+  /** Advances the memory measurements. Returns true if work remains. */
   step(): boolean {
     return this.#memory.step();
   }
 
-  /** Where requests are counted; undefined = nowhere. */
+  /** Undefined while requests are not counted. */
   get counters(): SlotCounters | undefined {
     return this.#counters;
   }
 
-  /** @returns whether `counters` are others now */
+  /** Returns true if `counters` has changed. */
   enable(enabled: readonly SlotCount[]): boolean {
     const before = this.#counters;
     this.#enabled = enabled;
@@ -80,7 +78,6 @@ export class NodeSlotStats implements SlotStats {
     this.#counters?.reset();
   }
 
-  /** Slots may have changed hands. */
   routesChanged(): void {
     const { cluster } = this.parts;
     if (this.#counters === undefined || cluster === undefined) return;
@@ -93,12 +90,11 @@ export class NodeSlotStats implements SlotStats {
     }
   }
 
-  /** A request is answered later, and is to be counted then. */
+  /** Stores the cost of a blocked request, which counts when the request is answered. */
   postponed(client: ClientConnection, request: BlockedRequestCost): void {
     this.#blockedCosts.set(client, request);
   }
 
-  /** A request that waited has been answered. */
   answered(client: ClientConnection, bytesOut: number): void {
     const request = this.#blockedCosts.get(client);
     if (request === undefined) return;
@@ -108,7 +104,7 @@ export class NodeSlotStats implements SlotStats {
     this.#counters?.add(request.slot, BYTES_OUT, bytesOut);
   }
 
-  /** Subscribers of a sharded channel are sent a message, so many bytes in all. */
+  /** Counts the bytes sent to all subscribers of a shard channel. */
   published(slot: number, bytes: number): void {
     this.#counters?.add(slot, BYTES_OUT, bytes);
   }

@@ -1,4 +1,4 @@
-// The bus of a server: its port, its connections and its clock.
+// Connects the cluster bus to real sockets and timers.
 import { type ClusterBus, TICK_MS } from "../../cluster/bus/bus.ts";
 import type { SignedTransport } from "../../cluster/bus/signed/transport.ts";
 import type { ReplicationFacts } from "../../cluster/state.ts";
@@ -8,13 +8,12 @@ import { contained } from "../../io/fault-domain.ts";
 import { connect, isRefused, openSockets, type Listener } from "../../io/sockets.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
 
-/** Milliseconds an attempt to connect to a peer may take. */
 const CONNECT_TIMEOUT_MS = 5_000;
-/** Strangers at a time, where the limit of open files is no hindrance: a large cluster introduces itself at once. */
+/** Limit of concurrent unknown peers. It is high because all nodes of a new cluster connect at once. */
 const MAX_UNKNOWN_PEERS = 256;
-/** One in so many sockets may be a stranger's. */
+/** Unknown peers may use at most one in this many sockets. */
 const SOCKETS_PER_UNKNOWN_PEER = 8;
-/** Strangers when all sockets are taken. */
+/** Limit of unknown peers when all sockets are in use. */
 const MIN_UNKNOWN_PEERS = 4;
 
 export const sockets: Transport = {
@@ -37,12 +36,12 @@ export const sockets: Transport = {
   },
 };
 
-/** Where other nodes reach a bus, and what lets time pass for it. */
+/** The listeners and the tick timer of a bus. */
 export class BusPort {
   #listeners: Listener[] = [];
   #timer: Timer | undefined;
 
-  /** @param transport the one the bus has, where it signs */
+  /** @param transport the bus's transport, if it signs messages */
   constructor(
     private readonly bus: ClusterBus,
     private readonly transport?: SignedTransport,
@@ -53,7 +52,7 @@ export class BusPort {
     this.#listeners = await listenOnAll(hosts, port);
   }
 
-  /** @param beforeTick called before each tick but the first: tells how replication stands */
+  /** @param beforeTick called before each tick except the first */
   start(beforeTick: () => ReplicationFacts | undefined = () => undefined): void {
     const accept = (connection: BusConnection): BusConnectionUser => this.bus.accept(connection);
     for (const listener of this.#listeners)

@@ -1,8 +1,7 @@
-// When copies for replicas begin, and who shares one. A copy begins as soon as somebody asks; who comes while its beginning
-// is still kept shares it, who comes later shares the next, which begins when this one has been produced, or beside it for
-// those that have waited for long. Where
-// `repl-diskless-sync-delay` says so, a copy waits that long for more replicas, or until there are
-// `repl-diskless-sync-max-replicas`.
+// Decides when full syncs start and which replicas share one. A replica joins a running sync while the start
+// of its RDB is still buffered. Otherwise it waits for the next sync, which starts when the running one has
+// been serialized, or earlier if the replica has waited for `URGENT_MS`. A new sync waits for more replicas
+// for `repl-diskless-sync-delay`, or until there are `repl-diskless-sync-max-replicas`.
 import { monotonicUs, nowMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/write-batch.ts";
 import { randomHex } from "../../io/random.ts";
@@ -14,16 +13,15 @@ import { type FullSyncOrigin, FullSync } from "./full-sync.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 
-/** Microseconds a snapshot may take of the event loop at a time. */
+/** Time that all snapshots together may take per event-loop iteration. */
 const BUDGET_US = 1000;
-/** Copies that replicas have not taken to the end; while there are so many, no other begins. */
+/** Maximum number of concurrent transfers. */
 const MAX_FULL_SYNCS = 4;
-/** Replicas that have waited so long are not kept waiting any more by those that take the copy before them. */
+/** After this wait, a replica is no longer delayed by the replicas of earlier syncs. */
 const URGENT_MS = 5000;
 
 interface Waiter {
   readonly sinceMs: number;
-  /** Told when it has its share. */
   readonly onStarted: (origin: FullSyncOrigin) => void;
 }
 
@@ -45,14 +43,13 @@ export class FullSyncScheduler {
     },
   ) {}
 
-  /** What is kept of copies until replicas have taken it. */
   get memoryBytes(): number {
     let total = 0;
     for (const fullSync of this.#fullSyncs) total += fullSync.bytes.memoryBytes;
     return total;
   }
 
-  /** Gives a replica its share of a copy, at once if one can be had. @param onStarted told when it has it */
+  /** Assigns the replica to a full sync, immediately if possible, and then calls `onStarted`. */
   request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
@@ -62,7 +59,7 @@ export class FullSyncScheduler {
     this.#beginIfDue();
   }
 
-  /** A replica has all of its copy, or is gone. */
+  /** Called when a replica has received its RDB or has disconnected. */
   leave(link: ReplicaLink): void {
     this.#waiting.delete(link);
     for (const fullSync of this.#fullSyncs) {
@@ -74,8 +71,8 @@ export class FullSyncScheduler {
   }
 
   /**
-   * A replica has taken something, or time has passed: copies may begin or go on, behind the batch at hand. A copy never
-   * begins within one, where a transaction may have changed keys and not logged it yet.
+   * Starts or continues syncs after the current batch of requests. Inside a batch, a transaction may have
+   * changed keys without having logged them yet.
    */
   wake(): void {
     if (this.#isScheduled || !this.#hasWork) return;
@@ -96,13 +93,11 @@ export class FullSyncScheduler {
     return [...this.#fullSyncs].filter((fullSync) => !fullSync.isDone);
   }
 
-  /** Somebody has waited for long. */
   get #hasOverdueReplica(): boolean {
     for (const { sinceMs } of this.#waiting.values()) return nowMs() - sinceMs > URGENT_MS;
     return false;
   }
 
-  /** Somebody has waited for long, and no other copy can be begun. */
   get #isUrgent(): boolean {
     return this.#fullSyncs.size >= MAX_FULL_SYNCS && this.#hasOverdueReplica;
   }
@@ -124,7 +119,7 @@ export class FullSyncScheduler {
   #captureOrigin(source: SnapshotSource): FullSyncOrigin {
     const { backlog } = this.host;
     const database = this.parts.streamDatabase();
-    // A reader that begins here must be told the database; in our master's stream nothing can be inserted.
+    // A master emits SELECT again for the new reader. A replica cannot insert anything into its stream.
     if (database === undefined) backlog.forgetDatabase();
     return {
       replId: this.history.replId,
@@ -137,10 +132,10 @@ export class FullSyncScheduler {
     };
   }
 
-  /** Whether a copy can still be had, and the log from its cut on. */
+  /** Returns true if the start of the RDB and the backlog from its offset are both still available. */
   #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
     const { replId, offset, inSyncReplicas, source } = fullSync.origin;
-    if (isInSync(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
+    if (isInSync(inSyncReplicas, link.member)) return false; // it may have acknowledged later writes
     if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.history.replId) return false;
     return link.rdbOnly || offset >= this.host.backlog.start;
   }
@@ -176,7 +171,7 @@ export class FullSyncScheduler {
     this.wake();
   }
 
-  /** Each copy that may go on has its part of the time. */
+  /** Divides the time budget among the syncs that can continue. */
   #produce(): void {
     const isUrgent = this.#isUrgent;
     const due = this.#producing().filter((fullSync) => fullSync.mayProduce(isUrgent));

@@ -1,11 +1,9 @@
-// One copy of the data for all replicas that ask for it in time. The snapshot behind it is serialised once, and what
-// it gives is kept once: in memory for replicas that take a copy whose end is marked, as a file on disk for those that
-// must be told its size first. Each replica reads it at its own pace.
+// One RDB transfer, shared by several replicas that each read at their own pace. The snapshot is serialized
+// once: into memory for replicas that accept an EOF mark, and into a file for those that need the size first.
 //
-// In memory no more is kept than a window of it. While that is full the snapshot stands still, for the slowest replica
-// that still takes something; one that takes nothing is not waited for, and lags until the limit on the output of
-// replicas closes it. The beginning is kept until the window is full for the first time: until then whoever comes may
-// still share the copy, and is brought up to date by the log from the copy's cut on.
+// Memory holds only a window of the RDB. While the window is full, the snapshot pauses for the slowest
+// replica that still reads. A stuck replica lags until its output buffer limit closes it. Until the window
+// first fills, the start of the RDB is kept, so a new replica can join and then catch up from the backlog.
 import { Spool } from "../../io/disk.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
@@ -14,51 +12,47 @@ import { formatInSyncReplicas, type InSyncReplicas } from "../../replication/in-
 import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 
-/** Bytes of a copy kept in memory, as long as every replica takes them. */
+/** Bytes of the RDB kept in memory while every replica is reading. */
 export const FULL_SYNC_WINDOW_BYTES = 16 << 20;
-/** Bytes read from the file at a time. */
 const CHUNK_BYTES = 65536;
 
 const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
 
-/** One replica's share of a copy. */
+/** One replica's position in an RDB transfer. */
 export interface FullSyncReader {
-  /** What comes next, as far as it is there; use or copy it before anything else is done to the copy. */
+  /** Returns the next available bytes. They are valid until the next operation on the transfer. */
   peek(): Uint8Array;
-  /** So much of that was taken. */
   advance(length: number): void;
-  /** All of it was taken. */
   readonly isOver: boolean;
-  /** Bytes kept in memory until this replica has taken them. */
+  /** Bytes kept in memory until this replica has read them. */
   readonly lagBytes: number;
-  /** Nothing can be sent before the copy is complete. */
+  /** True while nothing can be sent because the size of the RDB is not known yet. */
   readonly isWaiting: boolean;
 }
 
-/** Which history the copy is part of, and what is in it. */
+/** The point in the replication history at which the snapshot was taken. */
 export interface FullSyncOrigin {
   readonly replId: string;
   readonly offset: number;
-  /** The database the stream goes on in. */
+  /** The database that is selected in the stream at that offset. */
   readonly database: number;
-  /** Whom the stream had named last, with cluster-write-acks. */
+  /** The in-sync replicas last announced in the stream (`cluster-write-acks`). */
   readonly inSyncReplicas: InSyncReplicas | undefined;
   readonly createdAtMs: number;
-  /** 40 characters that will not occur in the copy. */
+  /** The EOF mark: 40 random characters. */
   readonly mark: string;
   readonly source: SnapshotSource;
 }
 
 export class FullSync {
   readonly snapshot: Snapshot;
-  /** How many bytes it has, as far as it is produced. */
   readonly bytes = new SharedBytes();
   readonly #readers = new Map<ReplicaLink, EofMarkReader | SizePrefixedReader>();
-  /** Keeps the beginning for those who come later. */
-  #startPin: LogReader | undefined = this.bytes.open("door");
+  /** Keeps the start of the RDB in memory for replicas that join later. */
+  #startPin: LogReader | undefined = this.bytes.open("start");
   #spool: Spool | undefined;
-  /** How far the file has come. */
+  /** The position up to which the RDB has been written to the spool file. */
   #spooled: LogReader | undefined;
 
   constructor(
@@ -95,26 +89,23 @@ export class FullSync {
     return this.snapshot.isDone;
   }
 
-  /** Whether the beginning is still here. */
   get isJoinable(): boolean {
     return this.#startPin !== undefined;
   }
 
-  /** Gives a replica a share. To be called while the copy is open. Throws what the disk refuses. */
+  /** Requires `isJoinable`. Throws DiskError. */
   addReplica(link: ReplicaLink): FullSyncReader {
     const reader = link.supportsEof ? this.#openEofMarkReader() : this.#openSizePrefixedReader();
     this.#readers.set(link, reader);
     return reader;
   }
 
-  /** A replica has all of it, or is gone. */
   leave(link: ReplicaLink): void {
     this.#readers.get(link)?.close();
     this.#readers.delete(link);
     if (this.#readers.size === 0) this.close();
   }
 
-  /** Nobody wants it any more. */
   close(): void {
     if (this.#startPin !== undefined) this.bytes.close(this.#startPin);
     this.#startPin = undefined;
@@ -123,9 +114,8 @@ export class FullSync {
   }
 
   /**
-   * Goes on with the snapshot.
-   * @param hasTime whether there is time
-   * @param isUrgent others wait for a copy that cannot begin before this one ends: slow replicas are not waited for
+   * Serializes more of the snapshot.
+   * @param isUrgent true to stop waiting for slow replicas, because other replicas wait for this sync to end
    */
   produce(hasTime: () => boolean, isUrgent: boolean): void {
     if (this.isDone || !this.mayProduce(isUrgent)) return;
@@ -136,7 +126,7 @@ export class FullSync {
     this.spoolProduced();
   }
 
-  /** Whether there is room for more. */
+  /** Returns true if the window has room for more data. */
   mayProduce(isUrgent: boolean): boolean {
     if (this.snapshot.isWaitedFor) return true;
     let minLag = Infinity;
@@ -151,7 +141,7 @@ export class FullSync {
     return areAllSizePrefixed || isUrgent || minLag < FULL_SYNC_WINDOW_BYTES;
   }
 
-  /** What was produced goes to the file, and leaves memory when it may. */
+  /** Writes new data to the spool file, and releases the start of the RDB once the window has filled. */
   spoolProduced(): void {
     if (this.#startPin !== undefined && this.bytes.end >= FULL_SYNC_WINDOW_BYTES) {
       this.bytes.close(this.#startPin);
@@ -168,14 +158,15 @@ export class FullSync {
   }
 
   #openEofMarkReader(): EofMarkReader {
-    const reader = this.bytes.open("copy", 0);
+    const reader = this.bytes.open("replica", 0);
     if (reader === undefined) throw new Error("the start of the RDB transfer is no longer buffered");
     return new EofMarkReader(this, reader);
   }
 
   #openSizePrefixedReader(): SizePrefixedReader {
     if (this.#spool === undefined) {
-      this.#spool = new Spool(this.host.persistence.directory); // first: what the disk refuses must not keep the copy in memory
+      // Before the reader: a disk error must not leave the RDB pinned in memory.
+      this.#spool = new Spool(this.host.persistence.directory);
       this.#spooled = this.bytes.open("file", 0);
       this.spoolProduced();
     }
@@ -183,11 +174,11 @@ export class FullSync {
   }
 }
 
-/** `$EOF:<mark>`, the copy, the mark. */
+/** Sends `$EOF:<mark>`, the RDB and the mark. */
 class EofMarkReader implements FullSyncReader {
   isOver = false;
   readonly isWaiting = false;
-  /** The head, and later the mark, as far as it was not taken. */
+  /** The unsent part of the header or, at the end, of the mark. */
   #frame: Uint8Array;
   #hasEnded = false;
 
@@ -223,7 +214,7 @@ class EofMarkReader implements FullSyncReader {
   }
 }
 
-/** `$<size>`, the copy. */
+/** Sends `$<size>` and the RDB. */
 class SizePrefixedReader implements FullSyncReader {
   readonly lagBytes = 0;
   #head: Uint8Array | undefined;
@@ -245,7 +236,7 @@ class SizePrefixedReader implements FullSyncReader {
   peek(): Uint8Array {
     if (this.isWaiting) return NO_BYTES;
     if (this.#head === undefined) {
-      this.fullSync.spoolProduced(); // FLUSHALL may have had the snapshot completed outside of `produce`
+      this.fullSync.spoolProduced(); // FLUSHALL may have completed the snapshot outside of `produce`
       this.#head = encoder.encode(`$${this.fullSync.bytes.end}\r\n`);
     }
     return this.#head.length > 0 ? this.#head : this.spool.readAt(this.#readBytes, CHUNK_BYTES);

@@ -1,7 +1,7 @@
-// One replica of ours: what it said of itself, how far it is, and the bytes on their way to it.
+// The master's connection to one replica: its REPLCONF settings, its offsets and its output.
 //
-//   introduced -> waiting for a copy -> copying -> awaiting its first acknowledgement -> online
-//        '---------------------- (goes on from an offset) -----------------------------^
+//   handshake -> waiting -> transferring -> awaitingAck -> online
+//       '----------------- (partial resync) ----------------^
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
@@ -10,12 +10,11 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { FullSyncReader } from "./full-sync.ts";
 import type { Totals } from "../base/stats.ts";
 
-/** A replica whose socket has taken nothing for so long is not waited for. */
+/** A replica whose socket accepts nothing for this long is stuck, and no longer throttles a full sync. */
 const STUCK_MS = 1000;
-/** One that takes less than this in a second is slow, bytes: no link that replicas can follow a master over is. */
+/** A replica that reads less than this per second is slow. Any usable replication link is faster. */
 const SLOW_BYTES = 1 << 20;
 const RATE_INTERVAL_MS = 1000;
-/** How often one that waits for its copy is shown that we live. */
 const KEEPALIVE_INTERVAL_MS = 1000;
 
 const LINE_BREAK = Uint8Array.of(10);
@@ -24,38 +23,31 @@ export class ReplicaLink implements ConnectedReplica {
   phase: "handshake" | "waiting" | "transferring" | "awaitingAck" | "online" = "handshake";
   port = 0;
   address = "";
-  /** Capabilities it named. */
   supportsEof = false;
   supportsPsync2 = false;
-  /** Who it is, where it is a node of ours. */
+  /** Set if the replica is a slotmesh cluster node. */
   member: ReplicaIdentity | undefined;
-  /** Whom it takes us for, where it says so. */
+  /** The node ID that the replica expects its master to have, if it sent one. */
   masterId: string | undefined;
-  /** Wants a copy and no stream. */
   rdbOnly = false;
   withoutKeys = false;
   reader: LogReader | undefined;
   ackOffset = 0;
-  /** What its append-only file has on disk. */
+  /** The replication offset that the replica has fsynced to its AOF. */
   syncedOffset = 0;
   ackAtMs = 0;
-  /** Since when more waits for it than the soft limit allows; 0 = it does not. */
+  /** When the output exceeded the soft limit; 0 while it is below the limit. */
   overSoftSinceMs = 0;
-  /** Its socket has taken nothing for a while. */
   isStuck = false;
-  /** It takes something, and hardly anything. */
   isSlow = false;
-  /** Its share of a copy. */
   #fullSync: FullSyncReader | undefined;
-  /** The line that answers PSYNC has not gone out yet: what follows it is kept. */
+  /** Output that must wait until the reply to PSYNC has been sent. */
   #buffered: Uint8Array[] | undefined;
   #isClosed = false;
-  /** When its socket took something last, as far as looked at, and how much had been sent then. */
   #progressAtMs = 0;
   #sentBytes = 0;
   #seenBytes = 0;
   #keepaliveAtMs = 0;
-  /** When it was last looked at how much it takes in a second, and what it had taken by then. */
   #rateSampledAtMs = 0;
   #rateSampleBytes = 0;
 
@@ -68,13 +60,13 @@ export class ReplicaLink implements ConnectedReplica {
     return this.address === "" ? this.client.connection.remoteAddress : this.address;
   }
 
-  /** Bytes kept for it: not yet read from the copy and the log, and queued for its socket. */
+  /** Bytes of the RDB, the backlog and the socket's queue that the replica has not read yet. */
   lagBytes(backlog: Backlog): number {
     const unread = this.reader === undefined ? 0 : backlog.end - this.reader.position;
     return unread + (this.#fullSync?.lagBytes ?? 0) + this.client.connection.queuedBytes;
   }
 
-  /** The reply at hand is about to be sent; `then` runs once it was. */
+  /** Buffers all output until the current reply has been sent, then calls `then`. */
   afterReply(then: () => void): void {
     this.#buffered = [];
     soon(() => {
@@ -86,7 +78,7 @@ export class ReplicaLink implements ConnectedReplica {
     });
   }
 
-  /** @param bytes the caller's again when this returns */
+  /** The caller may reuse `bytes` after the call. */
   send(bytes: Uint8Array): void {
     this.#sentBytes += bytes.length;
     this.totals.replicationOutputBytes += bytes.length;
@@ -94,7 +86,7 @@ export class ReplicaLink implements ConnectedReplica {
     else this.client.connection.send(bytes);
   }
 
-  /** @param reader what follows the copy; undefined = nothing */
+  /** @param reader the start of the stream that follows the RDB; undefined for REPLCONF RDB-ONLY */
   beginFullSync(fullSync: FullSyncReader, reader: LogReader | undefined): void {
     this.phase = "transferring";
     this.#fullSync = fullSync;
@@ -102,10 +94,8 @@ export class ReplicaLink implements ConnectedReplica {
   }
 
   /**
-   * Sends what there is for it, its copy and then the log, as far as the socket takes it: only what it left of one
-   * piece waits here, all else where it is kept for all replicas.
-   * @param budgetBytes about how many bytes
-   * @returns how many were sent
+   * Sends the RDB and then the backlog, until the socket is full or about `budgetBytes` are sent. Only the
+   * rest of one chunk is queued per replica: all other data stays in shared buffers. Returns the bytes sent.
    */
   pump(backlog: Backlog, budgetBytes: number): number {
     let sent = 0;
@@ -125,7 +115,7 @@ export class ReplicaLink implements ConnectedReplica {
     return this.phase === "online" && this.reader !== undefined ? backlog.peek(this.reader) : undefined;
   }
 
-  /** A copy that ended by a mark is followed by nothing until the replica speaks. */
+  /** After an RDB that ends with an EOF mark, the stream starts only when the replica sends an ACK. */
   #advanceFullSync(fullSync: FullSyncReader, length: number): void {
     fullSync.advance(length);
     if (!fullSync.isOver) return;
@@ -134,9 +124,8 @@ export class ReplicaLink implements ConnectedReplica {
   }
 
   /**
-   * Looks at whether the socket takes what it is sent, and shows life to a replica that has to wait. To be called now and
-   * then.
-   * @returns since when it has taken nothing, unix milliseconds
+   * Called periodically. Updates `isStuck` and `isSlow`, and sends a keepalive to a replica that waits for
+   * its RDB. Returns the time at which the socket last accepted data.
    */
   checkProgress(nowMs: number): number {
     const hasQueuedOutput = this.client.connection.queuedBytes > 0;

@@ -1,5 +1,5 @@
-// How much of the master's stream this replica has on disk, which WAITAOF at the master counts. The append-only file counts
-// bytes of its own. So where both end is noted when a sync begins, and once the file is on disk up to there the stream is.
+// The replication offset that a replica has fsynced, which WAITAOF on its master needs. The AOF has its own
+// offsets, so both are recorded when an fsync starts, and the replication offset counts once it completes.
 import type { Backlog } from "../../replication/backlog.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 
@@ -14,7 +14,7 @@ export class SyncedOffset {
 
   constructor(private readonly logs: Logs) {}
 
-  /** Undefined = no append-only file is kept. */
+  /** Undefined if the AOF is off. */
   get value(): number | undefined {
     const { aof, backlog } = this.logs;
     if (aof.state === "off") return undefined;
@@ -25,13 +25,12 @@ export class SyncedOffset {
     return this.#offset;
   }
 
-  /** A sync begins. */
   markSyncStart(): void {
     const { aof, backlog } = this.logs;
     this.#syncStart = { offset: backlog.end, loggedTo: aof.loggedTo };
   }
 
-  /** The offsets are those of another history now. */
+  /** Called after a full sync, which invalidates the recorded offsets. */
   reset(): void {
     this.#offset = 0;
     this.#syncStart = undefined;

@@ -1,3 +1,4 @@
-// What a node needs to be a sentinel. A server never loads it: whoever starts a sentinel hands it to the node.
+// The code that only a sentinel needs. The launcher passes this module to the node, so a server never loads
+// it.
 export { sentinelTable } from "../../sentinel/commands/rows.ts";
 export { readState, Sentinel } from "./sentinel.ts";

@@ -1,5 +1,5 @@
-// A sentinel in its process: the machine of sentinel/ with sockets, a clock, its configuration file and the operator's
-// scripts. Its clients are those of the node it is part of.
+// Runs the Sentinel state machine on sockets, a timer, the configuration file and the operator's scripts. The
+// node serves the sentinel's clients.
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
 import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
@@ -35,7 +35,7 @@ export interface SentinelParts {
   readonly config: Config;
   readonly log: Log;
   readonly pubsub: NodePubSub;
-  /** False = nothing in its directory needs to survive a crash. */
+  /** False if the configuration file need not survive a crash. */
   readonly isDurable: boolean;
   /** Ends the node as a crash would. */
   simulateCrash(): void;
@@ -61,7 +61,7 @@ export class Sentinel implements SentinelApi {
     this.#machine = new SentinelMachine(this.state, randomFraction, nowMs());
   }
 
-  /** Begins to watch. Throws StartError when the configuration file cannot be written. */
+  /** Starts monitoring. Throws StartError if the configuration file cannot be written. */
   start(): void {
     const error = this.#save();
     if (error !== undefined)
@@ -75,7 +75,7 @@ export class Sentinel implements SentinelApi {
   stop(): void {
     this.#timer?.stop();
     this.#channels.closeAll();
-    this.#scripts.clear(); // they run on to their end: half a move of an address is worse than none
+    this.#scripts.clear(); // the scripts keep running: an interrupted one could leave an address half moved
   }
 
   runRequest<Answer>(decide: (step: StepContext) => Answer): Answer {
@@ -150,7 +150,7 @@ export class Sentinel implements SentinelApi {
     this.#feed({ type: "scriptStarted", job, pid: script.pid });
   }
 
-  /** @returns why the file could not be written */
+  /** Rewrites the configuration file. Returns the reason if that fails. */
   #save(): string | undefined {
     const { config, isDurable } = this.parts;
     try {
@@ -168,13 +168,15 @@ export class Sentinel implements SentinelApi {
 /** Resolves a script's path against `dir`. As in Redis, PATH is not searched. */
 const scriptPath = (config: Config, path: string): string => absolute(toUnicode(path), config.path("dir"));
 
-/** Once a sentinel has written down what it knows, with its id, it has taken over what included files say. */
+/**
+ * Ignores included files once the sentinel has saved its ID, because the saved state contains their settings.
+ */
 function currentLines(lines: readonly Line[]): readonly Line[] {
   const own = lines.filter(({ isIncluded }) => isIncluded !== true);
   return savedId(own.map(({ words }) => words.slice(1))) === undefined ? lines : own;
 }
 
-/** What the lines that begin with `sentinel` say. */
+/** Builds the state from the `sentinel` lines of the configuration. */
 export function readState(config: Config, refuse: ConfigErrorHandler = throwConfigError): SentinelState {
   const lines = currentLines(config.sentinelLines ?? []);
   const words = lines.map((line) => line.words.slice(1));

@@ -1,5 +1,5 @@
-// Keys of whole slots that change hands in one step, which no request says. Clients that cache or WATCH them are told a few keys at a
-// time: of those that another node serves from now on, while they stay here for a while, and of those that have arrived.
+// Invalidates the keys of slots that were imported or lost in one step, without a request per key. Clients
+// that cache or WATCH these keys are notified incrementally.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import { type Keys, slotAt } from "../../engine/keys.ts";
@@ -7,7 +7,7 @@ import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { KeyChangeSink } from "./key-feed.ts";
 
-/** Keys told of in one step: some hundred microseconds. */
+/** Keys per step, which takes a few hundred microseconds. */
 const STEP_KEYS = 128;
 
 export interface SlotKeyInvalidatorParts {
@@ -17,7 +17,7 @@ export interface SlotKeyInvalidatorParts {
 
 export class SlotKeyInvalidator {
   readonly #slots = new SlotSet();
-  /** Where the walk over the keys of the first of them goes on. */
+  /** The scan cursor in the first pending slot. */
   #cursor = 0n;
 
   constructor(
@@ -28,10 +28,10 @@ export class SlotKeyInvalidator {
   add(slots: readonly number[]): void {
     if (!this.audience.hasWatchedKeys) return;
     for (const slot of slots) this.#slots.add(slot);
-    this.#cursor = 0n; // perhaps the slot at hand has come again
+    this.#cursor = 0n; // the current slot may have been added again
   }
 
-  /** Tells of a few keys; whether there are more. */
+  /** Invalidates one batch of keys. Returns true if work remains. */
   step(): boolean {
     if (this.#slots.size === 0) return false;
     if (!this.audience.hasWatchedKeys) this.#slots.clear();
@@ -44,7 +44,7 @@ export class SlotKeyInvalidator {
     return this.#slots.size > 0;
   }
 
-  /** @returns where to go on; 0n = there is nothing behind it */
+  /** Returns the next cursor, or 0n at the end of the keyspace. */
   #invalidateBatch(cursor: bigint): bigint {
     const { memory, keys } = this.parts;
     const found: Uint8Array[] = [];
