@@ -30,7 +30,7 @@ import { Admin } from "./introspection/admin.ts";
 import { ImportInvalidations } from "./migration/atomic/import-invalidations.ts";
 import { BlockedKeys } from "./pubsub/blocked-keys.ts";
 import { Changes } from "./writes/changes.ts";
-import type { ClientConnection, ClientHost } from "./connections/client.ts";
+import { ReplyBarrier } from "./connections/reply-barrier.ts";
 import { limitClients } from "./connections/limit.ts";
 import { Clients } from "./connections/clients.ts";
 import { Cluster } from "./cluster/cluster.ts";
@@ -109,7 +109,7 @@ const GATE_DIRECTIVES = [
 /** What is loaded in so long is in memory before the node serves at all, microseconds. */
 const FIRST_LOAD_US = 50_000;
 
-export class Node implements ClientHost, Server {
+export class Node implements Server {
   readonly table: CommandTable;
   readonly memory = new Memory({ seed: randomWords() });
   readonly requests = new RequestArena(this.memory);
@@ -125,6 +125,7 @@ export class Node implements ClientHost, Server {
   readonly role = new NodeRole();
   readonly stats: Stats;
   readonly log: Log;
+  readonly replyBarrier = new ReplyBarrier();
   readonly clients: Clients;
   readonly ports: Ports;
   readonly status: NodeStatus;
@@ -234,8 +235,9 @@ export class Node implements ClientHost, Server {
     this.gates = new Gates(this.table, new NodeGateContext(this));
 
     // connections
-    this.clients = new Clients(this);
-    this.ports = new Ports(this);
+    const { directory, domain, replyBarrier, requests } = this;
+    this.clients = new Clients({ config, log, replyBarrier, requests, stats });
+    this.ports = new Ports({ config, directory, domain, log });
 
     // writes
     const { clients, gates, role } = this;
@@ -289,6 +291,7 @@ export class Node implements ClientHost, Server {
     this.disownedKeys = new SlotKeyInvalidator(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
+    clients.bus = this.cluster?.bus;
     this.sentinel = sentinelRole === undefined ? undefined : new sentinelRole.Sentinel(this);
 
     // introspection
@@ -304,6 +307,14 @@ export class Node implements ClientHost, Server {
     this.observer = new CommandObserver(this);
     this.dispatcher = this.#newDispatcher();
 
+    clients.clientClosed.on((client) => {
+      this.replication.master.left(client);
+      this.tracking.onClientClosed(client);
+      this.transactions.onClientClosed(client);
+      this.pubsub.unsubscribeAll(client);
+      this.blockedClients.onClientClosed(client);
+      this.restores.onClientClosed(client);
+    });
     this.#watchConfig();
     this.changes.listener = (change) => {
       if (change.database === IMPORTING_DATABASE) return;
@@ -343,7 +354,7 @@ export class Node implements ClientHost, Server {
     const { observer, slotStats, stats } = this;
     const { counters } = slotStats;
     const timer = counters === undefined ? new CallTimer(stats, observer) : new SlotTimer(this, counters);
-    return new Dispatcher(this, timer);
+    return (this.clients.dispatcher = new Dispatcher(this, timer));
   }
 
   #requireSentinel(): Sentinel {
@@ -479,16 +490,6 @@ export class Node implements ClientHost, Server {
 
   exitOnDiskError(reason: string): void {
     this.status.exitOnDiskError(reason);
-  }
-
-  onClientClosed(client: ClientConnection): void {
-    this.clients.remove(client);
-    this.replication.master.left(client);
-    this.tracking.onClientClosed(client);
-    this.transactions.onClientClosed(client);
-    this.pubsub.unsubscribeAll(client);
-    this.blockedClients.onClientClosed(client);
-    this.restores.onClientClosed(client);
   }
 
   get clusterEnabled(): boolean {

@@ -1,22 +1,18 @@
-// `maxmemory-clients`: what all clients together may take for requests that have not run and replies that have not gone out. Beyond,
-// those that take most are closed first.
+// `maxmemory-clients`: limits the total memory of pending requests and unsent replies. Above the limit, the
+// clients that use the most memory are closed first.
 import type { Config } from "../../config/config.ts";
 import type { Stats } from "../base/stats.ts";
 import type { ClientConnection } from "./client.ts";
 
-/** A lower limit counts as this. */
 const MIN_LIMIT_BYTES = 131_072;
-
-export interface ClientEvictionParts {
-  readonly config: Config;
-  readonly stats: Stats;
-}
 
 export class ClientEviction {
   #limitBytes = Infinity;
 
-  constructor(private readonly parts: ClientEvictionParts) {
-    const { config } = parts;
+  constructor(
+    config: Config,
+    private readonly stats: Stats,
+  ) {
     const updateLimit = (): void => {
       const limit = config.number("maxmemory-clients");
       const bytes = limit < 0 ? (config.number("maxmemory") * -limit) / 100 : limit;
@@ -26,7 +22,7 @@ export class ClientEviction {
     config.watch("maxmemory", updateLimit);
   }
 
-  /** To be called now and then. */
+  /** Called by the cron. */
   evictIfNeeded(clients: Iterable<ClientConnection>): void {
     if (this.#limitBytes === Infinity) return;
     const counted = [...clients].filter(({ isMemoryCounted }) => isMemoryCounted);
@@ -38,7 +34,7 @@ export class ClientEviction {
       client.close(
         `Evicting client with the highest memory use: all clients use ${total} bytes, above maxmemory-clients`,
       );
-      this.parts.stats.totals.evictedClients++;
+      this.stats.totals.evictedClients++;
       total -= bytesByClient.get(client)!;
       if (total <= this.#limitBytes) return;
     }

@@ -1,147 +1,131 @@
-// A client's connection: its place in the protocol, its input, and what it is allowed and waiting for.
+// A client connection: its protocol settings, its input and its state.
+import { STATE_ARGC, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
 import type { Client, ClientBuffers, ClientKind } from "../../commands/context.ts";
+import type { SubscriptionKind } from "../../commands/subscriptions.ts";
 import type { TrackingState } from "../../commands/tracking.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
-import type { Backlog } from "../../replication/backlog.ts";
-import { Decoder } from "../../resp/decoder.ts";
-import { encodeRequest } from "../../resp/encode.ts";
 import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
-import { currentArgumentBytes, buffersOf } from "./buffers.ts";
-import { NEEDS_AUTH, NEEDS_UNSUBSCRIBED } from "../base/gates.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { NodeAof } from "../persistence/aof/aof.ts";
-import type { NodeReplication } from "../replication/replication.ts";
-import type { Dispatcher } from "../execution/dispatch.ts";
-import type { Clients } from "./clients.ts";
+import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
+import { Decoder } from "../../resp/decoder.ts";
+import { NEEDS_AUTH, NEEDS_UNSUBSCRIBED } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
+import { type BlockedOn, type ClientState, CLOSED, CLOSING, POSTPONED, READY } from "./client-state.ts";
 import { Input, type RequestBlock } from "./input.ts";
-import type { ClientSubscriptions } from "../pubsub/pubsub.ts";
-import type { Runs } from "../pubsub/pushes.ts";
+import type { ClientOutput } from "./reply-barrier.ts";
+import { encodeInlineRequest } from "./request-queue.ts";
 import type { Transaction } from "./transaction.ts";
 
-const EMPTY_SET = { size: 0 };
-const NO_SUBSCRIPTIONS = { channel: EMPTY_SET, pattern: EMPTY_SET, shard: EMPTY_SET };
+export type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
-/** What a connection needs of the node it belongs to. */
 export interface ClientHost {
   readonly requests: RequestArena;
-  readonly dispatcher: Dispatcher;
-  readonly clients: Clients;
-  readonly replication: NodeReplication;
   readonly log: Log;
-  /** A client is gone: all who know of it forget it. */
-  onClientClosed(client: ClientConnection): void;
+  monitorCount: number;
+  /** Runs the complete requests of a chunk. */
+  readonly dispatcher: { receive(client: ClientConnection, chunk: Uint8Array): void };
+  beforeRepliesSent(client: ClientConnection, byteCount: number): void;
+  onRepliesSent(client: ClientConnection, byteCount: number): void;
+  remove(client: ClientConnection): void;
 }
 
-/** The connection behind a client as handlers see it: all clients of a node are such. */
+/** Converts the client that a command handler sees. Every client of a node is a ClientConnection. */
 export function connectionOf(client: Client): ClientConnection {
   if (client instanceof ClientConnection) return client;
   throw new Error(`client ${client.id} is not a ClientConnection`);
 }
 
-/** What is written is logged for replicas and for the append-only file. */
+/** The end offsets of the replication backlog and of the AOF. */
 export interface Logs {
-  readonly backlog: Backlog;
-  readonly aof: NodeAof;
+  readonly backlog: { readonly end: number };
+  readonly aof: { readonly loggedTo: number };
 }
 
-/** What a server's process grows by with each connection that says nothing, most of it JavaScript's objects. */
+/** Process memory per idle connection, mostly JavaScript objects. */
 const CONNECTION_BYTES = 2048;
-/** And with each key that is watched, and each subscription. */
 const WATCH_OR_SUBSCRIPTION_BYTES = 512;
 
 export class ClientConnection implements Client, ConnectionHandler {
+  /** Only this class assigns the state. */
+  state: ClientState = READY;
+  /** True while a batch of requests runs. Their bytes stay in place, even if the connection closes. */
+  isRunning = false;
   name = "";
   libraryName = "";
   libraryVersion = "";
   database = 0;
   #protocol: 2 | 3 = 2;
-  /** The version that what runs now replies in: a script has its own. */
+  /** The RESP version of the current reply. A script has its own. */
   replyProtocol: 2 | 3 = 2;
-  /** Gates of gates.ts that are closed for this client alone. */
+  /** The gates that are closed for this client only. */
   closedGates = 0;
-  /** READONLY was said: a replica serves this client's reads. */
+  /** Set by READONLY. */
   readsReplica = false;
-  /** ASKING was said just before: an importing slot serves the next request. */
+  /** Set by ASKING, for the next request. */
   asking = false;
-  /** The stream of our master: nothing of it is refused or redirected. */
+  /** The replication stream from this node's master. Its requests are never rejected or redirected. */
   isMaster = false;
-  /** CLIENT REPLY; `skipping` mutes the reply of the very next request. */
+  /** Set by SYNC and PSYNC. */
+  isReplica = false;
+  /** Set by CLIENT REPLY. "skipping" suppresses the reply to the next request. */
   replyMode: "on" | "off" | "skip" | "skipping" = "on";
   lastActiveAtMs: number;
-  /** More bytes than this may not wait to be run. */
+  /** Maximum bytes of input that may wait to run. */
   inputLimit = Infinity;
-  /** Row id of the last command, run or not; -1 = none yet, or unknown. */
+  /** Row id of the last command, even if it was rejected; -1 if none or unknown. */
   lastCommand = -1;
-  /** Where the log ended when its last batch had run; in a transaction, when MULTI had. */
+  /** The log offsets after the client's last batch or, inside a transaction, after MULTI. */
   backlogOffset = 0;
-  /** The same in the log of the append-only file. */
   aofOffset = 0;
-  /** Address of the first request of the batch at hand. */
+  /** Address of the first request of the current batch. */
   batchStart = 0;
 
-  /** Set for a connection that is sent more than replies: its socket has taken all that was queued. */
+  /** Called when the socket has accepted all queued output. Set for replicas. */
   onDrained: (() => void) | undefined;
-
-  /** Told every error this client's requests end in; set for our master, whom no reply tells. */
+  /** Called with each error reply. Set for the master, which receives no replies. */
   onError: ((text: string) => void) | undefined;
-  /** Asked about commands that do not exist; true = it was dealt with. */
+  /** Returns true if it has handled the unknown command. */
   onUnknownCommand: ((name: string) => boolean) | undefined;
-  /** Told what it says by ECHO. */
+  /** Called with the argument of each ECHO. */
   onControlRecord: ((text: string) => void) | undefined;
 
   readonly decoder = new Decoder();
   readonly input: Input;
-  /** Its requests are being run: their bytes stay where they are, whatever becomes of the connection. */
-  isRunning = false;
-  isPostponedOrBlocked = false;
-  isFinishing = false;
-  #isClosed = false;
-  /** CLIENT NO-EVICT. */
   isNoEvict = false;
-  /** CLIENT NO-TOUCH. */
   isNoTouch = false;
   tracking: TrackingState | undefined;
   #subscriptions: ClientSubscriptions | undefined;
-  /** What waits for it in the block of server/pubsub/pushes.ts. */
-  readonly pushes: Runs = [];
-  /** MULTI was said. */
+  /** Start and end offsets of this client's pending pushes in the buffer of pubsub/pushes.ts. */
+  readonly pushes: number[] = [];
   transaction: Transaction | undefined;
+  /** A watched key has changed. */
   isDirty = false;
-  /** A script of its runs: its requests are those that the script calls. */
+  /** True while the current requests are calls from this client's script. */
   isInScript = false;
-  /** The keys that script was given, while keys are remembered for this client: whatever the script reads, it is taken for them. */
+  /** The script's declared keys. Client tracking records these keys, whatever the script reads. */
   scriptKeys: readonly string[] | undefined;
-  /** How many keys it WATCHes. */
   watchedCount = 0;
-  /** Bytes of replies handed to the socket so far. */
+  /** Total bytes of replies passed to the socket. */
   writtenBytes = 0;
-  /** The most of them at once since the cron last began to count. */
+  /** The largest batch of replies since the last reset by the cron. */
   replyPeakBytes = 0;
-  /** Bytes that waited for the socket when the cron last looked. */
   #previousOutputBytes = 0;
   #isMonitor = false;
-  /** What came while the client was held, the request it was held at first. */
+  /** Input that waits while the client is suspended. A postponed request comes first. */
   readonly #bufferedInput = new BufferedChunks();
-  /** Its request waits for an answer. */
-  #isBlocked = false;
-  /** Bytes of that request's arguments. */
-  #blockedBytes = 0;
-  /** It waits for keys to come to be. */
-  isBlockedOnKeys = false;
-  /** The request it does so in, for the slow log: what is kept of its arguments, and how long it took so far. */
+  /** For the slow log: the truncated arguments of a request that is blocked on keys, and its time so far. */
   pendingSlowlogEntry: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
-  #isUnblocked = false;
 
   constructor(
     readonly id: number,
     readonly connection: Connection,
+    readonly output: ClientOutput,
     private readonly host: ClientHost,
     readonly createdAtMs: number,
   ) {
+    connection.output = output;
     this.input = new Input(host.requests, this.decoder);
     this.lastActiveAtMs = createdAtMs;
   }
@@ -151,8 +135,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   set protocol(version: 2 | 3) {
-    this.#protocol = version;
-    this.replyProtocol = version;
+    this.#protocol = this.replyProtocol = version;
   }
 
   received(chunk: Uint8Array): void {
@@ -163,58 +146,81 @@ export class ClientConnection implements Client, ConnectionHandler {
     this.onDrained?.();
   }
 
-  /** It has had its last reply, and takes no part in anything any more: its peer may let the connection stand for long. */
+  /** Removes the client after its last reply, because the peer may keep the socket open for a long time. */
   finished(): void {
     this.closed();
   }
 
   closed(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.isFinishing = true;
+    if (this.state === CLOSED) return;
+    this.state = CLOSED;
     if (!this.isRunning) this.input.release();
     this.#bufferedInput.clear();
-    this.host.onClientClosed(this);
+    this.host.remove(this);
   }
 
-  /** Closes at once; `reason` goes to the log. */
+  /** Closes immediately and logs the reason. */
   close(reason: string): void {
-    this.isFinishing = true;
+    this.finish();
     this.host.log.warn(`Closing client ${this.address}: ${reason}`);
     this.connection.close();
   }
 
-  /** Closes once the replies so far have gone out; nothing more of its input runs. */
+  /** Closes after the replies of the current batch are sent. No more input runs. */
   finish(): void {
-    this.isFinishing = true;
+    this.#enter(CLOSING);
   }
 
-  /** Closes once all that was sent has gone out. */
+  /** Like `finish`, outside of a batch. */
   end(): void {
-    this.isFinishing = true;
+    this.finish();
     this.connection.finish();
   }
 
-  /** Until it is, the gate of authentication is closed and its requests may not be large. */
+  #enter(state: ClientState): void {
+    if (!this.isFinishing) this.state = state;
+  }
+
+  get isFinishing(): boolean {
+    return this.state === CLOSING || this.state === CLOSED;
+  }
+
+  /** True while new input is buffered to run later. */
+  get isSuspended(): boolean {
+    return this.state !== READY && !this.isFinishing;
+  }
+
+  get isWaiting(): boolean {
+    return this.state === POSTPONED || this.state.kind === "blocked";
+  }
+
+  get isBlockedOnKeys(): boolean {
+    return this.state.kind === "blocked" && this.state.on === "keys";
+  }
+
+  /** An unauthenticated client may only send small requests. */
   get authenticated(): boolean {
     return (this.closedGates & NEEDS_AUTH) === 0;
   }
 
   set authenticated(value: boolean) {
-    this.closedGates = value ? this.closedGates & ~NEEDS_AUTH : this.closedGates | NEEDS_AUTH;
+    this.setGate(NEEDS_AUTH, !value);
     this.decoder.trusted = value;
+  }
+
+  setGate(gate: number, isClosed: boolean): void {
+    this.closedGates = isClosed ? this.closedGates | gate : this.closedGates & ~gate;
   }
 
   get kind(): ClientKind {
     if (this.isMaster) return "master";
-    if (this.host.replication.isReplica(this)) return "replica";
+    if (this.isReplica) return "replica";
     return this.#subscriptions === undefined ? "normal" : "pubsub";
   }
 
-  /** What it takes counts for `maxmemory-clients`: replicas and our master have limits of their own. */
+  /** True if the client counts towards `maxmemory-clients`. Replicas and the master have their own limits. */
   get isMemoryCounted(): boolean {
-    const { kind } = this;
-    return kind === "normal" || kind === "pubsub";
+    return !this.isMaster && !this.isReplica;
   }
 
   get isEvictable(): boolean {
@@ -227,8 +233,7 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   set subscriptions(all: ClientSubscriptions | undefined) {
     this.#subscriptions = all;
-    this.closedGates =
-      all === undefined ? this.closedGates & ~NEEDS_UNSUBSCRIBED : this.closedGates | NEEDS_UNSUBSCRIBED;
+    this.setGate(NEEDS_UNSUBSCRIBED, all !== undefined);
   }
 
   get isMonitor(): boolean {
@@ -236,7 +241,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   set isMonitor(value: boolean) {
-    if (value !== this.#isMonitor) this.host.clients.monitorCount += value ? 1 : -1;
+    if (value !== this.#isMonitor) this.host.monitorCount += value ? 1 : -1;
     this.#isMonitor = value;
   }
 
@@ -252,7 +257,7 @@ export class ClientConnection implements Client, ConnectionHandler {
     return formatServerAddress(this.connection);
   }
 
-  /** What came and was not decoded yet; while its requests run, all of their batch. */
+  /** Bytes received but not decoded. While requests run, includes their whole batch. */
   get inputBytes(): number {
     const { decoder, input } = this;
     const bytes = this.isRunning ? input.end - this.batchStart : input.bufferedBytes - decoder.decodedBytes;
@@ -261,11 +266,24 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   get argumentBytes(): number {
     if (this.isRunning) return currentArgumentBytes(this.host.requests);
-    return this.#isBlocked ? this.#blockedBytes : this.decoder.argumentBytes;
+    return "argumentBytes" in this.state ? this.state.argumentBytes : this.decoder.argumentBytes;
   }
 
+  /** Buffer sizes for CLIENT LIST. The reply arena is shared by all clients. */
   get buffers(): ClientBuffers {
-    return buffersOf(this, this.host.requests);
+    const { connection, input } = this;
+    const { memory } = this.host.requests;
+    const from = memory.getU32(STATE_REPLY);
+    return {
+      inputBytes: this.inputBytes,
+      inputFreeBytes: Math.max(0, input.capacityBytes - input.bufferedBytes),
+      argumentBytes: this.argumentBytes,
+      replyCapacityBytes: memory.getU32(STATE_REPLY_LIMIT) - from,
+      replyPeakBytes: this.replyPeakBytes,
+      replyBytes: this.isRunning ? memory.getU32(STATE_REPLY_END) - from : 0,
+      queuedBlocks: connection.queuedBlocks,
+      queuedBytes: connection.queuedBytes,
+    };
   }
 
   get isReading(): boolean {
@@ -284,27 +302,20 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.input.capacityBytes + this.queuedBytes + this.jsHeapBytes;
   }
 
-  /** Of `memoryBytes`, what lies outside of the engine's heap. */
+  /** The part of `memoryBytes` that is outside the engine's heap. */
   get jsHeapBytes(): number {
-    const { channel, pattern, shard } = this.#subscriptions ?? NO_SUBSCRIPTIONS;
-    const entryCount = this.watchedCount + channel.size + pattern.size + shard.size;
-    return (
-      CONNECTION_BYTES +
-      entryCount * WATCH_OR_SUBSCRIPTION_BYTES +
-      this.#bufferedInput.byteCount +
-      this.outputBytes
-    );
+    const all = this.#subscriptions;
+    const entryCount = this.watchedCount + (all ? all.channel.size + all.pattern.size + all.shard.size : 0);
+    const bufferedBytes = this.#bufferedInput.byteCount + this.outputBytes;
+    return CONNECTION_BYTES + entryCount * WATCH_OR_SUBSCRIPTION_BYTES + bufferedBytes;
   }
 
-  /**
-   * False for those that are meant to be silent, whom `timeout` does not concern: they wait for what others do, or speak
-   * under rules of their own, as masters and replicas.
-   */
+  /** `timeout` does not apply to clients that wait for others. Masters and replicas have their own timeout. */
   get isSubjectToTimeout(): boolean {
-    return !this.isPostponedOrBlocked && !this.#isMonitor && this.kind === "normal";
+    return !this.isSuspended && !this.#isMonitor && this.kind === "normal";
   }
 
-  /** A client that takes what it is sent, however slowly, is not silent. */
+  /** Called by the cron. A client that reads its output, however slowly, is not idle. */
   updateOutputActivity(nowMs: number): void {
     const { outputBytes } = this;
     if (outputBytes !== this.#previousOutputBytes) this.lastActiveAtMs = nowMs;
@@ -319,22 +330,20 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.transaction?.queue.capacityBytes ?? 0;
   }
 
-  /** EXEC runs what it queued, or a script runs: its requests are part of one. */
+  /** True while the current request is part of EXEC or of a script. */
   get isExecuting(): boolean {
     return this.isInScript || this.transaction?.isExecuting === true;
   }
 
-  /** What is in the logs now is what this client has written or seen. */
+  /** Records that the client may have written or read everything that is logged now. */
   recordLogOffsets({ backlog, aof }: Logs): void {
     this.backlogOffset = backlog.end;
     this.aofOffset = aof.loggedTo;
   }
 
   /**
-   * Where a log ended before the request at hand, as far as this client's requests went: what others have written
-   * since its last one is none of its business.
-   * @param end where the log ends now
-   * @param recordedOffset where it ended when that was noted last
+   * Returns a log's offset after this client's previous request. Later writes of other clients do not count.
+   * @param end the current end of the log
    */
   offsetBeforeRequest(end: number, recordedOffset = this.backlogOffset): number {
     const ranNothingSince = this.isExecuting || this.decoder.start === this.batchStart;
@@ -345,128 +354,109 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.isMaster || this.isExecuting;
   }
 
-  /** Whether more waits to be run than a client may make wait. */
   get isOverInputLimit(): boolean {
     return this.input.bufferedBytes + (this.transaction?.queue.length ?? 0) > this.inputLimit;
   }
 
-  /** Sends what is in the arena and empties it. */
+  /** Sends the contents of the arena and empties it. */
   sendReplies(replies: ReplyArena): void {
     const { length } = replies;
     if (length > 0) {
-      const { outputLimits } = this.host.clients;
-      if (length >= outputLimits.checkThresholdBytes) outputLimits.check(this, this.lastActiveAtMs, length);
+      this.host.beforeRepliesSent(this, length);
       this.connection.send(replies.bytes, replies.start, replies.end);
       this.writtenBytes += length;
       if (length > this.replyPeakBytes) this.replyPeakBytes = length;
       replies.reset();
-      this.host.clients.onRepliesSent(this, length);
+      this.host.onRepliesSent(this, length);
     }
     if (this.isFinishing) this.connection.finish();
   }
 
-  /** Sends what is not in the arena. */
+  /** Sends bytes that are not in the arena. */
   push(bytes: Uint8Array): void {
     this.connection.send(bytes);
-    this.host.clients.onRepliesSent(this, bytes.length);
+    this.host.onRepliesSent(this, bytes.length);
   }
 
-  /** Puts the request at hand and all that came after it aside until `release`. To be called while it runs. */
+  /** Buffers the running request and all later input until `processBufferedInput`. */
   postpone(args: Args): void {
-    const { decoder, input } = this;
-    const { bytes } = this.host.requests;
-    this.isPostponedOrBlocked = true;
-    if (decoder.multibulk) {
-      this.#bufferedInput.putBack(bytes.slice(decoder.start, input.end));
-    } else {
-      this.#bufferedInput.putBack(bytes.slice(decoder.at, input.end));
-      // The words of an inline request were unescaped where they lay: its line is no more.
-      this.#bufferedInput.putBack(
-        encodeRequest(Array.from({ length: args.count }, (_, index) => args.bytes(index))),
-      );
-    }
-    decoder.reset();
+    const { multibulk, start, at } = this.decoder;
+    this.#suspend(POSTPONED, multibulk ? start : at);
+    if (!multibulk) this.#bufferedInput.putBack(encodeInlineRequest(args));
   }
 
-  /** The request at hand is answered later: all that came after it waits until `resume`. To be called while it runs. */
-  block(): void {
-    const { decoder, input } = this;
-    this.isPostponedOrBlocked = true;
-    this.#isBlocked = true;
-    this.#blockedBytes = currentArgumentBytes(this.host.requests);
-    this.#bufferedInput.putBack(this.host.requests.bytes.slice(decoder.at, input.end));
-    decoder.reset();
+  /** Buffers all input after the running request until `resume`. The request gets its reply later. */
+  block(on: BlockedOn = "other"): void {
+    const argumentBytes = currentArgumentBytes(this.host.requests);
+    this.#suspend({ kind: "blocked", on, argumentBytes }, this.decoder.at);
   }
 
-  /** As `block`, with the request at hand put aside as well, where it lies, for `runDetached`. Undefined = no memory. */
+  #suspend(state: ClientState, inputFrom: number): void {
+    this.#enter(state);
+    this.#bufferedInput.putBack(this.host.requests.bytes.slice(inputFrom, this.input.end));
+    this.decoder.reset();
+  }
+
+  /** Like `block`, and keeps the running request for `runDetached`. Returns undefined if out of memory. */
   detachRequest(): RequestBlock | undefined {
-    const { decoder, input } = this;
-    const detached = input.detach(decoder.start, decoder.at);
+    const detached = this.input.detach(this.decoder.start, this.decoder.at);
     if (detached !== undefined) this.block();
     return detached;
   }
 
-  /** Runs the request that was put aside, then what came after it. */
+  /** Runs the detached request, then the buffered input. */
   runDetached(detached: RequestBlock, run: () => void): void {
-    this.#isBlocked = false;
-    this.isPostponedOrBlocked = false;
+    this.#enter(READY);
     this.input.attach(detached);
     run();
-    if (this.isPostponedOrBlocked || this.isFinishing) return;
-    this.isPostponedOrBlocked = true;
-    this.processBufferedInput();
+    this.#runBufferedInput();
   }
 
-  /** It has been answered; what came after it is about to run. */
+  /** Records that the blocked request has its reply. The caller must call `resume` soon. */
   unblock(): void {
-    this.#isUnblocked = true;
+    const { state } = this;
+    if (state.kind === "blocked") this.state = { kind: "unblocked", argumentBytes: state.argumentBytes };
   }
 
   resume(): void {
-    this.#isBlocked = false;
-    this.#isUnblocked = false;
-    this.processBufferedInput();
+    if (!this.isSuspended) return;
+    this.state = READY;
+    this.#runBufferedInput();
   }
 
-  /** Its request has begun to run, and is answered later. */
-  get isBlocked(): boolean {
-    return this.#isBlocked && !this.#isUnblocked;
+  /** Retries the postponed request, if there is one. */
+  processBufferedInput(): void {
+    if (this.state === POSTPONED) this.resume();
   }
 
-  get isWaiting(): boolean {
-    return this.isPostponedOrBlocked && !this.#isUnblocked;
+  #runBufferedInput(): void {
+    while (this.state === READY) {
+      const chunk = this.#bufferedInput.take();
+      if (chunk === undefined) return;
+      this.received(chunk);
+    }
   }
 
+  /** Takes input for a client that is not ready. */
   bufferChunk(chunk: Uint8Array): void {
+    if (this.isFinishing) return;
     this.#bufferedInput.add(chunk);
     if (this.#bufferedInput.byteCount > this.inputLimit)
       this.close("reached max query buffer length (client-query-buffer-limit)");
   }
 
-  /** Goes on with what was put aside, unless it waits for an answer. */
-  processBufferedInput(): void {
-    if (!this.isPostponedOrBlocked || this.#isBlocked) return;
-    this.isPostponedOrBlocked = false;
-    while (!this.isPostponedOrBlocked && !this.isFinishing) {
-      const chunk = this.#bufferedInput.take();
-      if (chunk === undefined) return;
-      this.host.dispatcher.receive(this, chunk);
-    }
-  }
-
-  /** Whether the reply just written is to be dropped, by CLIENT REPLY. */
+  /** Returns true if CLIENT REPLY suppresses the reply that was just written. */
   consumeReplySuppression(): boolean {
-    switch (this.replyMode) {
-      case "on":
-        return false;
-      case "off":
-        return true;
-      case "skip":
-        this.replyMode = "skipping"; // CLIENT REPLY SKIP itself has none
-        return true;
-      case "skipping":
-        this.replyMode = "on";
-        return true;
-    }
+    const mode = this.replyMode;
+    if (mode === "skip") this.replyMode = "skipping"; // CLIENT REPLY SKIP has no reply either
+    if (mode === "skipping") this.replyMode = "on";
+    return mode !== "on";
   }
+}
+
+/** Returns the total size of the arguments in the argv table. */
+function currentArgumentBytes({ memory, argv }: RequestArena): number {
+  let total = 0;
+  for (let i = memory.getU32(STATE_ARGC); i > 0; i--) total += memory.u32[argv + i * 2 - 1]!;
+  return total;
 }

@@ -1,18 +1,18 @@
-// All clients of a node: who is connected, who may connect, and who waits for a pause to end.
-import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
+// The registry of a node's clients. Accepts or rejects new connections and applies the configured limits.
+import type { Config } from "../../config/config.ts";
+import type { RequestArena } from "../../engine/request-memory.ts";
 import { nowMs } from "../../io/clock.ts";
-import { type OutputBuffer, writeBatch } from "../../io/write-batch.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
+import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
+import { Emitter } from "../base/emitter.ts";
+import { NEEDS_ACKS } from "../base/gates.ts";
+import type { Stats } from "../base/stats.ts";
 import { ClientEviction } from "./client-eviction.ts";
 import { ClientConnection, type ClientHost } from "./client.ts";
-import { NEEDS_ACKS } from "../base/gates.ts";
-import type { Memory } from "../../engine/memory.ts";
-import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
-import type { Cluster } from "../cluster/cluster.ts";
-import type { Config } from "../../config/config.ts";
 import { OutputLimits } from "./output-limits.ts";
-import type { Stats } from "../base/stats.ts";
-import { SubscribeOutputBuffer } from "./subscribe-output-buffer.ts";
+import { ClientOutput, type ReplyBarrier, type ReplyCondition } from "./reply-barrier.ts";
 
 const PROTECTED_MODE_REPLY =
   "-DENIED slotmesh is running in protected mode because protected mode is enabled and no password is set for the " +
@@ -22,48 +22,43 @@ const PROTECTED_MODE_REPLY =
 const MAX_CLIENTS_REPLY = `-${TOO_MANY_CLIENTS.message}\r\n`;
 const MAX_CLUSTER_CLIENTS_REPLY = "-ERR max number of clients + cluster connections reached\r\n";
 
-/** So long CLIENT LIST remembers the largest reply. */
+/** How long CLIENT LIST reports the peak reply size. */
 const PEAK_RESET_MS = 5_000;
 
 const encoder = new TextEncoder();
 
-export interface ClientsParts extends ClientHost {
+export interface ClientsParts {
   readonly config: Config;
-  readonly memory: Memory;
+  readonly log: Log;
+  readonly replyBarrier: ReplyBarrier;
+  readonly requests: RequestArena;
   readonly stats: Stats;
-  /** Its links count as clients against maxclients. */
-  readonly cluster: Cluster | undefined;
 }
 
-/** Where what a client is sent goes on to, once its subscriptions are known. */
-export function outputOf({ connection: { output } }: ClientConnection): OutputBuffer {
-  return output instanceof SubscribeOutputBuffer ? output.next : output;
-}
-
-function setOutputOf({ connection }: ClientConnection, output: OutputBuffer): void {
-  if (connection.output instanceof SubscribeOutputBuffer) connection.output.next = output;
-  else connection.output = output;
-}
-
-export class Clients {
+export class Clients implements ClientHost {
+  /** Emitted after a client was removed. May be emitted again for the same client. */
+  readonly clientClosed = new Emitter<[ClientConnection]>();
+  /** Must be set before the first client connects. */
+  dispatcher!: ClientHost["dispatcher"];
+  /** The links of the cluster bus count towards `maxclients`. */
+  bus: { readonly connectionCount: number } | undefined;
+  /** Overrides PEAK_RESET_MS. */
+  peakResetMs: number | undefined;
+  monitorCount = 0;
+  readonly requests: RequestArena;
+  readonly log: Log;
+  readonly outputLimits: OutputLimits;
+  readonly eviction: ClientEviction;
   readonly #all = new Map<number, ClientConnection>();
   #lastId = 0;
   #peakResetAtMs = 0;
-  /** How often `resetReplyPeaksIfDue` measures; undefined = every few seconds. */
-  peakResetMs: number | undefined;
-  /** Clients that said MONITOR. */
-  monitorCount = 0;
-  readonly outputLimits: OutputLimits;
-  readonly eviction: ClientEviction;
-  /** Where replies of clients wait. */
-  output: OutputBuffer = writeBatch;
-  /** Where they wait before, those of clients that have used a key. */
-  #ackBuffer: OutputBuffer | undefined;
 
-  constructor(private readonly host: ClientsParts) {
-    const { config } = host;
+  constructor(private readonly parts: ClientsParts) {
+    const { config } = parts;
+    this.requests = parts.requests;
+    this.log = parts.log;
     this.outputLimits = new OutputLimits(config);
-    this.eviction = new ClientEviction(host);
+    this.eviction = new ClientEviction(config, parts.stats);
     config.onChange("proto-max-bulk-len", () => this.#applyLimitsToAll());
     config.onChange("client-query-buffer-limit", () => this.#applyLimitsToAll());
   }
@@ -80,25 +75,25 @@ export class Clients {
     return this.#all.get(id);
   }
 
-  /** A new connection: its user, or undefined when it is not wanted (it has been told why). */
+  /** Returns the new client, or sends an error and returns undefined. */
   accept(connection: Connection): ConnectionHandler | undefined {
-    const { config, stats } = this.host;
+    const { config, stats } = this.parts;
     stats.totals.connections++;
     const refusal = this.#rejectionReply(connection);
     if (refusal !== undefined) {
       stats.totals.rejectedConnections++;
       connection.send(encoder.encode(refusal));
-      return undefined; // nothing is waited for: whoever knocks must not hold what clients may not
+      return undefined; // no graceful close: a rejected peer must not keep a file descriptor
     }
     connection.keepAlive(config.number("tcp-keepalive"));
     const client = this.#add(connection);
     this.#applyLimits(client);
     client.authenticated = config.text("requirepass") === "";
-    if (this.#ackBuffer !== undefined) client.closedGates |= NEEDS_ACKS;
+    client.setGate(NEEDS_ACKS, this.parts.replyBarrier.acks.hasCondition);
     return client;
   }
 
-  /** Makes the connection to our master a client: what it sends is not limited. */
+  /** Creates the client for the connection to this node's master. Its input is not limited. */
   adoptMaster(connection: Connection): ClientConnection {
     const client = this.#add(connection);
     client.isMaster = true;
@@ -106,54 +101,55 @@ export class Clients {
     return client;
   }
 
+  /** Unregisters a client, without closing its connection. */
   remove(client: ClientConnection): void {
     this.#all.delete(client.id);
     client.isMonitor = false;
+    this.clientClosed.emit(client);
   }
 
-  /** Replies were handed to a client's socket. */
+  beforeRepliesSent(client: ClientConnection, byteCount: number): void {
+    const { outputLimits } = this;
+    if (byteCount >= outputLimits.checkThresholdBytes)
+      outputLimits.check(client, client.lastActiveAtMs, byteCount);
+  }
+
   onRepliesSent(client: ClientConnection, byteCount: number): void {
-    const { memory, stats } = this.host;
+    const { stats } = this.parts;
+    const { memory } = this.requests;
     stats.totals.writes++;
     stats.totals.outputBytes += byteCount;
     client.lastActiveAtMs = memory.nowMs;
     if (client.outputBytes > 0) this.outputLimits.check(client, memory.nowMs);
   }
 
-  /** To be called now and then: how much room replies need is measured anew every few seconds. */
+  /** Called by the cron. */
   resetReplyPeaksIfDue(atMs: number): void {
     if (atMs - this.#peakResetAtMs < (this.peakResetMs ?? PEAK_RESET_MS)) return;
     this.#peakResetAtMs = atMs;
     for (const client of this.#all.values()) client.replyPeakBytes = 0;
   }
 
-  /** Requests that were held try again. */
   retryPostponed(): void {
     for (const client of this.#all.values()) client.processBufferedInput();
   }
 
-  /** Replies of all clients wait there from now on; what waits elsewhere is to be written first. */
-  setOutput(output: OutputBuffer): void {
-    this.output = output;
-    for (const client of this.#all.values())
-      if (outputOf(client) !== this.#ackBuffer) setOutputOf(client, output);
-  }
-
-  /** With cluster-write-acks, where replies wait until replicas have what they tell of; undefined = they do not. */
-  setAckBuffer(ackBuffer: OutputBuffer | undefined): void {
-    if (this.#ackBuffer === ackBuffer) return;
+  /** Registers the condition of `cluster-write-acks`. It applies to a client after `requireAcksFor`. */
+  setAckCondition(condition: ReplyCondition | undefined): void {
+    const { acks } = this.parts.replyBarrier;
+    const isOn = condition !== undefined;
+    if (acks.hasCondition === isOn) return;
     for (const client of this.#all.values()) {
-      if (outputOf(client) === this.#ackBuffer) setOutputOf(client, this.output);
-      if (ackBuffer === undefined) client.closedGates &= ~NEEDS_ACKS;
-      else if (!client.isMaster) client.closedGates |= NEEDS_ACKS;
+      client.output.waitsForAcks = false;
+      client.setGate(NEEDS_ACKS, isOn && !client.isMaster);
     }
-    this.#ackBuffer = ackBuffer;
+    acks.register(condition);
   }
 
-  /** The client is about to use a key. */
+  /** Called before a client uses a key. */
   requireAcksFor(client: ClientConnection): void {
-    client.closedGates &= ~NEEDS_ACKS;
-    if (this.#ackBuffer !== undefined) setOutputOf(client, this.#ackBuffer);
+    client.setGate(NEEDS_ACKS, false);
+    client.output.waitsForAcks = this.parts.replyBarrier.acks.hasCondition;
   }
 
   closeAll(): void {
@@ -161,15 +157,15 @@ export class Clients {
   }
 
   #add(connection: Connection): ClientConnection {
-    const client = new ClientConnection(++this.#lastId, connection, this.host, nowMs());
-    connection.output = this.output;
+    const output = new ClientOutput(this.parts.replyBarrier);
+    const client = new ClientConnection(++this.#lastId, connection, output, this, nowMs());
     this.#all.set(client.id, client);
     return client;
   }
 
   #applyLimits(client: ClientConnection): void {
-    client.decoder.bulkLimit = this.host.config.number("proto-max-bulk-len");
-    client.inputLimit = this.host.config.number("client-query-buffer-limit");
+    client.decoder.bulkLimit = this.parts.config.number("proto-max-bulk-len");
+    client.inputLimit = this.parts.config.number("client-query-buffer-limit");
   }
 
   #applyLimitsToAll(): void {
@@ -177,8 +173,8 @@ export class Clients {
   }
 
   #rejectionReply(connection: Connection): string | undefined {
-    const { config, cluster } = this.host;
-    const maxClients = config.number("maxclients") - (cluster?.bus.connectionCount ?? 0);
+    const { config } = this.parts;
+    const maxClients = config.number("maxclients") - (this.bus?.connectionCount ?? 0);
     if (this.#all.size >= maxClients || openSockets.isAtLimit)
       return config.flag("cluster-enabled") ? MAX_CLUSTER_CLIENTS_REPLY : MAX_CLIENTS_REPLY;
     const isProtected = config.flag("protected-mode") && config.text("requirepass") === "";

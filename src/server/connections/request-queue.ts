@@ -1,6 +1,6 @@
-// Requests that wait to run together, as the bytes they came in: in blocks of the engine's heap, so that a million of
-// them cost no object of JavaScript's, and behind one another, so that those that change something are logged by few
-// copies. Blocks begin small and double up to a bound; a request lies in one block.
+// The queued requests of a transaction, as raw RESP in blocks of the engine's heap. A million requests need no
+// JavaScript objects, and adjacent writes are logged with one copy. Block sizes double up to a limit. A request
+// never spans two blocks.
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { Decoder, REQUEST } from "../../resp/decoder.ts";
@@ -12,8 +12,13 @@ const BLOCK_BYTES = 65_536;
 interface Block {
   readonly ptr: number;
   readonly capacity: number;
-  /** Bytes of it in use. */
+  /** Bytes in use. */
   length: number;
+}
+
+/** Encodes the current request as RESP. An inline request is unescaped in place, which destroys its line. */
+export function encodeInlineRequest(args: Args): Uint8Array {
+  return encodeRequest(Array.from({ length: args.count }, (_, index) => args.bytes(index)));
 }
 
 export class RequestQueue {
@@ -25,20 +30,17 @@ export class RequestQueue {
 
   constructor(private readonly arena: RequestArena) {}
 
-  /** Bytes of the heap held. */
   get capacityBytes(): number {
     return this.#capacity;
   }
 
-  /** Adds the request that was just decoded; false = there is no memory for it. */
+  /** Adds the request that was just decoded. Returns false if out of memory. */
   add(decoder: Decoder, args: Args): boolean {
     if (decoder.multibulk) return this.#copy(decoder.start, decoder.at - decoder.start);
-    // The words of an inline request were unescaped where they lay: its line is no more.
-    const words = Array.from({ length: args.count }, (_, index) => args.bytes(index));
-    return this.#append(encodeRequest(words));
+    return this.#append(encodeInlineRequest(args));
   }
 
-  /** Decodes one after the other; `visit` finds each in the argv table. */
+  /** Decodes each request into the argv table and calls `visit`. */
   each(visit: (decoder: Decoder) => void): void {
     const { arena } = this;
     const decoder = new Decoder();
@@ -49,7 +51,7 @@ export class RequestQueue {
     }
   }
 
-  /** Forgets all and gives the memory back. */
+  /** Empties the queue and frees its memory. */
   release(): void {
     for (const { ptr } of this.#blocks) this.arena.memory.free(ptr);
     this.#blocks.length = 0;
@@ -70,7 +72,7 @@ export class RequestQueue {
     return true;
   }
 
-  /** Where the next `length` bytes go; 0 = nowhere. */
+  /** Returns the address for the next request, or 0 if out of memory. */
   #allocate(length: number): number {
     let block = this.#blocks.at(-1);
     if (block === undefined || block.length + length > block.capacity) {

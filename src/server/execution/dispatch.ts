@@ -6,6 +6,7 @@ import { wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
+import { READY } from "../connections/client-state.ts";
 import { ReplyOutput } from "../connections/reply-output.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import { CallTimer } from "./call-timer.ts";
@@ -74,7 +75,7 @@ export class Dispatcher {
 
   /** Runs every whole request of a client's chunk and sends the replies. */
   receive(client: ClientConnection, chunk: Uint8Array): void {
-    if (client.isPostponedOrBlocked) return client.bufferChunk(chunk);
+    if (client.state !== READY) return client.bufferChunk(chunk);
     if (!client.input.receive(chunk)) return client.close("out of memory for the query buffer");
     const { stats } = this.parts;
     stats.totals.reads++;
@@ -94,7 +95,7 @@ export class Dispatcher {
     client.batchStart = decoder.keepFrom;
     // A request that began in an earlier chunk lies before this one, whole: the look ahead begins with it.
     let prefetchedTo = decoder.keepFrom;
-    while (!client.isPostponedOrBlocked && !client.isFinishing) {
+    while (client.state === READY) {
       if (decoder.keepFrom === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES) {
         memory.u32[DB] = client.database;
         prefetchedTo = memory.wasm.lookAhead(prefetchedTo, input.end) >>> 0;
@@ -115,8 +116,8 @@ export class Dispatcher {
     client.sendReplies(replies);
     client.isRunning = false;
     frame.end();
-    if (client.isFinishing || client.isPostponedOrBlocked) input.release();
-    else input.bufferRemainder();
+    if (client.state === READY) input.bufferRemainder();
+    else input.release();
     if (client.isFinishing) this.parts.transactions.onClientClosed(client);
     if (client.isOverInputLimit) client.close("reached max query buffer length (client-query-buffer-limit)");
     requests.trim();

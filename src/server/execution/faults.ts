@@ -93,7 +93,7 @@ export class RequestFaults {
     this.#postponed.get(client)?.stop();
     this.#postponed.set(client, undefined);
     client.processBufferedInput();
-    if (!client.isPostponedOrBlocked) this.#postponed.delete(client); // it was refused, or the client has left
+    if (!client.isSuspended) this.#postponed.delete(client); // it was refused, or the client has left
     this.#setGate();
   }
 }

@@ -127,7 +127,7 @@ export class SlotTimer extends CallTimer {
   /** The calls noted last have run. @param us what they took together */
   #complete(us: number): void {
     const [from, to] = [this.#timedCount, this.#count];
-    if (this.#client.isPostponedOrBlocked && this.parts.blockedClients.has(this.#client))
+    if (this.#client.isSuspended && this.parts.blockedClients.has(this.#client))
       return this.#deferBlockedCall(us);
     const samples = this.#samples;
     samples[(to << SAMPLE_SHIFT) + REPLY] = this.#replyAt;

@@ -5,12 +5,14 @@ import type { ReplyArena } from "../../engine/arena.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import { ReplyError, ROLE_CHANGED, UNBLOCKED } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import type { BlockedOn } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Pushes } from "./pushes.ts";
 import type { Stats } from "../base/stats.ts";
 
 export interface BlockHandlers {
+  readonly on?: BlockedOn;
   /** Writes what the client is answered when its time is over; undefined = only what it waits for ends the wait. */
   readonly timedOut?: (reply: Reply) => void;
   /** The wait is over, however it ended. */
@@ -56,7 +58,7 @@ export class BlockedClients {
         ? after(timeoutMs, () => this.unblockWithReply(client, timedOut))
         : undefined;
     this.#entries.set(client, { handlers, isReplySuppressed: client.replyMode !== "on", timer });
-    client.block();
+    client.block(handlers.on);
   }
 
   /**

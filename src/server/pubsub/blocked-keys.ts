@@ -75,13 +75,10 @@ export class BlockedKeys implements Blocking {
     for (const key of keys) this.#addBlockingKey(blocked, key);
     this.parts.memory.enableEvents(CLASS_READY, true);
     this.#count[want.type]!++;
-    connection.isBlockedOnKeys = true;
     this.parts.blockedClients.block(connection, timeoutMs, {
+      on: "keys",
       timedOut: (reply) => reply.nullArray(),
-      ended: () => {
-        connection.isBlockedOnKeys = false;
-        this.#remove(blocked);
-      },
+      ended: () => this.#remove(blocked),
     });
   }
 

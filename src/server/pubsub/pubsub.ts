@@ -18,10 +18,8 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
-import { SubscribeConfirmations } from "./confirmations.ts";
+import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
-
-export type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
 type Subscribers = Set<ClientConnection>;
 
@@ -56,6 +54,7 @@ interface ShardChannelSlot {
 
 export interface PubSubParts {
   readonly pushes: Pushes;
+  readonly replyBarrier: ReplyBarrier;
   readonly keys: Keys;
   readonly cluster: Cluster | undefined;
   readonly slotStats: NodeSlotStats;
@@ -83,7 +82,6 @@ export class NodePubSub implements PubSub {
   };
   readonly #patterns = new Map<string, Pattern>();
   readonly #shardChannelSlots = new Map<string, ShardChannelSlot>();
-  readonly #confirmations = new SubscribeConfirmations();
   /** Undefined since it has changed. */
   #interest: Interest | undefined;
   /** Channel and payload of the message at hand in the block of `pushes`; -1 = not written yet. */
@@ -171,11 +169,11 @@ export class NodePubSub implements PubSub {
   #bufferUntilConfirmed(client: ClientConnection): void {
     const state = this.parts.cluster?.state;
     if (state === undefined || state.knownSubscription === state.lastSubscription) return;
-    this.#confirmations.bufferUntilConfirmed(client, state.lastSubscription);
+    this.parts.replyBarrier.awaitSubscription(client.output, state.lastSubscription);
   }
 
   onSubscriptionsConfirmed(): void {
-    this.#confirmations.release(this.parts.cluster?.state.knownSubscription ?? 0);
+    this.parts.replyBarrier.confirmSubscriptions(this.parts.cluster?.state.knownSubscription ?? 0);
   }
 
   /** What clients are subscribed to, for nodes that publish; undefined = too much to tell. */

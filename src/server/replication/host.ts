@@ -4,7 +4,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { Changes } from "../writes/changes.ts";
-import type { ClientConnection } from "../connections/client.ts";
+import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -55,7 +55,7 @@ export interface ReplicationHost {
   readonly importStaging: ImportStaging;
   readonly exportTracker: ExportTracker;
   readonly log: Log;
-  onClientClosed(client: ClientConnection): void;
+  readonly replyBarrier: ReplyBarrier;
   /** Role, link or loading changed: others decide by them. */
   replicationChanged(): void;
 }

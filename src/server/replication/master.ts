@@ -154,6 +154,7 @@ export class ReplicationMaster {
     const { host, history } = this;
     const { backlog, stats } = host;
     const link = this.#linkOf(client);
+    client.isReplica = true;
     client.onDrained = () => this.#pump(link);
     link.ackAtMs = nowMs();
     if (request !== undefined) {
@@ -287,6 +288,7 @@ export class ReplicationMaster {
     const link = this.#links.get(client.id);
     if (link === undefined) return;
     this.#links.delete(client.id);
+    client.isReplica = false;
     if (link.phase !== "handshake") {
       this.#lastReplicaAtMs = nowMs();
       this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);

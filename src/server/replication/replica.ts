@@ -325,7 +325,7 @@ export class ReplicationReplica {
     this.#unappliedBytes = 0;
     if (this.#client !== undefined) {
       this.#client.input.release();
-      this.host.onClientClosed(this.#client);
+      this.host.clients.remove(this.#client);
     }
     this.#client = undefined;
     this.#connection?.close();

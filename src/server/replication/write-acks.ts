@@ -3,16 +3,15 @@
 //
 // A client's replies come this way from the first time it reads or writes a key. Whoever only asks how the node is never waits.
 import { nowMs, soon } from "../../io/clock.ts";
-import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/write-batch.ts";
 import {
   formatInSyncReplicas,
   CommitTracker,
   type InSyncReplicas,
 } from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import { type Clients, outputOf } from "../connections/clients.ts";
+import type { Clients } from "../connections/clients.ts";
 import type { Gates } from "../base/gates.ts";
-import { BufferedReplies } from "../connections/buffered-replies.ts";
+import type { ReplyBarrier, ReplyCondition, ReplyQueue } from "../connections/reply-barrier.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
 import { ConfigError } from "../../config/kinds.ts";
@@ -35,13 +34,14 @@ export interface WriteAcksHost {
   readonly gates: Gates;
   readonly log: Log;
   readonly pauses: Pauses;
+  readonly replyBarrier: ReplyBarrier;
 }
 
-export class WriteAcks implements OutputBuffer {
+export class WriteAcks implements ReplyCondition {
   /** How many replicas must have a write; 0 = its reply waits for none. */
   #requiredAcks = 0;
   readonly #writes: CommitTracker;
-  readonly #bufferedReplies = new BufferedReplies(() => this.#scheduleRelease());
+  readonly #replies: ReplyQueue;
   #isScheduled = false;
   /** Since when there have been too few replicas; undefined = there are enough. */
   #tooFewSinceMs: number | undefined;
@@ -58,6 +58,7 @@ export class WriteAcks implements OutputBuffer {
     >,
   ) {
     const { clients, config } = host;
+    this.#replies = host.replyBarrier.acks;
     this.#writes = new CommitTracker(
       () => host.cluster?.id,
       (id) => host.cluster?.isPossibleCandidate(id) === true,
@@ -65,13 +66,12 @@ export class WriteAcks implements OutputBuffer {
     );
     this.#requiredAcks = config.number("cluster-write-acks");
     if (this.#requiredAcks > 0) this.#tooFewSinceMs = nowMs();
-    clients.setAckBuffer(this.#requiredAcks > 0 ? this : undefined);
+    clients.setAckCondition(this.#requiredAcks > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (requiredAcks) => {
       if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
       if (this.#requiredAcks === 0) this.#writes.committedOffset = host.backlog.end; // nothing was promised so far
       this.#requiredAcks = requiredAcks;
-      clients.setAckBuffer(requiredAcks > 0 ? this : undefined);
-      if (requiredAcks === 0) this.#release(Infinity);
+      clients.setAckCondition(requiredAcks > 0 ? this : undefined);
       this.refresh();
     });
   }
@@ -100,17 +100,9 @@ export class WriteAcks implements OutputBuffer {
 
   // --- Replies -------------------------------------------------------------------------------------------------
 
-  take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    const { changes, clients } = this.host;
-    const isSafe = !changes.isInsideUnit && this.#bufferedReplies.isEmpty && this.#isAllAcknowledged();
-    if (isSafe || this.#hasTimedOut || !this.master.isMaster)
-      return clients.output.take(outlet, bytes, from, to);
-    return this.#bufferedReplies.take(outlet, bytes, from, to);
-  }
-
-  afterAll(then: () => void): void {
-    if (this.#bufferedReplies.isEmpty) this.host.clients.output.afterAll(then);
-    else this.#bufferedReplies.afterAll(then);
+  isMet(): boolean {
+    const isSafe = !this.host.changes.isInsideUnit && this.#isAllAcknowledged();
+    return isSafe || this.#hasTimedOut || !this.master.isMaster;
   }
 
   #isAllAcknowledged(): boolean {
@@ -133,21 +125,16 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** The batch at hand has ended by then, and all that it wrote is logged. */
-  #scheduleRelease(): void {
+  onQueued(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     soon(() => {
       this.#isScheduled = false;
       this.host.changes.flush();
-      this.#bufferedReplies.seal(this.host.backlog.end);
+      this.#replies.seal(this.host.backlog.end);
       this.#isAllAcknowledged();
-      this.#release(this.#writes.committedOffset);
+      this.#replies.release(this.#writes.committedOffset);
     });
-  }
-
-  #release(acknowledgedTo: number): void {
-    if (acknowledgedTo === Infinity) this.#bufferedReplies.seal();
-    this.#bufferedReplies.write(this.#bufferedReplies.takeDurable(acknowledgedTo), this.host.clients.output);
   }
 
   // --- Replicas ------------------------------------------------------------------------------------------------
@@ -166,7 +153,7 @@ export class WriteAcks implements OutputBuffer {
 
   #countAcks(): void {
     if (!this.#writes.updateCommittedOffset(this.master.eligibleReplicas)) return;
-    this.#release(this.#writes.committedOffset);
+    this.#replies.release(this.#writes.committedOffset);
     if (this.#hasTimedOut) this.#updateAvailability();
   }
 
@@ -209,13 +196,9 @@ export class WriteAcks implements OutputBuffer {
 
   /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
   #abandon(reason: string): void {
-    const outlets = new Set<Outlet>();
-    for (const part of this.#bufferedReplies.drop()) {
-      if (part instanceof GatheredOutput) part.drop(outlets);
-      else this.host.clients.output.afterAll(part);
-    }
+    const outlets = this.#replies.abandon();
     const isWaiting = (client: ClientConnection): boolean =>
-      outlets.has(client.connection) || (client.isBlocked && outputOf(client) === this);
+      outlets.has(client.connection) || (client.state.kind === "blocked" && client.output.waitsForAcks);
     for (const client of [...this.host.clients.all()].filter(isWaiting)) client.close(reason);
   }
 

@@ -281,7 +281,7 @@ export class NodeSlotMigrations implements SlotMigrations {
         connection.send(KEEPALIVE_NEWLINE);
         return void after(CLEAR_INTERVAL_MS, begin);
       }
-      this.parts.onClientClosed(client);
+      this.parts.clients.remove(client);
       const target: SlotTarget = new SlotTarget(
         this.parts,
         this.#cluster,

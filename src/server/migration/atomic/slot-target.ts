@@ -8,7 +8,9 @@ import type { Connection } from "../../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../migration/slot-import.ts";
 import { RdbError } from "../../../rdb/reader.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import type { ClientConnection, ClientHost } from "../../connections/client.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { Clients } from "../../connections/clients.ts";
+import type { Log } from "../../../io/serving/log.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { NodeReplication } from "../../replication/replication.ts";
@@ -19,7 +21,9 @@ import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
 
 const encoder = new TextEncoder();
 
-export interface SlotTargetParts extends ClientHost {
+export interface SlotTargetParts {
+  readonly clients: Clients;
+  readonly log: Log;
   readonly importStaging: ImportStaging;
   readonly dispatcher: Dispatcher;
   readonly pauses: Pauses;

@@ -26,7 +26,6 @@ export interface AofReplayHost extends KeyspaceParts {
   readonly functions: NodeFunctions;
   readonly log: Log;
   readonly mutations: MutationLog;
-  onClientClosed(client: ClientConnection): void;
 }
 
 export interface AofReplayOptions {
@@ -99,7 +98,7 @@ export class AofReplay implements DataReader {
     if (client === undefined) return;
     client.input.release();
     client.connection.close();
-    this.host.onClientClosed(client);
+    this.host.clients.remove(client);
   }
 
   #begin(all: Uint8Array): void {

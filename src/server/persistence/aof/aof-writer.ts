@@ -8,10 +8,9 @@
 import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
-import { writeBatch } from "../../../io/write-batch.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
-import { BufferedReplies } from "../../connections/buffered-replies.ts";
+import type { ReplyBarrier, ReplyQueue } from "../../connections/reply-barrier.ts";
 import { GroupCommit } from "./group-commit.ts";
 
 export type SyncPolicy = "always" | "everysec" | "no";
@@ -30,8 +29,7 @@ export interface AofWriterHost {
   readonly mutations: MutationLog;
   /** Of a clock that never goes back. */
   nowMs(): number;
-  /** Replies of the node's clients go this way from now on. */
-  setOutput(output: BufferedReplies | undefined): void;
+  readonly replyBarrier: ReplyBarrier;
   /** Other nodes of the cluster count on signs of life; clients wait for the disk anyway. */
   readonly hasPeers: boolean;
   /** Much is being written: a sync may take long, however quick the disk is otherwise. */
@@ -79,14 +77,13 @@ export class AofWriter {
   #errorLoggedAtMs = -Infinity;
   /** What failed last was a sync: only one that works puts an end to that. */
   #isSyncError = false;
-  readonly #bufferedReplies = new BufferedReplies(() => this.#scheduleFlush());
-  /** Ends that writes are made before replies go out. */
-  #removeFlushHook: (() => void) | undefined;
+  readonly #replies: ReplyQueue;
 
   constructor(
     private readonly stream: AofStream,
     private readonly host: AofWriterHost,
   ) {
+    this.#replies = host.replyBarrier.fsync;
     this.#syncedAtMs = host.nowMs();
     stream.onAppend = () => this.#scheduleFlush();
   }
@@ -112,7 +109,7 @@ export class AofWriter {
       this.finish(); // replies that wait were made under that promise
     else if (policy === "always" && this.#isPreviousSyncing) this.finish(); // a commit syncs only the current file
     this.#policy = policy;
-    this.#chooseOutput();
+    this.#registerCondition();
   }
 
   /** Gives the file all that was logged. Throws DiskError. */
@@ -134,7 +131,7 @@ export class AofWriter {
     else this.#closePrevious(this.#file);
     this.#file = next;
     this.stream.begin();
-    this.#chooseOutput();
+    this.#registerCondition();
   }
 
   #closePrevious(file: AppendFile): void {
@@ -175,7 +172,7 @@ export class AofWriter {
     this.#previousFiles.clear();
     this.host.mutations.remove(this.stream);
     this.stream.stop();
-    this.#chooseOutput();
+    this.#registerCondition();
     if (this.writeError === undefined) return;
     this.writeError = undefined;
     this.#isSyncError = false;
@@ -193,7 +190,7 @@ export class AofWriter {
     } catch (error) {
       this.#onError(error);
     }
-    this.#release();
+    this.#replies.releaseAll();
   }
 
   /** Gives the file what was logged, unless that is put off. */
@@ -294,10 +291,7 @@ export class AofWriter {
 
   /** Once all that is ready now has been dealt with, and no others are waited for. */
   #scheduleFlush(): void {
-    if (
-      this.#isScheduled ||
-      (this.#batchTimer !== undefined && !this.#group.isComplete(this.#bufferedReplies.count))
-    )
+    if (this.#isScheduled || (this.#batchTimer !== undefined && !this.#group.isComplete(this.#replies.count)))
       return;
     this.#isScheduled = true;
     soon(() => {
@@ -311,20 +305,20 @@ export class AofWriter {
   #commit(): void {
     if (this.host.beforeCommit?.() === false) return;
     const file = this.#file;
-    if (file === undefined) return this.#release();
+    if (file === undefined) return this.#replies.releaseAll();
     if (this.#isCommitting) {
-      if (this.#bufferedReplies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
+      if (this.#replies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
       return;
     }
     if (this.#isBatching(file)) return;
     this.#stopBatching();
-    if (!this.#beginSync(file)) this.#release();
+    if (!this.#beginSync(file)) this.#replies.releaseAll();
   }
 
   /** Whether the next sync waits for others to share it. */
   #isBatching(file: AppendFile): boolean {
     if ((this.stream.length === 0 && unsyncedBytes(file) === 0) || this.host.skipsSync) return false;
-    const leftMs = this.#group.remainingMs(this.#bufferedReplies.count, this.host.nowMs());
+    const leftMs = this.#group.remainingMs(this.#replies.count, this.host.nowMs());
     if (leftMs === 0) return false;
     this.#batchTimer ??= after(Math.ceil(leftMs), () => {
       this.#batchTimer = undefined;
@@ -348,36 +342,30 @@ export class AofWriter {
     }
     if (unsyncedBytes(file) === 0 || this.host.skipsSync) return false;
     const beganAtMs = this.host.nowMs();
-    this.#bufferedReplies.seal();
+    const { end } = this.stream;
+    this.#replies.seal(end);
     this.#isCommitting = true;
     const blocks = this.#group.isFastDisk && !this.host.isSaving;
-    this.#sync(file, (problem) => this.#onCommitted(problem, beganAtMs), blocks);
+    this.#sync(file, (problem) => this.#onCommitted(problem, end, beganAtMs), blocks);
     return true;
   }
 
   /** The disk has what the replies that were covered tell of. */
-  #onCommitted(problem: DiskError | undefined, beganAtMs: number): void {
+  #onCommitted(problem: DiskError | undefined, syncedTo: number, beganAtMs: number): void {
     this.#isCommitting = false;
     if (problem !== undefined) return this.#onError(problem);
     const endedAtMs = this.host.nowMs();
     this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
-    this.#group.recordSync(this.#bufferedReplies.count, beganAtMs, endedAtMs);
-    this.#bufferedReplies.write(this.#bufferedReplies.takeDurable());
-    if (this.stream.length > 0 || !this.#bufferedReplies.isEmpty) this.#scheduleFlush(); // for what has come meanwhile
+    this.#group.recordSync(this.#replies.count, beganAtMs, endedAtMs);
+    this.#replies.release(syncedTo);
+    if (this.stream.length > 0 || !this.#replies.isEmpty) this.#scheduleFlush(); // for what has come meanwhile
   }
 
-  #release(): void {
-    this.#bufferedReplies.seal();
-    this.#bufferedReplies.write(this.#bufferedReplies.takeDurable());
-  }
-
-  #chooseOutput(): void {
-    const buffersReplies = this.#file !== undefined && this.#policy === "always";
-    this.host.setOutput(buffersReplies ? this.#bufferedReplies : undefined);
-    if (!buffersReplies) this.#release();
-    this.#removeFlushHook?.();
-    const writesBeforeReplies = this.#file !== undefined && !buffersReplies;
-    this.#removeFlushHook = writesBeforeReplies ? writeBatch.beforeWrite(() => this.write()) : undefined;
+  #registerCondition(): void {
+    const isOn = this.#file !== undefined;
+    const waitsForSync = isOn && this.#policy === "always";
+    this.#replies.register(waitsForSync ? { onQueued: () => this.#scheduleFlush() } : undefined);
+    this.host.replyBarrier.requireWrite(isOn && !waitsForSync ? () => this.write() : undefined);
   }
 
   #onError(error: unknown, isSyncError = false): void {
@@ -386,7 +374,7 @@ export class AofWriter {
     const { host } = this;
     if (this.#policy === "always") {
       // Replies that tell of it are made already, and what was done cannot be undone.
-      this.#bufferedReplies.drop();
+      this.#replies.discard();
       return host.exitOnDiskError(
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${error.reason}`,
       );

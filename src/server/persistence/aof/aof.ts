@@ -11,7 +11,6 @@ import type { AppendOnly } from "../../../commands/administration.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf, remove, sizeOf } from "../../../io/disk.ts";
-import { type OutputBuffer, writeBatch } from "../../../io/write-batch.ts";
 import {
   type AofManifest,
   type AofPart,
@@ -28,6 +27,7 @@ import { ConfigError } from "../../../config/kinds.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
 import type { Gates } from "../../base/gates.ts";
 import type { LatencyMonitor } from "../../base/latency-monitor.ts";
+import type { ReplyBarrier } from "../../connections/reply-barrier.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { NodeDatabases } from "../databases.ts";
@@ -45,6 +45,7 @@ import { WriteBarrier, type WriteBarrierParts } from "./write-barrier.ts";
 export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost, WriteBarrierParts {
   readonly gates: Gates;
   readonly latencyMonitor: LatencyMonitor;
+  readonly replyBarrier: ReplyBarrier;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
   readonly persistence: NodePersistence;
@@ -101,7 +102,7 @@ export class NodeAof implements AppendOnly {
     this.#writer = new AofWriter(this.#stream, {
       mutations: host.mutations,
       nowMs: monotonicMs,
-      setOutput: (output: OutputBuffer = writeBatch) => host.clients.setOutput(output),
+      replyBarrier: host.replyBarrier,
       get hasPeers() {
         return (host.cluster?.bus.connectionCount ?? 0) > 0;
       },

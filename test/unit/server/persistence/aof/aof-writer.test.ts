@@ -5,7 +5,7 @@ import { expect, test } from "bun:test";
 import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
 import { DiskError } from "../../../../../src/io/disk.ts";
-import type { Outlet, OutputBuffer } from "../../../../../src/io/write-batch.ts";
+import type { Outlet } from "../../../../../src/io/write-batch.ts";
 import { writeBatch } from "../../../../../src/io/write-batch.ts";
 import { MutationLog } from "../../../../../src/log/mutation-log.ts";
 import { AofStream } from "../../../../../src/log/aof-stream.ts";
@@ -14,6 +14,7 @@ import {
   type AofWriterHost,
   type SyncPolicy,
 } from "../../../../../src/server/persistence/aof/aof-writer.ts";
+import { ClientOutput, ReplyBarrier } from "../../../../../src/server/connections/reply-barrier.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
 import { Random } from "../../../../support/random.ts";
@@ -95,7 +96,8 @@ class FakeHost implements AofWriterHost {
   isSaving = false;
   skipsSync = false;
   readonly mutations = new MutationLog();
-  output: OutputBuffer = writeBatch;
+  readonly replyBarrier = new ReplyBarrier();
+  readonly output = new ClientOutput(this.replyBarrier);
   errorChanges = 0;
   /** The writer's synced offset at each `synced` callback. */
   readonly syncedTo: number[] = [];
@@ -115,9 +117,6 @@ class FakeHost implements AofWriterHost {
 
   nowMs(): number {
     return this.ms;
-  }
-  setOutput(output: OutputBuffer = writeBatch): void {
-    this.output = output;
   }
   onErrorChanged(): void {
     this.errorChanges++;
@@ -551,7 +550,7 @@ test("buffered replies are sent when the policy changes from always", async () =
   host.set("2");
   host.answer(client, "OK");
   host.writer.policy = "no";
-  expect([client.seen, host.output]).toEqual(["OKOK", writeBatch]);
+  expect([client.seen, host.replyBarrier.fsync.hasCondition]).toEqual(["OKOK", false]);
   expect([host.stream.length, host.file.syncsNow]).toEqual([0, 1]); // The data was written and synced before the replies were sent.
   host.file.synced();
   await nextIteration();
