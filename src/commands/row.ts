@@ -152,6 +152,8 @@ export interface Command {
    * clients between the steps. RESTORE uses this to decode a large payload.
    */
   readonly isIncremental?: true;
+  /** The command moves keys to another server (MIGRATE). */
+  readonly migratesKeys?: true;
   /**
    * Set if the command runs a script or a function, which may also write keys that the request does not
    * declare. The value describes the command's first argument: source code (EVAL), a SHA-1 digest (EVALSHA)

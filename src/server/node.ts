@@ -54,7 +54,8 @@ import { Shutdown } from "./lifecycle/shutdown.ts";
 import { NodeDatabases } from "./persistence/databases.ts";
 import { ExecutionFrame } from "./writes/frame.ts";
 import { Eviction } from "./writes/eviction.ts";
-import { NodeGateContext } from "./execution/gate-context.ts";
+import { Admission } from "./execution/admission.ts";
+import { Conditions } from "./base/conditions.ts";
 import { RequestFaults } from "./execution/faults.ts";
 import { Gates } from "./base/gates.ts";
 import { Ports } from "./connections/ports.ts";
@@ -95,17 +96,6 @@ import { ReplicaExpiries } from "./writes/replica-expiries.ts";
 import { SteppedRestores } from "./execution/stepped-restores.ts";
 import { BlockedClients } from "./pubsub/blocked-clients.ts";
 
-/** Directives that decide which gates are closed. */
-const GATE_DIRECTIVES = [
-  "maxmemory",
-  "min-replicas-max-lag",
-  "min-replicas-to-write",
-  "replica-read-only",
-  "replica-serve-stale-data",
-  "save",
-  "stop-writes-on-bgsave-error",
-] as const;
-
 /** What is loaded in so long is in memory before the node serves at all, microseconds. */
 const FIRST_LOAD_US = 50_000;
 
@@ -134,7 +124,9 @@ export class Node implements Server {
   readonly defrag: Defrag;
   readonly idleMemory: IdleMemory;
   readonly eviction: Eviction;
+  readonly conditions: Conditions;
   readonly gates: Gates;
+  readonly admission: Admission;
   /** What a test wants answered otherwise. */
   readonly faults = new RequestFaults(this);
   readonly pauses: Pauses;
@@ -192,8 +184,6 @@ export class Node implements Server {
   onCrash: (cause: unknown) => void = () => {};
   /** SHUTDOWN was said; whoever runs the node may have more to do than stopping it. */
   onShutdown: () => void = () => this.stop();
-  /** Started, and the data of the last run is not in memory yet. */
-  #isStarting = false;
 
   /** Throws StartError when the directory or nodes.conf cannot be used, FatalConfigError where a command cannot be renamed. */
   constructor(
@@ -232,7 +222,8 @@ export class Node implements Server {
     status.crashed.on((cause) => this.onCrash(cause));
     const frame = (this.frame = new ExecutionFrame(memory, changes, backlog));
     const cron = (this.cron = new Cron({ config, table: this.table, memory, stats, frame }));
-    this.gates = new Gates(this.table, new NodeGateContext(this));
+    this.conditions = new Conditions(config, this.role);
+    this.gates = new Gates(this.table, this.conditions);
 
     // connections
     const { directory, domain, replyBarrier, requests } = this;
@@ -303,6 +294,9 @@ export class Node implements Server {
 
     // execution, until its dependencies on higher layers are removed
     this.router = new Router(this.table, this.requests, this.args, this.cluster?.routing, this.declared);
+    this.admission = new Admission(this);
+    this.admission.snapshots = this.snapshots;
+    this.admission.keysInFlight = this.migration.inFlight;
     this.context = new RequestContext(this);
     this.observer = new CommandObserver(this);
     this.dispatcher = this.#newDispatcher();
@@ -344,7 +338,6 @@ export class Node implements Server {
     config.watch("proto-max-bulk-len", (bytes) =>
       memory.setU32(STATE_STRING_MAX, Math.min(bytes, LARGEST_STRING)),
     );
-    for (const name of GATE_DIRECTIVES) config.watch(name, () => this.gates.refresh());
     config.watch("cluster-slot-stats-enabled", (kept) => {
       if (this.slotStats.enable(kept)) this.dispatcher = this.#newDispatcher();
     });
@@ -377,7 +370,7 @@ export class Node implements Server {
    * @param onServing called when clients are answered; a small data set is in memory by then
    */
   async start(onServing: () => void = () => {}): Promise<void> {
-    this.#isStarting = true;
+    this.conditions.isStarting.value = true;
     try {
       await this.domain.within(() => this.#listen());
       if (this.domain.hasEnded) throw new Error("the node stopped during startup");
@@ -419,7 +412,7 @@ export class Node implements Server {
   /** @returns whether all data is in memory: a small file is, before anybody is served */
   #begin(): boolean {
     const isLoaded = this.sentinel !== undefined || this.#load(FIRST_LOAD_US);
-    this.#isStarting = !isLoaded;
+    this.conditions.isStarting.value = !isLoaded;
     this.cluster?.start(!isLoaded);
     this.ports.serve((connection) => this.clients.accept(connection));
     this.replication.start();
@@ -455,7 +448,7 @@ export class Node implements Server {
 
   /** It took long, and others were served meanwhile. */
   #onLoaded(): void {
-    this.#isStarting = false;
+    this.conditions.isStarting.value = false;
     this.replication.loaded();
     this.cluster?.loaded();
   }
@@ -515,7 +508,7 @@ export class Node implements Server {
   }
 
   get isLoading(): boolean {
-    return this.#isStarting || this.replication.isLoading;
+    return this.conditions.isLoading;
   }
 
   get keepsExpired(): boolean {
@@ -524,8 +517,7 @@ export class Node implements Server {
 
   /** Role, link or loading changed. */
   replicationChanged(): void {
-    const { cluster, gates, log, migration, replicaExpiries, replication } = this;
-    gates.refresh();
+    const { cluster, log, migration, replicaExpiries, replication } = this;
     replicaExpiries.refresh();
     if (replication.isReplicating && log.role === "M") migration.abort();
     if (this.sentinel === undefined) log.role = replication.isReplicating ? "S" : "M";

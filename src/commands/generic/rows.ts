@@ -390,6 +390,7 @@ export const migrationFamily = family("server", [
 export const migrateFamily = family("generic", [
   {
     name: "migrate",
+    migratesKeys: true,
     arity: -6,
     flags: ["write"],
     keys: [

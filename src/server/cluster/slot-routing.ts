@@ -58,7 +58,7 @@ export class SlotRouting implements SlotAuthority {
       write: (flags & flagBit.write) !== 0,
       asking: client.asking || (flags & flagBit.asking) !== 0,
       readonly: client.readsReplica,
-      migrate: row.command.name === "migrate",
+      migrate: row.command.migratesKeys === true,
       shardPubsub: row.group === "pubsub",
       countKeys: () => {
         let present = 0;

@@ -9,6 +9,7 @@ import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { READY } from "../connections/client-state.ts";
 import { ReplyOutput } from "../connections/reply-output.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
+import { PREPARING } from "./admission.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { ClientConnection, Logs } from "../connections/client.ts";
 import { CommandRunner, type RunnerParts } from "./command-runner.ts";
@@ -16,7 +17,6 @@ import { Exec, type ExecParts } from "./exec.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import {
   POSTPONE,
-  PREPARING,
   NEEDS_PERMISSION,
   NEEDS_AUTH,
   NEEDS_NORMAL_CLIENT,
@@ -143,7 +143,7 @@ export class Dispatcher {
     let needs = gates.needs[id]!;
     if (transaction !== undefined) needs |= transactions.needs(transaction, id);
     if ((needs & (client.closedGates | gates.closed) & PRE_ROUTING_GATES) !== 0) {
-      const refusal = gates.checkBeforeRouting(id, client);
+      const refusal = this.parts.admission.checkBeforeRouting(gates.needs[id]!, id, client);
       if (refusal !== undefined) return this.#requestErrors.reject(client, id, refusal);
       if ((needs & NEEDS_SCRIPT_FLAGS) !== 0) {
         needs = gates.needsWith(id, this.parts.declared.of(id));
@@ -162,13 +162,13 @@ export class Dispatcher {
     }
     const closedGates = needs & (client.closedGates | gates.closed);
     if (closedGates !== 0 && !client.isMaster) {
-      const verdict = gates.checkAfterRouting(closedGates, id, client);
+      const verdict = this.parts.admission.checkAfterRouting(closedGates, id, client);
       if (verdict === POSTPONE) return client.postpone(this.parts.args);
       if (verdict === PREPARING) return;
       if (verdict !== undefined) return this.#requestErrors.reject(client, id, verdict);
     }
     if (transaction !== undefined) return this.#runInTransaction(client, transaction, id, closedGates);
-    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+    if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const { asking } = client;
     this.#runner.run(client, id, decoder);
     // It holds for one request, or for all that MULTI begins.
@@ -183,16 +183,16 @@ export class Dispatcher {
     id: number,
     closedGates: number,
   ): void {
-    const { transactions, gates, reply } = this.parts;
+    const { transactions, reply } = this.parts;
     if (transactions.isExec(id)) {
-      if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+      if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
       this.#exec.run(client, transaction, id);
     } else if (!transactions.isQueued(id)) {
       this.#runner.run(client, id, client.decoder);
     } else {
       if (!transactions.queue(client, transaction, id))
         return this.#requestErrors.reject(client, id, OUT_OF_MEMORY);
-      if ((closedGates & NEEDS_TRACKING) !== 0) gates.beforeRun(NEEDS_TRACKING, id, client);
+      if ((closedGates & NEEDS_TRACKING) !== 0) this.parts.admission.beforeRun(NEEDS_TRACKING, id, client);
       const replyAt = this.parts.replies.length;
       reply.raw(QUEUED);
       if (client.replyMode !== "on") this.#replyOutput.suppressReply(client, replyAt);

@@ -5,6 +5,7 @@ import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ReplyOutput } from "../connections/reply-output.ts";
+import type { Admission } from "./admission.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -24,6 +25,7 @@ export interface ExecParts {
   readonly reply: Reply;
   readonly changes: Changes;
   readonly gates: Gates;
+  readonly admission: Admission;
   readonly router: Router;
   readonly stats: Stats;
   readonly pushes: Pushes;
@@ -83,7 +85,7 @@ export class Exec {
     const id = this.runner.prepareRequest(client, decoder.argc);
     if (router.hasKeys[id] === 1) router.locate(id);
     const closedGates = gates.needs[id]! & gates.closed;
-    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+    if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const replyAt = replies.length;
     this.runner.run(client, id, decoder);
     // CLIENT REPLY OFF among them silences what follows, itself included.

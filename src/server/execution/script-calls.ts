@@ -25,6 +25,7 @@ import { type Gates, POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
 import type { Stats } from "../base/stats.ts";
 import type { Notifications } from "../pubsub/notifications.ts";
 import type { Changes } from "../writes/changes.ts";
+import type { Admission } from "./admission.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RouteRejection, Router } from "./router.ts";
@@ -48,6 +49,7 @@ export interface ScriptCallParts {
   readonly args: Args;
   readonly changes: Changes;
   readonly gates: Gates;
+  readonly admission: Admission;
   readonly notifications: Notifications;
   readonly replies: ReplyArena;
   readonly reply: Reply;
@@ -105,7 +107,7 @@ export class ScriptCalls {
   }
 
   begin(client: ClientConnection, permissions: ScriptPermissions): void {
-    const { gates, requests } = this.parts;
+    const { requests } = this.parts;
     const { u32 } = requests.memory;
     const length = u32[ARGC]! * 2;
     if (length > this.#savedArgv.length) this.#savedArgv = new Uint32Array(length * 2);
@@ -113,7 +115,7 @@ export class ScriptCalls {
     for (let i = 0; i < length; i++) this.#savedArgv[i] = u32[argv + i]!;
     for (let i = 0; i < STATE.length; i++) this.#savedState[i] = u32[STATE[i]!]!;
     this.#permissions = permissions;
-    this.#lacksMemory = !client.isMaster && gates.lacksMemory(client);
+    this.#lacksMemory = !client.isMaster && this.parts.admission.lacksMemory(client);
     this.#slot = u32[SLOT]!;
     this.hasWritten = false;
     this.#pinnedRouter = undefined;
@@ -204,7 +206,7 @@ export class ScriptCalls {
         return rejection;
       }
     }
-    if ((closedGates & PRE_RUN_GATES) !== 0) gates.beforeRun(closedGates, id, client);
+    if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const { writtenBytes } = client;
     const replyAt = replies.length;
     this.runner.run(client, id, this.#source);
@@ -213,18 +215,18 @@ export class ScriptCalls {
   }
 
   #refusal(client: ClientConnection, id: number, argc: number, closedGates: number): string | undefined {
-    const { gates, table } = this.parts;
+    const { table } = this.parts;
     if (!table.acceptsCount(id, argc)) return WRONG_ARITY;
     const flags = table.flags[id]!;
     if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
     if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = closedGates !== 0 && !client.isMaster && !this.hasWritten;
-    if (isChecked && gates.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
+    if (isChecked && this.parts.admission.wouldReadStale(closedGates)) return STALE_FOR_SCRIPT.message;
     if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#permissions.isReadOnly)
       return READ_ONLY;
     if (isChecked) {
-      const refusal = gates.checkInScript(closedGates);
+      const refusal = this.parts.admission.checkInScript(closedGates);
       if (refusal !== undefined) return refusal.message;
     }
     if ((flags & flagBit.write) === 0) return undefined;

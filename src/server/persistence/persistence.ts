@@ -7,7 +7,7 @@ import { absolute, checkDirectoryAccess, DiskError, exists, removeLater } from "
 import { keyText, RdbError, type RdbKey } from "../../rdb/reader.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import { LOADING, SNAPSHOT_ABORTED } from "../../resp/errors.ts";
-import type { Gates } from "../base/gates.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import { ConfigError } from "../../config/kinds.ts";
@@ -30,7 +30,7 @@ export interface PersistenceHost extends SnapshotFileHost, DataFileNameHost {
   /** Where the node was started, absolute. */
   readonly directory: string;
   readonly replication: NodeReplication;
-  readonly gates: Gates;
+  readonly conditions: Conditions;
   readonly log: Log;
   readonly aof: NodeAof;
   readonly databases: NodeDatabases;
@@ -43,8 +43,6 @@ export class NodePersistence implements Persistence {
   savedAtMs = nowMs();
   /** The same by a clock that nobody sets back: save points count from it. */
   savedAtClockMs = monotonicMs();
-  /** How the last background save ended. */
-  lastSucceeded = true;
   /** How long it took; -1 = there was none. */
   lastSeconds = -1;
   /** How often SAVE, BGSAVE or a save point has begun one. DEBUG RELOAD and the end of the node do not count. */
@@ -93,9 +91,9 @@ export class NodePersistence implements Persistence {
     return this.#running !== undefined;
   }
 
-  /** Writes are refused: what they changed might never be on disk. */
-  get stopsWrites(): boolean {
-    return !this.lastSucceeded && this.hasSavePoints && this.host.config.flag("stop-writes-on-bgsave-error");
+  /** Whether the last save succeeded. */
+  get lastSucceeded(): boolean {
+    return !this.host.conditions.hasSaveFailed.value;
   }
 
   /** Of the save under way, if one is. */
@@ -393,14 +391,12 @@ export class NodePersistence implements Persistence {
   #succeeded(): void {
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
-    this.lastSucceeded = true;
-    this.host.gates.refresh();
+    this.host.conditions.hasSaveFailed.value = false;
   }
 
   #failed(error: unknown, isFinal: boolean): void {
     this.host.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
     if (isFinal) return;
-    this.lastSucceeded = false;
-    this.host.gates.refresh();
+    this.host.conditions.hasSaveFailed.value = true;
   }
 }

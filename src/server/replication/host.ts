@@ -16,6 +16,7 @@ import type { ImportStaging } from "../migration/atomic/import-staging.ts";
 import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
 import type { NodeDatabases } from "../persistence/databases.ts";
 import type { Config } from "../../config/config.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { Gates } from "../base/gates.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
@@ -33,6 +34,7 @@ export interface ReplicationHost {
   readonly config: Config;
   readonly cron: { readonly isIdle: boolean };
   readonly gates: Gates;
+  readonly conditions: Conditions;
   readonly snapshots: Snapshots;
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;

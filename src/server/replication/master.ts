@@ -58,6 +58,7 @@ export class ReplicationMaster {
     /** The database the stream of our own master is in; undefined = we have no master. */
     private readonly streamDatabase: () => number | undefined,
   ) {
+    host.conditions.countGoodReplicas = () => this.goodCount;
     this.#fullSyncs = new FullSyncScheduler(host, history, {
       streamDatabase,
       inSyncReplicas: () => this.acks.inSyncReplicas,
@@ -296,7 +297,7 @@ export class ReplicationMaster {
     this.#fullSyncs.leave(link);
     link.onClosed(this.host.backlog);
     this.acks.refresh();
-    this.host.gates.refresh(); // min-replicas-to-write
+    this.host.conditions.replicaLagChanged.emit();
   }
 
   /** How many replicas that follow the stream have not acknowledged it up to here. */

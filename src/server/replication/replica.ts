@@ -40,7 +40,6 @@ export interface ReplicaListener {
 
 export class ReplicationReplica {
   readonly machine: ReplicaMachine;
-  isLoading = false;
   #loadingSinceMs = 0;
   /** False once the data is in no history: after a copy that failed half-way. */
   #hasHistory = true;
@@ -138,6 +137,10 @@ export class ReplicationReplica {
   get #awaitsDisk(): boolean {
     const { aof } = this.host;
     return this.#client === undefined ? aof.isBehind : aof.lacksBase;
+  }
+
+  get isLoading(): boolean {
+    return this.host.conditions.isLoadingSync.value;
   }
 
   /** True while `repl-diskless-load swapdb` receives an RDB and the old data is still served. */
@@ -248,10 +251,11 @@ export class ReplicationReplica {
     this.#isFeeding = true;
     try {
       for (let next = this.#eventQueue.shift(); next !== undefined; next = this.#eventQueue.shift()) {
-        const { role } = this.host;
+        const { conditions, role } = this.host;
         const wasReplica = role.isReplica;
         const effects = this.machine.step(next, nowMs());
         role.isReplica = this.machine.master !== undefined;
+        conditions.isMasterLinkDown.value = role.isReplica && !this.machine.isOnline;
         for (const effect of effects) this.#execute(effect);
         if (role.isReplica !== wasReplica) role.changed.emit(role.isReplica);
         if (next.type !== "tick" && next.type !== "acknowledge") this.listener.changed();
@@ -338,7 +342,7 @@ export class ReplicationReplica {
     const senderId = this.#masterId;
     const listener = {
       replacing: (): void => {
-        this.isLoading = true;
+        this.host.conditions.isLoadingSync.value = true;
         this.#loadingSinceMs = nowMs();
         this.host.frame.run(() => this.host.databases.discard(true));
         this.#hasHistory = false;
@@ -348,7 +352,7 @@ export class ReplicationReplica {
       },
       loaded: (database: number, inSyncReplicas: InSyncReplicas | undefined): void => {
         this.#loader = undefined;
-        this.isLoading = false;
+        this.host.conditions.isLoadingSync.value = false;
         this.#database = database;
         this.inSyncReplicas = inSyncReplicas;
         // The copy is in memory only: to the save points it is as many changes.
@@ -371,7 +375,7 @@ export class ReplicationReplica {
       },
       failed: (reason: string, hadReplaced: boolean): void => {
         this.#loader = undefined;
-        this.isLoading = false;
+        this.host.conditions.isLoadingSync.value = false;
         if (hadReplaced) {
           this.#hasHistory = false;
           this.host.frame.run(() => this.host.databases.discard(false));

@@ -101,7 +101,7 @@ export class NodeReplication implements Replication {
       this.replica.tick();
       if (++ticks % IDLE_TICKS !== 0 && cron.isIdle) return;
       this.master.tick(!this.replica.isReplicating);
-      this.host.gates.refresh();
+      this.host.conditions.replicaLagChanged.emit();
     });
   }
 
@@ -132,30 +132,9 @@ export class NodeReplication implements Replication {
     return this.replica.loading;
   }
 
-  get isLoading(): boolean {
-    return this.replica.isLoading;
-  }
-
   /** A replica that does not hear its master. */
   get isMasterLinkDown(): boolean {
-    return this.isReplicating && !this.replica.machine.isOnline;
-  }
-
-  get isReadOnly(): boolean {
-    return this.isReplicating && this.host.config.flag("replica-read-only");
-  }
-
-  get isStale(): boolean {
-    return this.isMasterLinkDown && !this.host.config.flag("replica-serve-stale-data");
-  }
-
-  get hasTooFewReplicas(): boolean {
-    const { config } = this.host;
-    const minReplicas = config.number("min-replicas-to-write");
-    if (this.isReplicating) return false;
-    if (this.master.acks.hasTooFewReplicas) return true;
-    if (minReplicas === 0 || config.number("min-replicas-max-lag") === 0) return false;
-    return this.master.goodCount < minReplicas;
+    return this.host.conditions.isMasterLinkDown.value;
   }
 
   /** When the link to our master was last alive; 0 = never, or nothing is left of what came then. */

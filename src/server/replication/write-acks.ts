@@ -10,7 +10,7 @@ import {
 } from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
-import type { Gates } from "../base/gates.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { ReplyBarrier, ReplyCondition, ReplyQueue } from "../connections/reply-barrier.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
@@ -31,7 +31,7 @@ export interface WriteAcksHost {
   readonly clients: Clients;
   readonly cluster: Cluster | undefined;
   readonly config: Config;
-  readonly gates: Gates;
+  readonly conditions: Conditions;
   readonly log: Log;
   readonly pauses: Pauses;
   readonly replyBarrier: ReplyBarrier;
@@ -43,12 +43,8 @@ export class WriteAcks implements ReplyCondition {
   readonly #writes: CommitTracker;
   readonly #replies: ReplyQueue;
   #isScheduled = false;
-  /** Since when there have been too few replicas; undefined = there are enough. */
-  #tooFewSinceMs: number | undefined;
   /** Where the log ended when it was first seen with so many writes. */
   #lastWrite = { count: 0, logEnd: 0 };
-  /** There have been for so long that nobody waits for them any more. */
-  #hasTimedOut = false;
 
   constructor(
     private readonly host: WriteAcksHost,
@@ -65,7 +61,7 @@ export class WriteAcks implements ReplyCondition {
       () => host.cluster?.state.myself.configEpoch ?? 0,
     );
     this.#requiredAcks = config.number("cluster-write-acks");
-    if (this.#requiredAcks > 0) this.#tooFewSinceMs = nowMs();
+    if (this.#requiredAcks > 0) this.host.conditions.lacksAcksSinceMs.value = nowMs();
     clients.setAckCondition(this.#requiredAcks > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (requiredAcks) => {
       if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
@@ -83,12 +79,7 @@ export class WriteAcks implements ReplyCondition {
 
   /** Writes are refused: their replies would wait for replicas that are not there. */
   get hasTooFewReplicas(): boolean {
-    return this.#tooFewSinceMs !== undefined;
-  }
-
-  /** What is here may be lost, and nobody can tell when that ends: nothing of it is shown. */
-  get hidesKeys(): boolean {
-    return this.#hasTimedOut;
+    return this.host.conditions.lacksAcksSinceMs.value !== undefined;
   }
 
   /** Whether replicas have the stream up to there, as many as must. */
@@ -102,7 +93,7 @@ export class WriteAcks implements ReplyCondition {
 
   isMet(): boolean {
     const isSafe = !this.host.changes.isInsideUnit && this.#isAllAcknowledged();
-    return isSafe || this.#hasTimedOut || !this.master.isMaster;
+    return isSafe || this.host.conditions.areKeysUnavailable.value || !this.master.isMaster;
   }
 
   #isAllAcknowledged(): boolean {
@@ -154,7 +145,7 @@ export class WriteAcks implements ReplyCondition {
   #countAcks(): void {
     if (!this.#writes.updateCommittedOffset(this.master.eligibleReplicas)) return;
     this.#replies.release(this.#writes.committedOffset);
-    if (this.#hasTimedOut) this.#updateAvailability();
+    if (this.host.conditions.areKeysUnavailable.value) this.#updateAvailability();
   }
 
   /** Replicas may have come or gone. To be called now and then too. */
@@ -176,22 +167,21 @@ export class WriteAcks implements ReplyCondition {
   }
 
   #updateAvailability(): void {
-    const { config, gates } = this.host;
+    const { config } = this.host;
     const timeoutMs = config.number("cluster-node-timeout");
     const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
-    const hadTooFew = this.hasTooFewReplicas;
     const responsive = this.master.eligibleReplicas.filter(isResponsive);
     if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
-      this.#tooFewSinceMs = undefined;
-    else this.#tooFewSinceMs ??= nowMs();
-    const isOverdue = nowMs() - (this.#tooFewSinceMs ?? Infinity) > timeoutMs;
-    const hadTimedOut = this.#hasTimedOut;
-    this.#hasTimedOut = this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);
-    if (this.#hasTimedOut && !hadTimedOut)
+      this.host.conditions.lacksAcksSinceMs.value = undefined;
+    else this.host.conditions.lacksAcksSinceMs.value ??= nowMs();
+    const isOverdue = nowMs() - (this.host.conditions.lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
+    const hadTimedOut = this.host.conditions.areKeysUnavailable.value;
+    this.host.conditions.areKeysUnavailable.value =
+      this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);
+    if (this.host.conditions.areKeysUnavailable.value && !hadTimedOut)
       this.#abandon(
         "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
       );
-    if (hadTooFew !== this.hasTooFewReplicas || hadTimedOut !== this.#hasTimedOut) gates.refresh();
   }
 
   /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
@@ -204,8 +194,8 @@ export class WriteAcks implements ReplyCondition {
 
   /** This node follows another from here on, which may lack what clients wait for. */
   onDemoted(): void {
-    this.#tooFewSinceMs = undefined;
-    this.#hasTimedOut = false;
+    this.host.conditions.lacksAcksSinceMs.value = undefined;
+    this.host.conditions.areKeysUnavailable.value = false;
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }
 

@@ -30,7 +30,7 @@ export function permissionsOf(
   flags: ReadonlySet<ScriptFlag> | undefined,
   isReadOnly: boolean,
 ): ScriptPermissions {
-  const { isStale } = node.replication;
+  const { isStale } = node.conditions;
   if (flags === undefined) {
     if (isStale) throw MASTER_DOWN;
     return isReadOnly ? READ_ONLY : UNRESTRICTED;
@@ -40,7 +40,7 @@ export function permissionsOf(
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
   if (writes) checkCanWrite(node, client, isReadOnly);
   const allowsOom = flags.has("allow-oom");
-  if (writes && !allowsOom && node.gates.lacksMemory(client)) throw OOM_FOR_SCRIPT;
+  if (writes && !allowsOom && node.admission.lacksMemory(client)) throw OOM_FOR_SCRIPT;
   return {
     isReadOnly: isReadOnly || !writes,
     allowsOom,
@@ -49,16 +49,12 @@ export function permissionsOf(
 }
 
 /** The script says that it writes. */
-function checkCanWrite(
-  { aof, persistence, replication }: Node,
-  { isMaster }: ClientConnection,
-  isReadOnly: boolean,
-): void {
+function checkCanWrite({ conditions }: Node, { isMaster }: ClientConnection, isReadOnly: boolean): void {
   if (!isMaster) {
-    if (replication.isReadOnly) throw READ_ONLY_FOR_SCRIPT;
-    if (persistence.stopsWrites) throw MISCONF_FOR_SCRIPT;
-    if (aof.writeError !== undefined) throw aofMisconfForScript(aof.writeError);
+    if (conditions.isReadOnlyReplica) throw READ_ONLY_FOR_SCRIPT;
+    if (conditions.isStoppedBySaveError) throw MISCONF_FOR_SCRIPT;
+    if (conditions.aofError !== undefined) throw aofMisconfForScript(conditions.aofError);
   }
   if (isReadOnly) throw SCRIPT_WRITES;
-  if (replication.hasTooFewReplicas) throw NO_REPLICAS;
+  if (conditions.hasTooFewReplicas) throw NO_REPLICAS;
 }

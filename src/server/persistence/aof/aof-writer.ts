@@ -46,8 +46,8 @@ export interface AofWriterHost {
   recordLatency(event: "aof-write" | "aof-fsync-always", ms: number): void;
   /** The disk may lack some of what it was given, and will not tell again: only a new base is sure to hold it. */
   requestRewrite(): void;
-  /** Whether writing works, has changed. */
-  onErrorChanged(): void;
+  /** Why the disk rejects writes; undefined while it accepts them. The writer assigns it. */
+  readonly writeError: { value: string | undefined };
   /** Nothing can be promised any more: the node ends. */
   exitOnDiskError(reason: string): void;
   notice(text: string): void;
@@ -55,8 +55,6 @@ export interface AofWriterHost {
 }
 
 export class AofWriter {
-  /** Why the last write or sync failed; undefined = it did not. */
-  writeError: string | undefined;
   /** Writes that did not wait for a sync any longer. */
   delayedSyncs = 0;
   /** DEBUG AOF-FLUSH-SLEEP: each write is held up for so long, and everything with it. */
@@ -173,10 +171,9 @@ export class AofWriter {
     this.host.mutations.remove(this.stream);
     this.stream.stop();
     this.#registerCondition();
-    if (this.writeError === undefined) return;
-    this.writeError = undefined;
+    if (this.host.writeError.value === undefined) return;
+    this.host.writeError.value = undefined;
     this.#isSyncError = false;
-    this.host.onErrorChanged();
   }
 
   /** Holds the caller until all that was logged is on disk, and lets replies go; none where the disk fails. */
@@ -199,7 +196,7 @@ export class AofWriter {
     if (
       file === undefined ||
       this.stream.length === 0 ||
-      this.writeError !== undefined ||
+      this.host.writeError.value !== undefined ||
       this.#shouldPostponeWrite(file)
     )
       return;
@@ -210,7 +207,7 @@ export class AofWriter {
   tick(): void {
     const file = this.#file;
     if (file === undefined) return;
-    if (this.writeError !== undefined) this.#tryToWrite(file);
+    if (this.host.writeError.value !== undefined) this.#tryToWrite(file);
     else if (this.#policy !== "always") this.write();
     if (this.#policy === "everysec") this.#syncEachSecond(file);
     file.checkJournal();
@@ -384,17 +381,14 @@ export class AofWriter {
       host.warn(`Error writing to the AOF file: ${error.reason}`);
     }
     if (isSyncError) host.requestRewrite();
-    const isNew = this.writeError !== error.reason;
-    this.writeError = error.reason;
-    if (isNew) host.onErrorChanged();
+    this.host.writeError.value = error.reason;
   }
 
   #clearError(): void {
-    if (this.writeError === undefined) return;
-    this.writeError = undefined;
+    if (this.host.writeError.value === undefined) return;
+    this.host.writeError.value = undefined;
     this.#isSyncError = false;
     this.host.warn("AOF write error looks solved, writes are accepted again.");
-    this.host.onErrorChanged();
   }
 }
 

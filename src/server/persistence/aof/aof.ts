@@ -25,7 +25,7 @@ import { toUnicode } from "../../../resp/byte-text.ts";
 import { LOADING, SNAPSHOT_ABORTED } from "../../../resp/errors.ts";
 import { ConfigError } from "../../../config/kinds.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
-import type { Gates } from "../../base/gates.ts";
+import type { Conditions } from "../../base/conditions.ts";
 import type { LatencyMonitor } from "../../base/latency-monitor.ts";
 import type { ReplyBarrier } from "../../connections/reply-barrier.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
@@ -43,7 +43,7 @@ import { RetryLimit } from "./retry-limit.ts";
 import { WriteBarrier, type WriteBarrierParts } from "./write-barrier.ts";
 
 export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost, WriteBarrierParts {
-  readonly gates: Gates;
+  readonly conditions: Conditions;
   readonly latencyMonitor: LatencyMonitor;
   readonly replyBarrier: ReplyBarrier;
   readonly databases: NodeDatabases;
@@ -117,7 +117,7 @@ export class NodeAof implements AppendOnly {
       synced: () => this.onSynced(),
       recordLatency: (event, ms) => host.latencyMonitor.record(event, ms),
       requestRewrite: () => (this.isScheduled = true),
-      onErrorChanged: () => host.gates.refresh(),
+      writeError: host.conditions.aofWriteError,
       exitOnDiskError: (reason) => host.exitOnDiskError(reason),
       notice: (text) => log.notice(text),
       warn: (text) => log.warn(text),
@@ -232,7 +232,7 @@ export class NodeAof implements AppendOnly {
 
   /** Why the disk does not take what is logged; undefined = it does. */
   get writeError(): string | undefined {
-    return this.#writer.writeError ?? this.#barrier.writeError;
+    return this.host.conditions.aofError;
   }
 
   /** Of files that are there, but lack what changes now, since nothing is logged to them. */

@@ -1,19 +1,17 @@
 // With `appendfsync always`, an AOF without its first base cannot reproduce any write. Until the base is on disk, writes are
 // postponed. After an attempt to write the base has failed, they are refused instead, because the next attempt may be minutes away.
-import type { Gates } from "../../base/gates.ts";
+import type { Conditions } from "../../base/conditions.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Changes } from "../../writes/changes.ts";
 
 export interface WriteBarrierParts {
   readonly changes: Changes;
-  readonly gates: Gates;
+  readonly conditions: Conditions;
   readonly pauses: Pauses;
 }
 
 export class WriteBarrier {
   isRaised = false;
-  /** Why writes are refused; undefined = they are postponed, or the barrier is down. */
-  writeError: string | undefined;
   #loggedWrites = 0;
 
   constructor(private readonly parts: WriteBarrierParts) {}
@@ -25,16 +23,15 @@ export class WriteBarrier {
 
   set(isRaised: boolean): void {
     if (isRaised === this.isRaised) return;
-    const { gates, pauses } = this.parts;
+    const { conditions, pauses } = this.parts;
     this.isRaised = isRaised;
-    this.writeError = undefined;
+    conditions.aofBaseError.value = undefined;
     if (isRaised) {
       this.ignorePastWrites();
       pauses.begin("aof", "write", Infinity);
     } else {
       pauses.end("aof");
     }
-    gates.refresh();
   }
 
   /** No client waits for a reply to the writes logged so far. */
@@ -46,8 +43,7 @@ export class WriteBarrier {
   /** An attempt to write the base has failed. */
   failed(reason: string): void {
     if (!this.isRaised) return;
-    this.writeError = reason;
-    this.parts.gates.refresh();
+    this.parts.conditions.aofBaseError.value = reason;
     this.parts.pauses.end("aof");
   }
 }

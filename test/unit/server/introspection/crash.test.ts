@@ -104,7 +104,7 @@ describe("an engine trap crashes the node", () => {
       5000,
       "the link to the master is up",
     );
-    await eventually(() => !node.replication.isLoading, 5000, "the replica has finished loading");
+    await eventually(() => !node.conditions.isLoadingSync.value, 5000, "the replica has finished loading");
     await master.client.ok("SET", "k", "v");
     node.keys.rename = () => trap(node);
     await master.client.ok("RENAME", "k", "k2");

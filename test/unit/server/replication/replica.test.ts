@@ -37,11 +37,11 @@ test.each([
   node.replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => remainingBytes() === 10, 5000, "all but the last 10 bytes have arrived");
   // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
-  expect(node.replication.isLoading).toBe(whole === LARGE);
+  expect(node.conditions.isLoadingSync.value).toBe(whole === LARGE);
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
   turns[0]?.();
-  await eventually(() => !node.replication.isLoading, 5000, "the full sync is aborted");
+  await eventually(() => !node.conditions.isLoadingSync.value, 5000, "the full sync is aborted");
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
 });
@@ -88,7 +88,7 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
   const { replication } = node;
   replication.replicateFrom("127.0.0.1", master.port);
   await new Promise<void>((resolve) => {
-    const poll = (): unknown => (replication.isLoading ? resolve() : setImmediate(poll));
+    const poll = (): unknown => (node.conditions.isLoadingSync.value ? resolve() : setImmediate(poll));
     poll();
   });
   replication.replicateFrom("127.0.0.1", 1);

@@ -14,6 +14,7 @@ import {
   type AofWriterHost,
   type SyncPolicy,
 } from "../../../../../src/server/persistence/aof/aof-writer.ts";
+import { Observable } from "../../../../../src/server/base/conditions.ts";
 import { ClientOutput, ReplyBarrier } from "../../../../../src/server/connections/reply-barrier.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
@@ -99,6 +100,7 @@ class FakeHost implements AofWriterHost {
   readonly replyBarrier = new ReplyBarrier();
   readonly output = new ClientOutput(this.replyBarrier);
   errorChanges = 0;
+  readonly writeError = new Observable<string | undefined>(undefined, { emit: () => this.errorChanges++ });
   /** The writer's synced offset at each `synced` callback. */
   readonly syncedTo: number[] = [];
   syncsBegun = 0;
@@ -117,9 +119,6 @@ class FakeHost implements AofWriterHost {
 
   nowMs(): number {
     return this.ms;
-  }
-  onErrorChanged(): void {
-    this.errorChanges++;
   }
   onSyncStart(): void {
     this.syncsBegun++;
@@ -439,7 +438,7 @@ test.each(["everysec", "no"] as const)(
     host.set("2");
     await nextIteration();
     host.writer.tick();
-    expect([host.writer.writeError, host.errorChanges, host.log]).toEqual([
+    expect([host.writeError.value, host.errorChanges, host.log]).toEqual([
       FULL,
       1,
       [`Error writing to the AOF file: ${FULL}`],
@@ -447,7 +446,7 @@ test.each(["everysec", "no"] as const)(
     const waiting = host.stream.length;
     host.file.isFull = false;
     host.writer.tick();
-    expect([host.writer.writeError, host.errorChanges, host.stream.length]).toEqual([undefined, 2, 0]);
+    expect([host.writeError.value, host.errorChanges, host.stream.length]).toEqual([undefined, 2, 0]);
     expect(host.file.sizeBytes).toBe(waiting);
   },
 );
@@ -459,13 +458,13 @@ test("everysec: an fsync error persists until an fsync succeeds, and triggers a 
   host.ms += 1000;
   host.writer.tick();
   host.file.synced(new DiskError("file", "Input/output error"));
-  expect(host.writer.writeError).toBe("Input/output error");
+  expect(host.writeError.value).toBe("Input/output error");
   host.writer.tick();
-  expect(host.writer.writeError).toBe("Input/output error");
+  expect(host.writeError.value).toBe("Input/output error");
   host.ms += 1000;
   host.writer.tick();
   host.file.synced();
-  expect([host.writer.writeError, host.errorChanges, host.rewriteRequests]).toEqual([undefined, 2, 1]);
+  expect([host.writeError.value, host.errorChanges, host.rewriteRequests]).toEqual([undefined, 2, 1]);
 });
 
 test("switching files flushes the old file first, and fails without losing data if the disk is full", async () => {

@@ -315,11 +315,11 @@ test("when the dataset is replaced, the old AOF files stay valid until the new o
 test("a rewrite aborted by a full sync restarts after the replica has finished loading", async () => {
   const node = bareNode(scope, { save: "" });
   expect(new Peer(node).ask("BGREWRITEAOF")).toContain("rewriting started");
-  node.replication.replica.isLoading = true;
+  node.conditions.isLoadingSync.value = true;
   node.frame.run(() => node.databases.discard(true));
   node.cron.run();
   expect([node.aof.isRewriting, node.aof.isScheduled]).toEqual([false, true]);
-  node.replication.replica.isLoading = false;
+  node.conditions.isLoadingSync.value = false;
   node.cron.run();
   expect(node.aof.isRewriting).toBe(true);
   await waitForRewrite(node);

@@ -1,0 +1,193 @@
+// The admission checks for a request that needs a closed gate (base/gates.ts), in Redis's order.
+import { flagBit } from "../../commands/flags.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import { isLocal } from "../../io/serving/addresses.ts";
+import * as errors from "../../resp/errors.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Slice } from "../../resp/reply.ts";
+import type { Conditions } from "../base/conditions.ts";
+import {
+  NEEDS_ACKS,
+  NEEDS_AUTH,
+  NEEDS_DISK,
+  NEEDS_EVICTION,
+  NEEDS_FRESH,
+  NEEDS_KEYS_NOT_IN_FLIGHT,
+  NEEDS_LOADED,
+  NEEDS_MEMORY,
+  NEEDS_NO_FAULT,
+  NEEDS_NORMAL_CLIENT,
+  NEEDS_PERMISSION,
+  NEEDS_PREPARATION,
+  NEEDS_SNAPSHOT,
+  NEEDS_TRACKING,
+  NEEDS_UNPAUSED,
+  NEEDS_UNSUBSCRIBED,
+  NEEDS_WRITABLE,
+  NEEDS_WRITES_UNPAUSED,
+  POSTPONE,
+} from "../base/gates.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { Clients } from "../connections/clients.ts";
+import type { KeyTracking } from "../pubsub/tracking.ts";
+import type { Eviction } from "../writes/eviction.ts";
+import type { RequestFaults } from "./faults.ts";
+import type { RouteRejection, Router } from "./router.ts";
+import type { SteppedRestores } from "./stepped-restores.ts";
+import type { NodeTransactions } from "./transactions.ts";
+
+/** The verdict that the request is being prepared incrementally and will run afterwards. */
+export const PREPARING = Symbol("preparing");
+
+/** The snapshots in progress. They must save a key before a request changes it. */
+export interface SnapshotGuard {
+  /** Saves the keys that the current request may write, however long that takes. */
+  beforeWrite(id: number): void;
+  /** Like `beforeWrite`, but postpones the client and returns true if saving takes long. */
+  postpones(id: number, client: ClientConnection): boolean;
+}
+
+/** The keys that MIGRATE has sent and not yet deleted. */
+export interface InFlightGuard {
+  /** A script waits until no key is in flight. New MIGRATE requests wait too, so that they cannot starve it. */
+  isDraining: boolean;
+  has(key: Slice): boolean;
+  postpone(client: ClientConnection): void;
+}
+
+export interface AdmissionParts {
+  readonly table: CommandTable;
+  readonly conditions: Conditions;
+  readonly clients: Clients;
+  readonly eviction: Eviction;
+  readonly tracking: KeyTracking;
+  readonly scripting: { readonly busy: ReplyError | undefined };
+  readonly router: Router;
+  readonly transactions: NodeTransactions;
+  readonly faults: RequestFaults;
+  readonly restores: SteppedRestores;
+}
+
+/** In all methods, `closed` is the set of gates that the request needs and that are closed. */
+export class Admission {
+  /** Attached once persistence and migration exist. Each is used only while its gate is closed. */
+  snapshots!: SnapshotGuard;
+  keysInFlight!: InFlightGuard;
+
+  constructor(private readonly parts: AdmissionParts) {}
+
+  /** @param needs the gates that the command needs */
+  checkBeforeRouting(needs: number, id: number, client: ClientConnection): ReplyError | undefined {
+    if ((needs & NEEDS_NORMAL_CLIENT & client.closedGates) !== 0) return errors.NOT_IN_STREAM;
+    if ((needs & NEEDS_PERMISSION) !== 0 && !this.#isPermitted(client)) return this.#notPermittedError(id);
+    if ((needs & NEEDS_AUTH & client.closedGates) !== 0) return errors.NO_AUTH;
+    return undefined;
+  }
+
+  /** Evicts keys if necessary, and runs the remaining checks. */
+  checkAfterRouting(
+    closed: number,
+    id: number,
+    client: ClientConnection,
+  ): RouteRejection | typeof PREPARING | undefined {
+    const { conditions, faults, restores, scripting, table } = this.parts;
+    const { busy } = scripting;
+    if (busy !== undefined) return (table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
+    if ((closed & NEEDS_EVICTION) !== 0 && this.lacksMemory(client) && (closed & NEEDS_MEMORY) !== 0)
+      return errors.OUT_OF_MEMORY;
+    const diskError = this.#diskError(closed);
+    if (diskError !== undefined) return diskError;
+    if ((closed & NEEDS_WRITABLE) !== 0 && conditions.isReadOnlyReplica) return errors.READ_ONLY_REPLICA;
+    if (this.#lacksReplicas(closed)) return errors.NO_REPLICAS;
+    if ((closed & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2)
+      return errors.subscribedModeError(table.rows[id]!.fullName);
+    if (this.wouldReadStale(closed)) return errors.MASTER_DOWN;
+    if ((closed & NEEDS_LOADED) !== 0 && conditions.isLoading) return errors.LOADING;
+    if ((closed & (NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED)) !== 0) return POSTPONE;
+    if ((closed & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && this.#postponeForKeysInFlight(id, client))
+      return POSTPONE;
+    const fault = (closed & NEEDS_NO_FAULT) === 0 ? undefined : faults.inject(id, client);
+    if (fault !== undefined) return fault;
+    if ((closed & NEEDS_PREPARATION) !== 0 && restores.begin(client)) return PREPARING;
+    const needsSnapshot = (closed & NEEDS_SNAPSHOT) !== 0 && this.#runsNow(id, client);
+    return needsSnapshot && this.snapshots.postpones(id, client) ? POSTPONE : undefined;
+  }
+
+  /** The checks for a command of a script that has not written yet. Such a command cannot wait. */
+  checkInScript(closed: number): ReplyError | undefined {
+    if ((closed & NEEDS_WRITABLE) !== 0 && this.parts.conditions.isReadOnlyReplica)
+      return errors.READ_ONLY_REPLICA;
+    return this.#diskError(closed) ?? (this.#lacksReplicas(closed) ? errors.NO_REPLICAS : undefined);
+  }
+
+  /** Called immediately before a request runs, if any of its PRE_RUN_GATES is closed. */
+  beforeRun(closed: number, id: number, client: ClientConnection): void {
+    // Other requests have already waited for the snapshot.
+    if ((closed & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
+      this.snapshots.beforeWrite(id);
+    if ((closed & NEEDS_TRACKING) !== 0) this.parts.tracking.enforceKeyLimit();
+    if ((closed & NEEDS_ACKS & client.closedGates) !== 0) this.parts.clients.requireAcksFor(client);
+  }
+
+  /** Evicts keys as far as the policy allows. Returns true if memory usage still exceeds `maxmemory`. */
+  lacksMemory(client: ClientConnection): boolean {
+    const { conditions, eviction, tracking } = this.parts;
+    if (conditions.maxMemoryBytes.value === 0) return false;
+    const hasRoom = eviction.freeMemory();
+    tracking.onEvicted(client);
+    return !hasRoom;
+  }
+
+  wouldReadStale(closed: number): boolean {
+    return (closed & NEEDS_FRESH) !== 0 && this.parts.conditions.isStale;
+  }
+
+  #diskError(closed: number): ReplyError | undefined {
+    if ((closed & NEEDS_DISK) === 0) return undefined;
+    const { isStoppedBySaveError, aofError } = this.parts.conditions;
+    if (isStoppedBySaveError) return errors.MISCONF;
+    return aofError === undefined ? undefined : errors.aofMisconf(aofError);
+  }
+
+  #lacksReplicas(closed: number): boolean {
+    const { conditions } = this.parts;
+    if ((closed & NEEDS_WRITABLE) !== 0 && conditions.hasTooFewReplicas) return true;
+    return (closed & NEEDS_ACKS) !== 0 && conditions.areKeysUnavailable.value;
+  }
+
+  /** False between MULTI and EXEC. */
+  #runsNow(id: number, client: ClientConnection): boolean {
+    return client.transaction === undefined || this.parts.transactions.isExec(id);
+  }
+
+  #postponeForKeysInFlight(id: number, client: ClientConnection): boolean {
+    if (!this.#runsNow(id, client)) return false;
+    const { router, table } = this.parts;
+    const { keysInFlight } = this;
+    // A script may use keys that it does not declare, and cannot wait for one once it runs.
+    let runsScript = false;
+    router.eachRequest(id, client.transaction, (row) => {
+      runsScript ||= table.rows[row]!.command.runs !== undefined;
+    });
+    if (runsScript) keysInFlight.isDraining = true;
+    let waits = runsScript || (keysInFlight.isDraining && table.rows[id]!.command.migratesKeys === true);
+    router.eachWrittenKey(id, client.transaction, (key) => {
+      waits ||= key === undefined || keysInFlight.has(key);
+    });
+    if (waits) keysInFlight.postpone(client);
+    return waits;
+  }
+
+  #isPermitted(client: ClientConnection): boolean {
+    const access = this.parts.conditions.debugAccess.value;
+    return access === "yes" || (access === "local" && isLocal(client.connection));
+  }
+
+  #notPermittedError(id: number): ReplyError {
+    const name = this.parts.table.rows[id]!.fullName.toUpperCase();
+    return new ReplyError(
+      `ERR ${name} command not allowed. If the enable-debug-command option is set to "local", you can run it from ` +
+        "a local connection, otherwise you need to set this option in the configuration file, and then restart the server.",
+    );
+  }
+}
