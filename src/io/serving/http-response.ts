@@ -27,7 +27,7 @@ export function formatHttpResponse(
   return method === "HEAD" ? head : head + body;
 }
 
-/** Sends the text, and closes once it has gone out. */
+/** Sends the text, then closes gracefully. */
 export function sendAndClose(connection: Connection, text: string): void {
   connection.send(new TextEncoder().encode(text));
   connection.finish();

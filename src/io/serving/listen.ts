@@ -1,5 +1,4 @@
-// Where clients connect. The addresses of `bind`: all of them listened on, those marked with `-` only if this machine has them;
-// and unix sockets.
+// Opens the listeners for the addresses of `bind` and for Unix sockets.
 import { exists, removeSocket, setMode } from "../disk.ts";
 import { FaultDomain } from "../fault-domain.ts";
 import { machineAddresses } from "../process.ts";
@@ -10,15 +9,16 @@ import type { ListenOptions } from "../transport/transport.ts";
 import { PortInUseError, StartError } from "./start-error.ts";
 
 /**
- * Opens a port on all addresses; whoever connects waits until they are served. Rejects with a StartError.
- * @param hosts words of `bind`: addresses, `*` = every IPv4 one, `::*` = every IPv6 one; a leading `-` = optional
+ * Listens on a port of all hosts. Connections wait until `serve`. Rejects with a StartError.
+ * @param hosts the values of `bind`. `*` is every IPv4 address, and `::*` every IPv6 address. An address with
+ * a leading `-` is skipped if it is unavailable.
  */
 export async function listenOnAll(
   hosts: readonly string[],
   port: number,
   options: ListenOptions = {},
 ): Promise<Listener[]> {
-  // All at once, while the caller's fault domain is the current one.
+  // Start all attempts now, while the caller's fault domain is current.
   const results = await Promise.allSettled(
     removeOverlappingHosts(hosts).map((word) => listenOn(word, port, options)),
   );
@@ -35,10 +35,9 @@ export async function listenOnAll(
 }
 
 /**
- * Opens a unix socket. What a process that was killed left there is replaced, and one that lives keeps its own. Rejects with a
- * StartError.
- * @param displayPath the path as clients are told of it
- * @param mode permissions of its file; 0 = those the system gives it
+ * Listens on a Unix socket. Replaces a stale socket file, but not one in use. Rejects with a StartError.
+ * @param displayPath the path that connections report
+ * @param mode permissions of the file; 0 keeps the system's default
  */
 export async function listenOnPath(
   path: string,
@@ -46,10 +45,10 @@ export async function listenOnPath(
   mode: number,
   options: ListenOptions = {},
 ): Promise<Listener> {
-  const domain = FaultDomain.current; // the caller's, which has ended when the first wait is over
+  const domain = FaultDomain.current; // no longer current after the first await
   const open = (): Promise<Listener> => listenAt(path, displayPath, options);
   try {
-    // To ask loads a part of the runtime, which takes longer than all the rest.
+    // Check `exists` first: `isServed` loads a runtime module, which is slower than everything else here.
     if (exists(path) && (await isServed(path))) throw new Error("the socket is in use by another process");
     removeSocket(path);
     const socket = await (domain === undefined ? open() : domain.within(open));
@@ -62,9 +61,9 @@ export async function listenOnPath(
 }
 
 /**
- * Under Deno the port of all IPv6 addresses is that of the IPv4 ones as well, and cannot be had beside one of those. It
- * stands for both kinds where both are wanted and this machine has IPv6. Throws a StartError where only some IPv4 addresses
- * are.
+ * Under Deno, a listener on `::` also covers IPv4 and conflicts with any IPv4 listener on its port. If both
+ * wildcards are configured and the machine has IPv6, only the IPv6 hosts are kept. Throws a StartError if
+ * `::` is combined with specific IPv4 addresses.
  */
 function removeOverlappingHosts(hosts: readonly string[]): readonly string[] {
   const isIpv4 = (word: string): boolean => !addressOf(word).includes(":");
@@ -77,7 +76,7 @@ function removeOverlappingHosts(hosts: readonly string[]): readonly string[] {
   );
 }
 
-/** @returns undefined when an optional address cannot be had */
+/** Resolves to undefined if an optional address is unavailable. */
 async function listenOn(word: string, port: number, options: ListenOptions): Promise<Listener | undefined> {
   const isOptional = word.startsWith("-");
   const host = addressOf(word);

@@ -1,4 +1,4 @@
-// The log of a node: lines like Redis's, or for programs to read, to standard output or appended to `logfile`.
+// A node's log, in Redis's format, logfmt or JSON. Lines go to standard output or are appended to `logfile`.
 import type { LogLevel } from "../../cluster/events.ts";
 import { append } from "../disk.ts";
 import { print, processId } from "../process.ts";
@@ -14,18 +14,17 @@ export type LogFormat = "legacy" | "logfmt" | "json";
 
 export class Log {
   format: LogFormat = "legacy";
-  /** Lines below this are dropped. */
+  /** The lowest level that is logged. */
   level: LogLevel = "notice";
-  /** M = master, S = replica, X = sentinel. */
-  role: "M" | "S" | "X" = "M";
+  role: keyof typeof ROLES = "M";
 
-  /** @param file absolute path; undefined = standard output */
+  /** @param file absolute path; undefined for standard output */
   constructor(
     private readonly file: string | undefined,
     private readonly nowMs: () => number,
   ) {}
 
-  /** Why nothing can be appended to the file; undefined = it can. */
+  /** Returns the reason why the file is not writable, or undefined if it is. */
   checkWritable(): string | undefined {
     try {
       if (this.file !== undefined) append(this.file, "");
@@ -51,7 +50,7 @@ export class Log {
     try {
       append(this.file, line);
     } catch {
-      print(line); // a full disk must not silence the reason for what follows
+      print(line); // a full disk must not hide the message that explains the next failure
     }
   }
 
@@ -78,12 +77,12 @@ export class Log {
   }
 }
 
-/** Local time is ahead of UTC by the same all through a quarter of an hour, and asking for it takes long. */
+/** The UTC offset is slow to query, and changes only at a quarter of an hour. */
 const OFFSET_CACHE_MS = 900_000;
 let offsetCachedAtMs = -Infinity;
 let utcOffsetMs = 0;
 
-/** `22 Nov 2026 13:07:14.123`, local time. */
+/** Formats local time, for example `22 Nov 2026 13:07:14.123`. */
 function timeOf(ms: number): string {
   const since = ms - (ms % OFFSET_CACHE_MS);
   if (since !== offsetCachedAtMs) {

@@ -1,9 +1,9 @@
-/** Why a node cannot start; its message is for the operator, in one line. */
+/** A node cannot start. The message is one line for the operator. */
 export class StartError extends Error {
   override readonly name = "StartError";
 }
 
-/** A port is somebody else's: another one may do. */
+/** The port is in use. The caller may retry with another port. */
 export class PortInUseError extends StartError {
   constructor(
     message: string,

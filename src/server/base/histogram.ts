@@ -1,7 +1,7 @@
-// How long calls took, as counts in buckets whose width grows with the time: two digits of every time are kept, in a
-// few kilobytes whatever happens. Buckets and so percentiles are those of Redis's LATENCYSTATS.
+// A latency histogram with two significant digits and a fixed size of a few kilobytes. Its buckets, and
+// therefore its percentiles, match Redis's INFO latencystats.
 
-/** Buckets of one size: times up to 2^8 ns are exact, each doubling after that adds this many buckets. */
+/** Times up to 2^8 ns are exact. Each doubling after that adds this many buckets. */
 const BUCKETS_PER_DOUBLING = 128;
 /** Times above one second are counted as one second. */
 const MAX_NS = 1_000_000_000;
@@ -17,7 +17,7 @@ export class Histogram {
     this.count += count;
   }
 
-  /** The time, ns, that this share of calls did not exceed; 0 when there were none. */
+  /** Returns the percentile in nanoseconds, or 0 if the histogram is empty. */
   percentile(percent: number): number {
     const wanted = Math.max(1, Math.min(this.count, Math.floor((percent / 100) * this.count + 0.5)));
     let seen = 0;
@@ -28,7 +28,7 @@ export class Histogram {
     return 0;
   }
 
-  /** Counts up to each power of two of nanoseconds at which they grow, as LATENCY HISTOGRAM prints them. */
+  /** For LATENCY HISTOGRAM: the cumulative count at each power of two of nanoseconds where it grows. */
   cumulative(): [limitUs: number, count: number][] {
     const points: [number, number][] = [];
     let seen = 0;
@@ -48,7 +48,7 @@ function bucketOf(ns: number): number {
   return shift * BUCKETS_PER_DOUBLING + (ns >>> shift);
 }
 
-/** The longest time that falls into this bucket. */
+/** Returns the longest time that falls into a bucket. */
 function highestIn(index: number): number {
   const shift = index < 2 * BUCKETS_PER_DOUBLING ? 0 : Math.floor(index / BUCKETS_PER_DOUBLING) - 1;
   return (index - shift * BUCKETS_PER_DOUBLING + 1) * 2 ** shift - 1;

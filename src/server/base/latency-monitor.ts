@@ -1,5 +1,5 @@
-// LATENCY's events: what has kept clients waiting for `latency-monitor-threshold` or longer, kind by kind. Of each second the
-// longest is kept, for as many seconds as had one.
+// The events of the LATENCY command: delays of at least `latency-monitor-threshold`. Each kind of event keeps
+// the longest delay per second, for the last MAX_SAMPLES seconds that had one.
 import type { LatencyEvent, LatencyEvents, LatencySeries } from "../../commands/administration.ts";
 import { nowMs } from "../../io/clock.ts";
 
@@ -11,12 +11,12 @@ interface Series extends LatencySeries {
 }
 
 export class LatencyMonitor implements LatencyEvents {
-  /** Milliseconds; 0 = nothing is watched. */
+  /** 0 disables the monitor. */
   thresholdMs = 0;
   readonly #series = new Map<LatencyEvent, Series>();
 
-  record(event: LatencyEvent, duration: number): void {
-    const ms = Math.floor(duration);
+  record(event: LatencyEvent, durationMs: number): void {
+    const ms = Math.floor(durationMs);
     if (this.thresholdMs === 0 || ms < this.thresholdMs) return;
     const atSeconds = Math.floor(nowMs() / 1000);
     let series = this.#series.get(event);

@@ -1,53 +1,35 @@
-// What the server counts: calls and times per command, errors by code, traffic, and rates sampled over time. Plain
-// data; nothing here reads a clock. Counting a call touches typed arrays only.
+// The server's statistics: calls and times per command, errors by code, traffic, and sampled rates. This
+// module reads no clock, and counting a call allocates nothing.
 import { Histogram } from "./histogram.ts";
 
 /** Rates are means over this many samples. */
 const SAMPLES = 16;
 
-/** What is counted in all; each is one line of INFO. CONFIG RESETSTAT zeroes them. */
-export interface Totals {
-  connections: number;
-  commands: number;
-  rejectedConnections: number;
-  /** By maxmemory-clients. */
-  evictedClients: number;
-  inputBytes: number;
-  outputBytes: number;
-  replicationInputBytes: number;
-  replicationOutputBytes: number;
-  /** Times bytes came from clients, and went to them. */
-  reads: number;
-  writes: number;
-  expireTimeCapCount: number;
-  expireCycleMs: number;
-  /** Of the keys that are to expire, how many are past their time by the latest looks at them: no sum, and a share of 1. */
-  expiredFraction: number;
-  fullSyncs: number;
-  partialSyncs: number;
-  partialSyncsRefused: number;
-  errorReplies: number;
-}
-
-const zeroTotals = (): Totals => ({
+const zeroTotals = () => ({
   connections: 0,
   commands: 0,
   rejectedConnections: 0,
+  /** Closed because of `maxmemory-clients`. */
   evictedClients: 0,
   inputBytes: 0,
   outputBytes: 0,
   replicationInputBytes: 0,
   replicationOutputBytes: 0,
+  /** Numbers of socket reads and writes for clients. */
   reads: 0,
   writes: 0,
   expireTimeCapCount: 0,
   expireCycleMs: 0,
+  /** Not a sum: the estimated fraction, from 0 to 1, of the keys with a TTL that have already expired. */
   expiredFraction: 0,
   fullSyncs: 0,
   partialSyncs: 0,
   partialSyncsRefused: 0,
   errorReplies: 0,
 });
+
+/** Each total is one line of INFO. CONFIG RESETSTAT zeroes them. */
+export type Totals = ReturnType<typeof zeroTotals>;
 
 const RATES = [
   "commands",
@@ -58,26 +40,26 @@ const RATES = [
 ] as const;
 export type Rate = (typeof RATES)[number];
 
-/** Error codes told apart; what comes after the last is counted in all only, so that a client cannot make codes up. */
+/** Further error codes count only in the total, because a client can invent any number of codes. */
 const MAX_ERROR_CODES = 128;
 /** Redis looks for the space in the first 32 bytes of the reply, which begins with `-`. */
 const MAX_CODE_LENGTH = 30;
 
 export class Stats {
   readonly totals: Totals = zeroTotals();
-  /** By command id, as the command table numbers rows. */
+  /** These arrays are indexed by command id. */
   readonly calls: Float64Array;
   readonly us: Float64Array;
-  /** Refused before running: arity, NOAUTH, MOVED, OOM ... */
+  /** Rejected before running, for example with NOAUTH, MOVED or OOM. */
   readonly rejected: Float64Array;
   /** Ran and replied with an error. */
   readonly failed: Float64Array;
-  /** By command id; undefined until its first call. */
+  /** Undefined until the command's first call. */
   readonly latency: (Histogram | undefined)[];
-  /** Error replies by their code, in the order they first arose. */
+  /** Error replies by code, in order of first occurrence. */
   readonly errors = new Map<string, number>();
   peakMemoryBytes = 0;
-  /** Whether `latency` is kept; follows `latency-tracking`. */
+  /** The value of `latency-tracking`. */
   tracksLatency = true;
 
   readonly #rates = Object.fromEntries(
@@ -86,7 +68,6 @@ export class Stats {
   #sampledAtMs = 0;
   #nextSample = 0;
 
-  /** @param commandCount rows of the command table */
   constructor(commandCount: number) {
     this.calls = new Float64Array(commandCount);
     this.us = new Float64Array(commandCount);
@@ -95,7 +76,7 @@ export class Stats {
     this.latency = Array.from({ length: commandCount }, () => undefined);
   }
 
-  /** A command ran `count` times in a row, for `us` microseconds in all (a fraction counts). */
+  /** Records `count` consecutive calls that took `us` microseconds in total. `us` may be fractional. */
   recordCall(id: number, us: number, count = 1): void {
     this.totals.commands += count;
     this.calls[id]! += count;
@@ -103,13 +84,11 @@ export class Stats {
     if (this.tracksLatency) (this.latency[id] ??= new Histogram()).record((us * 1000) / count, count);
   }
 
-  /** A command was refused before it ran. */
   recordRejection(id: number, text: string): void {
     this.rejected[id]! += 1;
     this.recordErrorReply(text);
   }
 
-  /** A command that ran replied with an error. */
   recordFailure(id: number, text: string): void {
     this.failed[id]! += 1;
     this.recordErrorReply(text);
@@ -125,7 +104,7 @@ export class Stats {
     this.errors.set(code, (seen ?? 0) + 1);
   }
 
-  /** Once every 100 ms or so: what rates are reckoned from. */
+  /** Takes a sample for the rates. Called about every 100 ms. */
   sample(nowMs: number): void {
     const elapsedMs = nowMs - this.#sampledAtMs;
     if (this.#sampledAtMs > 0 && elapsedMs <= 0) return;
@@ -140,7 +119,7 @@ export class Stats {
     this.#sampledAtMs = nowMs;
   }
 
-  /** Per second, over the last samples. */
+  /** Returns the mean per second over the last samples. */
   rate(of: Rate): number {
     return this.#rates[of].perSecond.reduce((sum, value) => sum + value, 0) / SAMPLES;
   }

@@ -1,23 +1,23 @@
-// When the next step of long work is due, such as a save or a load. Between two steps everybody else has their turn. While clients ask
-// for something the work also rests now and then: who comes back at once with the next request is answered many times meanwhile.
+// Schedules the steps of long-running work, such as a save or a load. Clients are served between steps. While
+// clients are active, the work also rests periodically, so that a client that sends one request at a time
+// gets many replies in a row.
 import { after, monotonicUs } from "../../io/clock.ts";
 import { deprioritizeJitThreads } from "../../io/scheduling.ts";
 import { afterReplies } from "../../io/write-batch.ts";
 import type { Stats } from "./stats.ts";
 
-/** How long a rest takes. */
 const REST_MS = 4;
 
 export class StepPacer {
   #restedAtUs = -Infinity;
 
-  /** @param workUs how long the work goes on at least between two rests, which bounds what they cost it */
+  /** @param workUs minimum time between two rests, which bounds the slowdown of the work */
   constructor(
     private readonly stats: Stats,
     private readonly workUs: number,
   ) {}
 
-  /** Calls `step` when others have had their turn. */
+  /** Calls `step` after pending I/O has been handled. */
   next(step: () => void): void {
     const { totals } = this.stats;
     const before = totals.inputBytes;
@@ -28,12 +28,12 @@ export class StepPacer {
     });
   }
 
-  /** Calls `step` after a rest, whether clients ask for anything or not. */
+  /** Calls `step` after a rest, even if no client is active. */
   rest(step: () => void): void {
     deprioritizeJitThreads();
     after(REST_MS, () => {
       this.#restedAtUs = monotonicUs();
-      afterReplies(step); // a step within the timer would be followed by another before sockets are looked at
+      afterReplies(step); // if this timer ran the step, the next step would run before sockets are polled
     });
   }
 }

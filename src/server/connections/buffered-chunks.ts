@@ -1,16 +1,15 @@
-// What a client sent while it was held, in order. One that is held again by the first request of a chunk gets the rest of
-// that chunk put back: many requests that wait, one after the other, do not have what is behind them moved each time.
+// The input of a suspended client, as a queue of chunks. If a request suspends the client again, only the
+// rest of its chunk is put back, so a pipeline of blocking requests does not copy all later input each time.
 
-/** Places of chunks that were taken, from which on they are given back once they are half of all. */
+/** The array is compacted when at least this many entries, and half of all entries, have been taken. */
 const COMPACT_THRESHOLD = 64;
 
 export class BufferedChunks {
   #chunks: Uint8Array[] = [];
-  /** Index of the first that was not taken. */
   #next = 0;
   byteCount = 0;
 
-  /** Places of chunks, those of some that were taken included. */
+  /** Includes taken entries that are not compacted yet. */
   get arrayLength(): number {
     return this.#chunks.length;
   }
@@ -20,7 +19,7 @@ export class BufferedChunks {
     this.byteCount += chunk.length;
   }
 
-  /** Before all others. */
+  /** Inserts a chunk at the front. */
   putBack(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
     if (this.#next > 0) this.#chunks[--this.#next] = chunk;
@@ -28,7 +27,6 @@ export class BufferedChunks {
     this.byteCount += chunk.length;
   }
 
-  /** The first, which is held no longer. */
   take(): Uint8Array | undefined {
     const chunk = this.#chunks[this.#next];
     if (chunk === undefined) return undefined;

@@ -310,7 +310,7 @@ export class ClientConnection implements Client, ConnectionHandler {
     return CONNECTION_BYTES + entryCount * WATCH_OR_SUBSCRIPTION_BYTES + bufferedBytes;
   }
 
-  /** `timeout` does not apply to clients that wait for others. Masters and replicas have their own timeout. */
+  /** `timeout` does not apply to clients that wait for others. Replication links have their own. */
   get isSubjectToTimeout(): boolean {
     return !this.isSuspended && !this.#isMonitor && this.kind === "normal";
   }

@@ -1,18 +1,17 @@
-// The bytes a client has sent and that have not run yet, in WASM memory where the decoder reads them.
+// A client's input that has not run yet, in WebAssembly memory, where the decoder reads it.
 //
-// A chunk that ends with a whole request, as nearly all do, is decoded in the request arena all clients share and
-// leaves nothing behind. What is left over moves to a block of the engine's heap that belongs to the client; further
-// chunks are appended there, so a value of any size is copied once on its way in.
+// Nearly every chunk ends with a complete request. Such a chunk is decoded in the shared request arena. An
+// incomplete request moves to the client's own block in the engine's heap. Later chunks are appended to that
+// block, so a value of any size is copied once on its way in.
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 
-/** Smallest block, bytes. */
-const BLOCK_BYTES = 1024;
-/** From so many bytes on, a bulk is taken at its word. */
+const MIN_BLOCK_BYTES = 1024;
+/** Above this size, grow the block towards the declared bulk length instead of doubling it. */
 const LARGE_BULK_BYTES = 1_048_576;
 
-/** A request by itself: where it lies, in which block of the engine's heap. */
+/** A detached request, at [from, to) in a block of the engine's heap. */
 export interface RequestBlock {
   readonly block: number;
   readonly capacity: number;
@@ -23,12 +22,12 @@ export interface RequestBlock {
 export class Input {
   /** Address after the last byte received. */
   end = 0;
-  /** Address of the client's own block; 0 = it has none. */
+  /** Address of the client's own block; 0 if it has none. */
   #block = 0;
   #capacity = 0;
-  /** Address where the kept bytes begin, inside the block. */
+  /** Address of the first buffered byte in the block. */
   #from = 0;
-  /** What is kept while the engine has no room for a block: at its ceiling clients must still be able to delete. */
+  /** Replaces the block while the engine's heap is full: clients must still be able to delete keys. */
   #spilled: Uint8Array | undefined;
 
   constructor(
@@ -36,17 +35,15 @@ export class Input {
     private readonly decoder: Decoder,
   ) {}
 
-  /** Bytes kept between chunks. */
   get bufferedBytes(): number {
     return this.#block === 0 ? (this.#spilled?.length ?? 0) : this.end - this.#from;
   }
 
-  /** Bytes of the heap held for them. */
   get capacityBytes(): number {
     return this.#capacity;
   }
 
-  /** Brings a chunk in and points the decoder at what is to be decoded. Returns false when memory is exhausted. */
+  /** Copies a chunk in and positions the decoder. Returns false if out of memory. */
   receive(received: Uint8Array): boolean {
     const { arena, decoder } = this;
     const { memory } = arena;
@@ -65,7 +62,7 @@ export class Input {
     return true;
   }
 
-  /** Keeps what was not decoded, if anything, before another client uses the arena. */
+  /** Saves the undecoded input, if any. Must be called before another client uses the arena. */
   bufferRemainder(): void {
     const { arena, decoder } = this;
     const { memory } = arena;
@@ -77,7 +74,7 @@ export class Input {
       this.#from = from;
       return;
     }
-    const capacity = Math.max(BLOCK_BYTES, length);
+    const capacity = Math.max(MIN_BLOCK_BYTES, length);
     const block = memory.wasm.alloc(capacity) >>> 0;
     if (block === 0) {
       this.#spilled = memory.bytes.slice(from, this.end);
@@ -91,8 +88,8 @@ export class Input {
   }
 
   /**
-   * Takes a request out, whose bytes stay where they are or, from the arena, get a block of their own. It is the
-   * caller's, to `attach` again or to free. Undefined = no memory, nothing has changed.
+   * Removes a request from the input. A request in the arena is copied to a new block. The caller must
+   * `attach` or free the block. If out of memory, returns undefined and changes nothing.
    */
   detach(from: number, to: number): RequestBlock | undefined {
     const { memory } = this.arena;
@@ -109,7 +106,7 @@ export class Input {
     return { block, capacity, from: block, to: block + capacity };
   }
 
-  /** Makes a request that was detached what is to be decoded; the decoder is between requests. */
+  /** Makes a detached request the input. The decoder must be between requests. */
   attach({ block, capacity, from, to }: RequestBlock): void {
     this.release();
     this.#block = block;
@@ -119,7 +116,7 @@ export class Input {
     this.decoder.resume(from);
   }
 
-  /** Forgets what is kept and gives the block back. */
+  /** Discards the buffered input and frees the block. */
   release(): void {
     this.#spilled = undefined;
     if (this.#block === 0) return;
@@ -130,7 +127,7 @@ export class Input {
     this.#from = 0;
   }
 
-  /** Makes the block longer, where it stands if that can be; false = it is as it was. */
+  /** Grows the block, in place if possible. On failure, returns false and changes nothing. */
   #extend(bufferedLength: number, capacity: number): boolean {
     if (this.#block === 0 || this.#from !== this.#block) return false;
     const block = this.arena.memory.wasm.resize(this.#block, bufferedLength, capacity) >>> 0;
@@ -142,7 +139,7 @@ export class Input {
     return true;
   }
 
-  /** Room for `length` more bytes after `end`: kept bytes move to the block's start, or to a bigger block. */
+  /** Makes room for `length` more bytes: buffered input moves to the block's start or to a larger block. */
   #ensureCapacity(length: number): boolean {
     const { arena, decoder } = this;
     const { memory } = arena;
@@ -150,10 +147,10 @@ export class Input {
     if (this.#block !== 0 && this.end + length <= this.#block + this.#capacity) return true;
     let target = this.#block;
     if (bufferedLength + length > this.#capacity) {
-      // Twice what has come, but no more than the awaited bulk needs: a length that was only claimed costs nothing. Of a
-      // big bulk there is soon room for all, because what has come may have to be copied each time.
+      // Growth follows the bytes received, so a bulk length that is only declared costs no memory. A large
+      // bulk grows faster, because each step may copy it. The block never exceeds what the bulk needs.
       const needed = bufferedLength + length;
-      const doubled = Math.max(BLOCK_BYTES, needed * 2);
+      const doubled = Math.max(MIN_BLOCK_BYTES, needed * 2);
       const maxGrowth = needed < LARGE_BULK_BYTES ? doubled : needed * 32;
       let capacity = decoder.wanted > needed ? Math.min(maxGrowth, decoder.wanted) : doubled;
       if (this.#extend(bufferedLength, capacity)) return true;

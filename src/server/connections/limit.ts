@@ -1,5 +1,5 @@
-// `maxclients` and what the system allows: each client takes an open file, and so do the node's own files, the links of
-// the bus and the port itself. A node that let clients take them all could not save what it must.
+// Fits `maxclients` to the open file limit. Each client needs a file descriptor, and so do data files, bus
+// links and listeners. If clients took all descriptors, the node could not save its data.
 import { allowOpenFiles } from "../../io/open-files.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { openSockets } from "../../io/sockets.ts";
@@ -9,16 +9,16 @@ import type { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
 /**
- * Open files kept from clients (CONFIG_MIN_RESERVED_FDS). Deno has more of its own, and must never run out of them: it would
- * accept no connection from then on.
+ * Descriptors that clients may not use (CONFIG_MIN_RESERVED_FDS in Redis). Deno needs more for itself, and
+ * never accepts a connection again once it has run out.
  */
 const RESERVED_FILES = runtimeName === "Deno" ? 128 : 32;
-/** Of those, the ones that no socket may have, whosever it is. */
+/** The reserved descriptors that no socket of any kind may use. */
 const SPARE_FILES = RESERVED_FILES - 8;
 
 /**
- * Lowers `maxclients` to what the limit of open files leaves, and refuses a CONFIG SET beyond it.
- * Throws StartError when the limit leaves none.
+ * Lowers `maxclients` to fit the open file limit, and rejects a CONFIG SET beyond that limit. Throws
+ * StartError if the limit leaves no room for clients.
  */
 export function limitClients(config: Config, log: Log): void {
   let limit = config.number("maxclients");
@@ -54,7 +54,7 @@ export function limitClients(config: Config, log: Log): void {
   });
 }
 
-/** As allowOpenFiles, and the sockets of this process heed it. */
+/** Calls `allowOpenFiles` and applies the result to the sockets of this process. */
 function raiseFileLimit(wanted: number): { readonly before: number; readonly now: number } {
   const files = allowOpenFiles(wanted);
   if (files === undefined) return { before: wanted, now: wanted };

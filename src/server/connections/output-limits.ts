@@ -1,16 +1,16 @@
-// Clients that are sent more than they take: what waits for one may not outgrow client-output-buffer-limit.
-// Replicas have a limit of their own, on how far they lag behind the log; the replication master watches that.
+// Enforces `client-output-buffer-limit` on clients that read too slowly. The limit of replicas applies to
+// their replication lag, and the replication master enforces it.
 import type { ClientConnection } from "./client.ts";
 import type { Config } from "../../config/config.ts";
 import type { OutputLimit, OutputLimits as Limits } from "../../config/lists.ts";
 
-/** So much of a reply that is yet to be sent counts for nothing, as in Redis: it fits the buffer that each client has there. */
+/** As in Redis, this much of a new reply does not count: it fits Redis's static per-client buffer. */
 const EXEMPT_BYTES = 16_384;
 const NO_LIMIT: OutputLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
 
 export class OutputLimits {
   #limits: Pick<Limits, "normal" | "pubsub"> = { normal: NO_LIMIT, pubsub: NO_LIMIT };
-  /** So many bytes of replies at once are more than some client may have waiting: `check` tells which. */
+  /** A batch of replies of this size may exceed a hard limit by itself, and needs a `check` first. */
   checkThresholdBytes = Infinity;
   readonly #overSoftSinceMs = new WeakMap<ClientConnection, number>();
 
@@ -24,10 +24,7 @@ export class OutputLimits {
     });
   }
 
-  /**
-   * Closes a client that is over the hard limit, or has been over the soft one for too long.
-   * @param pendingBytes about to be sent
-   */
+  /** Closes a client that, with `pendingBytes` more, is over the hard limit or too long over the soft one. */
   check(client: ClientConnection, nowMs: number, pendingBytes = 0): void {
     const { kind } = client;
     if (kind !== "normal" && kind !== "pubsub") return;

@@ -1,5 +1,5 @@
-// Where clients connect: `port` on the addresses of `bind`, and the unix socket. CONFIG SET has the port move while the node
-// runs; those who are connected stay so.
+// The client listeners: `port` on the `bind` addresses, and the Unix socket. CONFIG SET can rebind the TCP
+// listeners; established connections stay open.
 import { absolute } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import type { Accept, Listener } from "../../io/sockets.ts";
@@ -12,13 +12,12 @@ export interface PortsParts {
   readonly config: Config;
   readonly log: Log;
   readonly directory: string;
-  /** Runs what their clients say. */
   readonly domain: FaultDomain;
 }
 
 interface BindSettings {
   readonly hosts: readonly string[];
-  /** 0 = none. */
+  /** 0 disables TCP. */
   readonly port: number;
 }
 
@@ -28,16 +27,16 @@ export class Ports {
   #socket: Listener | undefined;
   #accept: Accept | undefined;
   #isStopped = false;
-  /** Settles when the move asked for last has ended. */
+  /** Settles when the latest rebind has ended. */
   #lastRebind: Promise<void> = Promise.resolve();
 
   constructor(private readonly parts: PortsParts) {}
 
-  /** Opens them as the configuration has them; whoever connects waits. Rejects with a StartError. */
+  /** Opens the configured listeners. Connections wait until `serve`. Rejects with a StartError. */
   async open(): Promise<void> {
     const { config } = this.parts;
     await this.#listen({ hosts: config.value("bind"), port: config.number("port") });
-    // Not before the port: who starts a node twice shall not take the socket away from the first.
+    // The port comes first, so that a node started twice fails before it replaces the first one's socket.
     const path = config.path("unixsocket");
     if (path !== "") this.#socket = await this.#openSocket(path);
   }
@@ -48,11 +47,10 @@ export class Ports {
     this.#socket?.serve(accept);
   }
 
-  /** Another port, or other addresses. Rejects with a StartError when they cannot be had: all is as before then. */
+  /** Changes the addresses or the port. On failure, keeps the old ones and rejects with a StartError. */
   rebind(hosts: readonly string[], port: number): Promise<void> {
-    const run = (): Promise<void> => this.#rebind({ hosts, port });
-    const rebound = this.#lastRebind.then(run);
-    this.#lastRebind = rebound.catch(() => {}); // whoever asked is told
+    const rebound = this.#lastRebind.then(() => this.#rebind({ hosts, port }));
+    this.#lastRebind = rebound.catch(() => {}); // the caller gets the error
     return rebound;
   }
 
@@ -66,7 +64,7 @@ export class Ports {
   async #rebind(next: BindSettings): Promise<void> {
     const before = this.#bound;
     const old = this.#listeners;
-    // `*` cannot be had beside an address of the same port.
+    // `*` cannot be bound while a specific address uses the same port.
     const isSamePort = next.port === before.port;
     if (isSamePort) this.#close(old);
     try {
@@ -80,10 +78,9 @@ export class Ports {
 
   async #listen(settings: BindSettings): Promise<void> {
     const { hosts, port } = settings;
-    const opening = this.parts.domain.within(() =>
+    const listeners = await this.parts.domain.within(() =>
       port === 0 || hosts.length === 0 ? [] : listenOnAll(hosts, port, this.#options),
     );
-    const listeners = await opening;
     if (this.#isStopped) return this.#close(listeners);
     this.#listeners = listeners;
     this.#bound = settings;

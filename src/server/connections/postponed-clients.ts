@@ -1,4 +1,4 @@
-// Clients whose request waits for background work of the node, such as a snapshot, and is tried again when that has gone on.
+// Clients whose request is retried when background work, such as a snapshot, has advanced.
 import { soon } from "../../io/clock.ts";
 import type { ClientConnection } from "./client.ts";
 
@@ -9,10 +9,7 @@ export class PostponedClients {
     this.#clients.add(client);
   }
 
-  /**
-   * Their requests try again; those that still have to wait are held anew. Not within the request that may be running:
-   * those released share its arenas.
-   */
+  /** The retry is deferred, because a request that may be running now uses the shared arenas. */
   retryAll(): void {
     if (this.#clients.size === 0) return;
     soon(() => {

@@ -7,8 +7,8 @@
 //   write          the AOF is written (other fsync policies); runs before the write batch is flushed
 //
 // Each of the first three is a queue. A reply may reveal what other clients wrote, so nothing in a queue
-// overtakes anything else. The condition's owner seals the queued replies with the log offset that they depend
-// on, and reports each offset that the condition reaches. A queue without a condition passes output through.
+// overtakes anything else. The condition's owner seals the queued replies with the log offset that they
+// depend on, and reports each offset that it reaches. A queue without a condition passes output through.
 import { GatheredOutput, type Outlet, type OutputBuffer, writeBatch } from "../../io/write-batch.ts";
 
 /** A longer reply gets its own buffer. */
@@ -157,12 +157,12 @@ export class ReplyBarrier {
   }
 
   /**
-   * Queues a client's further output until subscription `seq` is confirmed. A client that has read the reply to
-   * SUBSCRIBE may rely on receiving messages from every node (see cluster/bus/pubsub.ts).
+   * Queues a client's further output until subscription `seq` is confirmed. A client that has read the reply
+   * to SUBSCRIBE may rely on receiving messages from every node (see cluster/bus/pubsub.ts).
    */
   awaitSubscription(output: ClientOutput, seq: number): void {
     if (output.subscriptions === undefined) {
-      output.subscriptions = new ReplyQueue(output.sharedQueue, 0); // a default buffer per client is too large
+      output.subscriptions = new ReplyQueue(output.sharedQueue, 0); // exact-size buffers save memory
       output.subscriptions.register({ onQueued: () => {} });
     }
     output.subscriptions.seal(this.#unconfirmed.get(output) ?? 0);

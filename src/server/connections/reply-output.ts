@@ -1,5 +1,5 @@
-// The reply arena as requests that run one after the other share it: each has room for a short reply, an error can
-// always be told, and what CLIENT REPLY silences is taken back.
+// Manages the reply arena between the requests of a batch: reserves room for each reply, and removes the
+// replies that CLIENT REPLY suppresses.
 import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -7,10 +7,10 @@ import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "./client.ts";
 
-/** Replies gathered beyond this go out before the batch ends. */
+/** Above this size, replies are sent before the batch ends. */
 const FLUSH_BYTES = 262_144;
 
-/** Room the arena has for each request's reply, so that memory never runs out for an error or a short one. */
+/** Reserved before each request, so that an error or a short reply never runs out of memory. */
 const REPLY_RESERVE_BYTES = 4096;
 
 const REPLY = STATE_REPLY >> 2;
@@ -24,7 +24,7 @@ export class ReplyOutput {
     private readonly reply: Reply,
   ) {}
 
-  /** An error that quotes more of its request than there is memory for is told in short. */
+  /** Writes an error reply, or an OOM error if the text, which may quote the request, does not fit. */
   error(text: string): void {
     try {
       this.reply.error(text);
@@ -34,7 +34,7 @@ export class ReplyOutput {
     }
   }
 
-  /** Room in the arena for another reply: it grows, or what it holds goes out. */
+  /** Makes room for another reply, by growing the arena or by sending its contents. */
   ensureCapacity(client: ClientConnection): void {
     const { u32, wasm } = this.memory;
     if (u32[REPLY_END]! - u32[REPLY]! > FLUSH_BYTES) client.sendReplies(this.replies);
@@ -45,7 +45,7 @@ export class ReplyOutput {
       client.sendReplies(this.replies);
   }
 
-  /** CLIENT REPLY OFF and SKIP: the reply that begins at `replyAt` is taken back. Within EXEC, that sees to it. */
+  /** Applies CLIENT REPLY to the reply at `replyAt`. The reply to EXEC is suppressed as a whole. */
   suppressReply(client: ClientConnection, replyAt: number): void {
     if (!client.isExecuting && client.consumeReplySuppression()) this.replies.truncate(replyAt);
   }

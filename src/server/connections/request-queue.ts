@@ -1,6 +1,6 @@
-// The queued requests of a transaction, as raw RESP in blocks of the engine's heap. A million requests need no
-// JavaScript objects, and adjacent writes are logged with one copy. Block sizes double up to a limit. A request
-// never spans two blocks.
+// The queued requests of a transaction, as raw RESP in blocks of the engine's heap. A million requests need
+// no JavaScript objects, and adjacent writes are logged with one copy. Block sizes double up to a limit. A
+// request never spans two blocks.
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { Decoder, REQUEST } from "../../resp/decoder.ts";
