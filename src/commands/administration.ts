@@ -130,14 +130,6 @@ export interface ShutdownRequest {
   readonly force: boolean;
 }
 
-/** Options of DEBUG RELOAD. */
-export interface ReloadRequest {
-  /** True to delete all keys before loading. Otherwise the file's keys are added to the existing ones. */
-  readonly flushFirst: boolean;
-  /** True if keys from the file may overwrite existing keys. */
-  readonly overwriteKeys: boolean;
-}
-
 /** RDB persistence. */
 export interface Persistence {
   /** Unix time in seconds of the last successful save, or of startup if there was none. */
@@ -156,11 +148,6 @@ export interface Persistence {
   saveInBackground(): boolean;
   /** Schedules a background save to start after the current request or transaction has finished. */
   scheduleSave(): void;
-  /**
-   * Loads the RDB file synchronously. On failure, logs the cause, leaves the dataset unchanged and returns
-   * false.
-   */
-  reload(request: ReloadRequest): boolean;
 }
 
 /** AOF persistence. */

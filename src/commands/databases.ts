@@ -1,6 +1,14 @@
-// The interface through which command handlers flush and swap whole databases.
+// The interface through which command handlers flush, swap and reload whole databases.
 
-/** Operations on whole databases, used by FLUSHDB, FLUSHALL and SWAPDB. */
+/** Options of DEBUG RELOAD. */
+export interface ReloadRequest {
+  /** True to delete all keys before loading. Otherwise the file's keys are added to the existing ones. */
+  readonly flushFirst: boolean;
+  /** True if keys from the file may overwrite existing keys. */
+  readonly overwriteKeys: boolean;
+}
+
+/** Operations on whole databases, used by FLUSHDB, FLUSHALL, SWAPDB and DEBUG RELOAD. */
 export interface Databases {
   /**
    * Deletes all keys of one database, or of all databases if none is given. Returns the number of changes,
@@ -9,4 +17,9 @@ export interface Databases {
   flush(database?: number): number;
   /** Swaps the contents of two databases. */
   swap(a: number, b: number): void;
+  /**
+   * Loads the RDB file synchronously. On failure, logs the cause, leaves the dataset unchanged and returns
+   * false.
+   */
+  reload(request: ReloadRequest): boolean;
 }

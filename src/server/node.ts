@@ -32,10 +32,11 @@ import { BlockedKeys } from "./pubsub/blocked-keys.ts";
 import { Changes } from "./writes/changes.ts";
 import { ReplyBarrier } from "./connections/reply-barrier.ts";
 import { limitClients } from "./connections/limit.ts";
+import type { ClientConnection } from "./connections/client.ts";
 import { Clients } from "./connections/clients.ts";
 import { Cluster } from "./cluster/cluster.ts";
 import { SlotKeyInvalidator } from "./writes/slot-key-invalidator.ts";
-import { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
+import type { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
 import { NodeSlotStats } from "./cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
@@ -51,12 +52,14 @@ import { Dispatcher } from "./execution/dispatch.ts";
 import { watchEncodingLimits } from "./writes/encoding-limits.ts";
 import { collectSamples } from "./introspection/metrics/metric-samples.ts";
 import { Shutdown } from "./lifecycle/shutdown.ts";
+import { DataDirectory } from "./persistence/data-directory.ts";
 import { NodeDatabases } from "./persistence/databases.ts";
 import { ExecutionFrame } from "./writes/frame.ts";
 import { Eviction } from "./writes/eviction.ts";
 import { Admission } from "./execution/admission.ts";
 import { Conditions } from "./base/conditions.ts";
 import { RequestFaults } from "./execution/faults.ts";
+import { Emitter } from "./base/emitter.ts";
 import { Gates } from "./base/gates.ts";
 import { Ports } from "./connections/ports.ts";
 import { Log } from "../io/serving/log.ts";
@@ -257,32 +260,62 @@ export class Node implements Server {
 
     // persistence
     this.snapshots = new Snapshots(this);
-    this.persistence = new NodePersistence(this);
-    this.aof = new NodeAof(this);
-    this.databases = new NodeDatabases(this);
+    const { blocking, conditions, functions, rdb, scripting, snapshots, tracking, transactions } = this;
+    const clusterEnabled = config.flag("cluster-enabled");
+    const keyspace = { memory, keys, rdb, clusterEnabled, loadedDatabases: this.loadedDatabases };
+    const dispatcher: Pick<Dispatcher, "receive"> = {
+      receive: (client, bytes) => this.dispatcher.receive(client, bytes),
+    };
+    const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
+    const snapshotFile = { config, stats, keyspace, changes, functions, snapshots, isDurable };
+    const controlRecord = new Emitter<[ClientConnection, string]>();
+    const replay = { config, log, keyspace, changes, clients, dispatcher, functions, controlRecord };
+    const saving = { config, log, role, conditions, changes, scripting, dataDirectory, snapshotFile };
+    const aof = (this.aof = new NodeAof({ ...saving, status, latencyMonitor, replyBarrier, pauses, replay }));
+    const persistence = (this.persistence = new NodePersistence({ ...saving, aof }));
+    const keyUsers = { blocking, snapshots, tracking, transactions };
+    this.databases = new NodeDatabases({ ...keyUsers, log, keys, frame, functions, aof, persistence });
 
     // replication
     this.replication = new NodeReplication(this);
 
-    const { blocking, scripting, tracking } = this;
+    persistence.currentHistory = () => this.replication.currentHistory();
     frame.hooks = { pushes, tracking, blocking, scripting, replicas: this.replication.master };
     frame.stalled.on(() => this.cluster?.reportReplication());
 
     // migration
-    this.migration = new NodeMigration(this);
-    this.slotDeletions = new SlotDeletions(this, EXPORTED_DATABASE, (slots) =>
-      this.exportTracker.propagateLeft(slots),
-    );
-    this.importInvalidations = new ImportInvalidations(this);
-    this.importStaging = new ImportStaging(this);
-    this.exportTracker = new ExportTracker(this);
-    this.slotMigrations = new NodeSlotMigrations(this);
+    const { blockedClients, eviction } = this;
+    const { master } = this.replication;
+    const deleting = { keyspace, changes, feed, pauses, frame, snapshots };
+    this.migration = new NodeMigration({
+      ...deleting,
+      gates,
+      blockedClients,
+      blocking,
+      logs: { backlog, aof },
+    });
+    const exportTracker = (this.exportTracker = new ExportTracker(deleting));
+    this.slotDeletions = exportTracker.deletions;
+    const importInvalidations = (this.importInvalidations = new ImportInvalidations({
+      memory,
+      keys,
+      tracking,
+    }));
+    const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations };
+    const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing }));
+    const source = { config, keys, changes, pauses, scripting, snapshots, exportTracker };
+    const target = { clients, pauses, master, importStaging };
+    this.slotMigrations = new NodeSlotMigrations({ config, log, blockedClients, source, target });
+    controlRecord.on((client, text) => importStaging.onControlRecord(client, text));
+    this.databases.flushingDatabaseZero.on(() => this.slotMigrations.beforeFlush());
+    this.migration.settledWhilePaused.on(() => this.cluster?.reportReplication());
 
     // cluster
     this.disownedKeys = new SlotKeyInvalidator(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
-    clients.bus = this.cluster?.bus;
+    clients.bus = aof.bus = this.cluster?.bus;
+    if (this.cluster !== undefined) this.slotMigrations.attach(this.cluster);
     this.sentinel = sentinelRole === undefined ? undefined : new sentinelRole.Sentinel(this);
 
     // introspection

@@ -172,6 +172,9 @@ export class InProcess {
         tracking: { start: () => {}, stop: () => {} },
         databases: {
           flush: (database) => (database === undefined ? this.keys.flushAll() : this.keys.flush(database)),
+          reload: (): boolean => {
+            throw new Error("DEBUG RELOAD needs a node");
+          },
           swap: (a, b) => this.keys.swap(a, b),
         },
         restores: { take: () => undefined },

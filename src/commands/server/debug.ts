@@ -207,9 +207,8 @@ function reload(ctx: Context, args: Args, reply: Reply): void {
   const flushFirst = !words.delete("NOFLUSH");
   const overwriteKeys = words.delete("MERGE");
   if (words.size > 0) throw RELOAD_OPTIONS;
-  const { persistence } = ctx.server.admin;
-  if (saves && !persistence.save(false)) throw SAVE_FAILED;
-  if (!persistence.reload({ flushFirst, overwriteKeys })) throw RELOAD_FAILED;
+  if (saves && !ctx.server.admin.persistence.save(false)) throw SAVE_FAILED;
+  if (!ctx.server.databases.reload({ flushFirst, overwriteKeys })) throw RELOAD_FAILED;
   reply.ok();
 }
 

@@ -50,7 +50,7 @@ export class NodeDebugging implements Debugging {
   }
 
   delayAppends(ms: number): void {
-    this.node.aof.delayWrites(ms);
+    this.node.aof.writer.writeDelayMs = ms;
   }
 
   setReplyPeakResetInterval(everyMs?: number): void {
@@ -85,7 +85,7 @@ export class NodeDebugging implements Debugging {
     node.blockedClients.block(connection, 0, {});
     soon(() => {
       try {
-        node.aof.reload();
+        node.databases.reloadAof();
       } catch (error) {
         if (!(error instanceof StartError)) throw error;
         return node.exitOnDiskError(error.message);

@@ -105,6 +105,7 @@ export class NodeFacts implements InfoFacts {
       loading,
       isLoadingAsync: this.node.replication.replica.isLoadingAsync,
       aof,
+      aofError: this.node.conditions.aofError,
     };
   }
 

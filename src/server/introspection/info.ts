@@ -7,6 +7,7 @@ import { fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";
 import type { Config } from "../../config/config.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import type { ReplicaStatus } from "../replication/replica-status.ts";
 import type { Stats } from "../base/stats.ts";
@@ -29,34 +30,11 @@ export interface PersistenceFacts {
   readonly loading: LoadProgress | undefined;
   /** A full sync is arriving while the old data is served. */
   readonly isLoadingAsync: boolean;
-  readonly aof: AofFacts;
+  readonly aof: NodeAof;
+  readonly aofError: string | undefined;
 }
 
 /** The append-only file. */
-export interface AofFacts {
-  readonly state: "off" | "waiting" | "on";
-  readonly isRewriting: boolean;
-  readonly isScheduled: boolean;
-  /** Of the last rewrite; -1 = there was none. */
-  readonly lastSeconds: number;
-  /** Of the one under way; -1 = none is. */
-  readonly currentSeconds: number;
-  readonly lastSucceeded: boolean;
-  readonly rewrites: number;
-  /** How often rewrites have failed since one succeeded. */
-  readonly failures: number;
-  /** Why the disk does not take what is logged; undefined = it does. */
-  readonly writeError: string | undefined;
-  /** Bytes of its files, and what they were after the last rewrite. */
-  readonly sizeBytes: number;
-  readonly baseBytes: number;
-  /** Bytes that wait to be written. */
-  readonly waitingBytes: number;
-  readonly isSyncing: boolean;
-  readonly delayedSyncs: number;
-  readonly progress: PersistenceFacts["progress"];
-}
-
 /** What INFO asks the node. Each is read when INFO runs. */
 export interface InfoFacts {
   readonly config: Config;
@@ -315,7 +293,7 @@ function memorySection({ memory: measure, config, functions }: InfoFacts): reado
 
 function persistenceSection({ persistence, nowUs }: InfoFacts): readonly Field[] {
   const { progress, loaded, loading, aof } = persistence;
-  const { keysDone, keysTotal } = progress ?? aof.progress ?? { keysDone: 0, keysTotal: 0 };
+  const { keysDone, keysTotal } = progress ?? aof.rewriter.progress ?? { keysDone: 0, keysTotal: 0 };
   return [
     ["loading", loading === undefined ? 0 : 1],
     ["async_loading", persistence.isLoadingAsync ? 1 : 0],
@@ -337,13 +315,13 @@ function persistenceSection({ persistence, nowUs }: InfoFacts): readonly Field[]
     ["rdb_last_load_keys_loaded", loaded.keys],
     ["aof_enabled", aof.state === "off" ? 0 : 1],
     ["aof_rewrite_in_progress", aof.isRewriting ? 1 : 0],
-    ["aof_rewrite_scheduled", aof.isScheduled ? 1 : 0],
-    ["aof_last_rewrite_time_sec", aof.lastSeconds],
-    ["aof_current_rewrite_time_sec", aof.currentSeconds],
-    ["aof_last_bgrewrite_status", aof.lastSucceeded ? "ok" : "err"],
-    ["aof_rewrites", aof.rewrites],
-    ["aof_rewrites_consecutive_failures", aof.failures],
-    ["aof_last_write_status", aof.writeError === undefined ? "ok" : "err"],
+    ["aof_rewrite_scheduled", aof.rewriter.isScheduled ? 1 : 0],
+    ["aof_last_rewrite_time_sec", aof.rewriter.lastSeconds],
+    ["aof_current_rewrite_time_sec", aof.rewriter.progress?.seconds ?? -1],
+    ["aof_last_bgrewrite_status", aof.rewriter.lastSucceeded ? "ok" : "err"],
+    ["aof_rewrites", aof.rewriter.count],
+    ["aof_rewrites_consecutive_failures", aof.rewriter.retries.failures],
+    ["aof_last_write_status", persistence.aofError === undefined ? "ok" : "err"],
     ["aof_last_cow_size", 0],
     ["module_fork_in_progress", 0],
     ["module_fork_last_cow_size", 0],
@@ -352,14 +330,14 @@ function persistenceSection({ persistence, nowUs }: InfoFacts): readonly Field[]
   ];
 }
 
-function aofLines(aof: AofFacts): readonly Field[] {
+function aofLines(aof: NodeAof): readonly Field[] {
   return [
-    ["aof_current_size", aof.sizeBytes],
-    ["aof_base_size", aof.baseBytes],
-    ["aof_pending_rewrite", aof.isScheduled ? 1 : 0],
+    ["aof_current_size", aof.rotation.sizeBytes],
+    ["aof_base_size", aof.rotation.baseBytes],
+    ["aof_pending_rewrite", aof.rewriter.isScheduled ? 1 : 0],
     ["aof_buffer_length", aof.waitingBytes],
-    ["aof_pending_bio_fsync", aof.isSyncing ? 1 : 0],
-    ["aof_delayed_fsync", aof.delayedSyncs],
+    ["aof_pending_bio_fsync", aof.writer.isSyncing ? 1 : 0],
+    ["aof_delayed_fsync", aof.writer.delayedSyncs],
   ];
 }
 

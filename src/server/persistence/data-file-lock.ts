@@ -2,17 +2,14 @@
 import { DiskError } from "../../io/disk.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
 import { type FileLock, lockFile } from "../../io/lock.ts";
+import type { DataDirectory } from "./data-directory.ts";
 
 export class DataFileLock {
   #lock: { readonly path: string; release(): void } | undefined;
   readonly #inUse: string;
 
-  /**
-   * @param host `isDurable`: false = nobody else knows the directory, which was made for one run
-   * @param directive what names the file
-   */
   constructor(
-    private readonly host: { readonly isDurable: boolean },
+    private readonly directory: DataDirectory,
     directive: "dbfilename" | "appendfilename",
   ) {
     this.#inUse = `the file is in use by another node: give each node its own dir or its own ${directive}`;
@@ -20,7 +17,7 @@ export class DataFileLock {
 
   /** Makes sure that no other node writes this file; one held before is let go. Throws DiskError. */
   acquire(path: string): void {
-    if (!this.host.isDurable || this.#lock?.path === path) return;
+    if (!this.directory.isDurable || this.#lock?.path === path) return;
     const lock = lockBeside(path);
     if (lock === undefined) throw new DiskError(path, this.#inUse);
     this.release();

@@ -18,21 +18,18 @@ import { codeOf } from "../../io/reason.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import type { Log } from "../../io/serving/log.ts";
+import type { DataDirectory } from "./data-directory.ts";
 
-export interface DataFileNameHost {
+export interface DataFileParts {
   readonly config: Config;
-  /** The directory that `cluster-config-file` is relative to. */
-  readonly directory: string;
-  readonly persistence: { readonly directory: string };
-  /** False = a temporary directory that no other node uses. */
-  readonly isDurable: boolean;
   readonly log: Log;
+  readonly dataDirectory: DataDirectory;
 }
 
 export class DataFileName {
   /** @param hasData whether data is stored under a value of the directive */
   constructor(
-    private readonly host: DataFileNameHost,
+    private readonly parts: DataFileParts,
     private readonly directive: "dbfilename" | "appendfilename",
     private readonly hasData: (name: string) => boolean,
   ) {}
@@ -42,9 +39,9 @@ export class DataFileName {
    * @param willWrite true also takes ownership of a name that has no owner
    */
   resolve(willWrite: boolean): void {
-    const { config, isDurable, log } = this.host;
+    const { config, dataDirectory, log } = this.parts;
     const name = config.path(this.directive);
-    if (!isDurable || !config.flag("cluster-enabled") || name === "") return;
+    if (!dataDirectory.isDurable || !config.flag("cluster-enabled") || name === "") return;
     problemOf(() => {
       if (this.#mayUse(name, willWrite)) return;
       const derived = this.#derive(name);
@@ -108,10 +105,10 @@ export class DataFileName {
   }
 
   get #dataDirectory(): string {
-    return this.host.persistence.directory;
+    return this.parts.dataDirectory.path;
   }
 
   get #configFile(): string {
-    return absolute(this.host.config.path("cluster-config-file"), this.host.directory);
+    return absolute(this.parts.config.path("cluster-config-file"), this.parts.dataDirectory.initialPath);
   }
 }

@@ -1,10 +1,12 @@
 // Changes of whole databases: emptied, swapped, or replaced by another server's data. Whoever depends on any of their keys is
 // told: clients that cache, WATCH or wait for one, and snapshots that have yet to write it.
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
-import type { Databases } from "../../commands/databases.ts";
+import type { Databases, ReloadRequest } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
-import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { Emitter } from "../base/emitter.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import type { NodePersistence } from "./persistence.ts";
 import type { Snapshots } from "./snapshots.ts";
@@ -12,25 +14,29 @@ import type { NodeTransactions } from "../execution/transactions.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { KeyTracking } from "../pubsub/tracking.ts";
 
-export interface DatabasesParts {
+interface DatabasesParts {
   readonly aof: NodeAof;
   readonly blocking: BlockedKeys;
   readonly functions: NodeFunctions;
   readonly keys: Keys;
   readonly persistence: NodePersistence;
-  readonly slotMigrations: NodeSlotMigrations;
+  readonly log: Log;
+  readonly frame: ExecutionFrame;
   readonly snapshots: Snapshots;
   readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
 }
 
 export class NodeDatabases implements Databases {
+  /** Emitted before database 0 and the staging databases are flushed. */
+  readonly flushingDatabaseZero = new Emitter();
+
   constructor(private readonly parts: DatabasesParts) {}
 
   flush(database?: number): number {
-    const { blocking, keys, persistence, slotMigrations, snapshots, tracking, transactions } = this.parts;
+    const { blocking, keys, persistence, snapshots, tracking, transactions } = this.parts;
     const includesDatabaseZero = database === undefined || database === 0;
-    if (includesDatabaseZero) slotMigrations.beforeFlush();
+    if (includesDatabaseZero) this.flushingDatabaseZero.emit();
     if (database === undefined) persistence.abandonSave();
     transactions.beforeFlush(database);
     snapshots.beforeFlush(database);
@@ -74,5 +80,20 @@ export class NodeDatabases implements Databases {
   /** What is in memory after `discard` are the data from here on. */
   finishLoad(): void {
     this.parts.aof.resume();
+  }
+
+  reload({ flushFirst, overwriteKeys }: ReloadRequest): boolean {
+    const { log, persistence } = this.parts;
+    if (!persistence.validateFile(!flushFirst && !overwriteKeys)) return false;
+    if (flushFirst) this.discard(true);
+    persistence.reload(overwriteKeys);
+    if (flushFirst) this.finishLoad();
+    log.warn("DB reloaded by DEBUG RELOAD");
+    return true;
+  }
+
+  /** DEBUG LOADAOF. Throws StartError. */
+  reloadAof(): void {
+    this.parts.aof.reload(() => this.parts.frame.run(() => this.discard(false)));
   }
 }

@@ -1,41 +1,41 @@
 // The data on disk: dump.rdb, written at once (SAVE, the end of the node), or little by little between requests
 // (BGSAVE, save points), and read at the start. A file is complete before it takes the old one's place.
-import type { Persistence, ReloadRequest } from "../../commands/administration.ts";
+import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
-import { absolute, checkDirectoryAccess, DiskError, exists, removeLater } from "../../io/disk.ts";
+import { absolute, DiskError, exists, removeLater } from "../../io/disk.ts";
 import { keyText, RdbError, type RdbKey } from "../../rdb/reader.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
-import { LOADING, SNAPSHOT_ABORTED } from "../../resp/errors.ts";
+import { SNAPSHOT_ABORTED } from "../../resp/errors.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { NodeReplication } from "../replication/replication.ts";
-import { ConfigError } from "../../config/kinds.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { NodeDatabases } from "./databases.ts";
+import type { Config } from "../../config/config.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { DataDirectory } from "./data-directory.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import { AofLoad } from "./aof/aof-loader.ts";
-import { DataFileName, type DataFileNameHost } from "./data-file-name.ts";
+import { DataFileName } from "./data-file-name.ts";
 import { type LoadOptions, readAofFingerprint, openDump, verifiesRdb } from "./dump-loader.ts";
 import { DataFileLock } from "./data-file-lock.ts";
 import { cannotLoad } from "./load-errors.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
-import type { PersistenceFacts } from "../introspection/info.ts";
-import { dataErrorText, SnapshotFile, type SnapshotFileHost } from "./snapshot-file.ts";
+import { dataErrorText, SnapshotFile, type SnapshotFileParts } from "./snapshot-file.ts";
 
 /** After a background save failed, save points wait this long before the next. */
 const RETRY_MS = 5000;
 
-export interface PersistenceHost extends SnapshotFileHost, DataFileNameHost {
-  /** Where the node was started, absolute. */
-  readonly directory: string;
-  readonly replication: NodeReplication;
-  readonly conditions: Conditions;
+interface PersistenceParts {
+  readonly config: Config;
   readonly log: Log;
-  readonly aof: NodeAof;
-  readonly databases: NodeDatabases;
-  readonly isLoading: boolean;
+  readonly role: NodeRole;
+  readonly conditions: Conditions;
+  readonly changes: Changes;
   readonly scripting: { readonly hasPartialWrites: boolean };
+  readonly dataDirectory: DataDirectory;
+  readonly aof: NodeAof;
+  readonly snapshotFile: SnapshotFileParts;
 }
 
 export class NodePersistence implements Persistence {
@@ -62,19 +62,27 @@ export class NodePersistence implements Persistence {
 
   readonly #fileLock: DataFileLock;
   readonly #name: DataFileName;
-  /** Where the file is kept, absolute: `dir`, which may change. */
-  directory: string;
+  /** Returns the replication history that an RDB file records. Set by replication. */
+  currentHistory: () => RdbOrigin["replication"] = () => undefined;
 
-  constructor(private readonly host: PersistenceHost) {
-    this.directory = host.directory;
-    this.#fileLock = new DataFileLock(host, "dbfilename");
-    this.#name = new DataFileName(host, "dbfilename", (name) => exists(absolute(name, this.directory)));
-    host.config.onChange("dir", () => this.#changeDirectory());
+  constructor(private readonly parts: PersistenceParts) {
+    const { aof, dataDirectory } = parts;
+    this.#fileLock = new DataFileLock(dataDirectory, "dbfilename");
+    this.#name = new DataFileName(parts, "dbfilename", (name) => exists(absolute(name, this.directory)));
+    aof.rewriter.rdbSaves = this;
+    dataDirectory.changed.on(() => {
+      // Another node may use the old file now.
+      if (this.#running === undefined && this.#fullSyncSave === undefined) this.#fileLock.release();
+    });
+  }
+
+  get directory(): string {
+    return this.parts.dataDirectory.path;
   }
 
   /** Absolute path of the file; empty where `dbfilename` is: then there is none, and none can be written. */
   get path(): string {
-    const name = this.host.config.path("dbfilename");
+    const name = this.parts.config.path("dbfilename");
     return name && absolute(name, this.directory);
   }
 
@@ -84,20 +92,19 @@ export class NodePersistence implements Persistence {
 
   /** Whether there are save points: without them nothing is written unless somebody asks. */
   get hasSavePoints(): boolean {
-    return this.host.config.value("save").length > 0;
+    return this.parts.config.value("save").length > 0;
   }
 
   get isSaving(): boolean {
     return this.#running !== undefined;
   }
 
-  /** Whether the last save succeeded. */
   get lastSucceeded(): boolean {
-    return !this.host.conditions.hasSaveFailed.value;
+    return !this.parts.conditions.hasSaveFailed.value;
   }
 
   /** Of the save under way, if one is. */
-  get progress(): PersistenceFacts["progress"] {
+  get progress(): SnapshotFile["progress"] | undefined {
     return this.#running?.progress;
   }
 
@@ -115,19 +122,6 @@ export class NodePersistence implements Persistence {
     return this.#load !== undefined;
   }
 
-  /** `dir` was set at run time, maybe to a path that begins where the data are now. Throws ConfigError. */
-  #changeDirectory(): void {
-    const { config, isLoading } = this.host;
-    if (isLoading) throw LOADING;
-    const path = config.path("dir");
-    const directory = absolute(path, this.directory);
-    const error = path === "" ? "No such file or directory" : checkDirectoryAccess(directory);
-    if (error !== undefined) throw new ConfigError(error);
-    this.directory = directory;
-    config.recordPath("dir", directory);
-    if (this.#running === undefined && this.#fullSyncSave === undefined) this.#fileLock.release(); // another node may use it
-  }
-
   /** Writes the file while everything waits; false = it could not be, and the log says why. */
   save(isRequested = true): boolean {
     if (isRequested) this.saves++;
@@ -135,15 +129,14 @@ export class NodePersistence implements Persistence {
   }
 
   #saveBlocking(): boolean {
-    const { host } = this;
     try {
       this.#startSnapshot().writeBlocking();
     } catch (error) {
-      host.log.warn(`Write error saving DB on disk: ${dataErrorText(error)}`);
+      this.parts.log.warn(`Write error saving DB on disk: ${dataErrorText(error)}`);
       return false;
     }
-    host.log.notice("DB saved on disk");
-    host.changes.sinceSave = 0;
+    this.parts.log.notice("DB saved on disk");
+    this.parts.changes.sinceSave = 0;
     this.#succeeded();
     return true;
   }
@@ -151,14 +144,13 @@ export class NodePersistence implements Persistence {
   /** @param isFinal for the end of the node, uncounted. As with `save`, a failure leaves writes alone if the node goes on */
   saveInBackground(isFinal = false): boolean {
     if (this.#running !== undefined) return false;
-    const { host } = this;
     this.#triedAtMs = monotonicMs();
     this.#isScheduled = false;
     if (!isFinal) this.saves++;
     try {
       const running = this.#startSnapshot();
       this.#running = running;
-      host.log.notice("Background saving started");
+      this.parts.log.notice("Background saving started");
       running.write((problem) => this.#onSaveEnded(running, problem, isFinal));
     } catch (error) {
       this.#failed(error, isFinal);
@@ -177,11 +169,12 @@ export class NodePersistence implements Persistence {
    * @param wasEmpty there were no data before
    */
   persistFullSync(wasEmpty: boolean): void {
-    const { config, log } = this.host;
+    const { config, log } = this.parts;
     const how = config.value("repl-diskless-load");
     const keepsFile = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
     // The append-only file begins anew with the copy, and is what a start reads; nobody starts again with what need not last.
-    if (!keepsFile || config.flag("appendonly") || !this.host.isDurable || this.path === "") return;
+    if (!keepsFile || config.flag("appendonly") || !this.parts.dataDirectory.isDurable || this.path === "")
+      return;
     if (this.hasSavePoints || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
     try {
       this.#lockFile();
@@ -195,7 +188,7 @@ export class NodePersistence implements Persistence {
 
   #saveFullSync(): void {
     const fail = (problem: unknown): void =>
-      this.host.log.warn(
+      this.parts.log.warn(
         `Cannot save the data of the full sync, which is now only in memory: ${this.path}: ${dataErrorText(problem)}`,
       );
     try {
@@ -205,7 +198,7 @@ export class NodePersistence implements Persistence {
         this.#fullSyncSave = undefined;
         if (problem === SNAPSHOT_ABORTED) this.#isFullSyncSaveDue = true;
         else if (problem !== undefined) fail(problem);
-        else this.host.changes.sinceSave -= file.changes;
+        else this.parts.changes.sinceSave -= file.changes;
       });
     } catch (error) {
       fail(error);
@@ -221,7 +214,7 @@ export class NodePersistence implements Persistence {
   /** Gives up the save under way, if one is. */
   abandonSave(): void {
     if (this.#running === undefined) return;
-    this.host.log.warn("Background saving aborted");
+    this.parts.log.warn("Background saving aborted");
     this.#running.abandon();
     this.#running = undefined;
   }
@@ -238,13 +231,13 @@ export class NodePersistence implements Persistence {
    * @param changes of FLUSHALL, which are counted when it has been answered
    */
   saveFlushed(changes: number): void {
-    if (this.hasSavePoints && this.#saveBlocking()) this.host.changes.sinceSave -= changes;
+    if (this.hasSavePoints && this.#saveBlocking()) this.parts.changes.sinceSave -= changes;
   }
 
   /** Saves when a save point says so, but no half of what a script changes. To be called now and then. */
   tick(): void {
-    const { config, changes, isLoading, scripting } = this.host;
-    if (this.#running !== undefined || isLoading || scripting.hasPartialWrites) return;
+    const { config, changes, conditions, scripting } = this.parts;
+    if (this.#running !== undefined || conditions.isLoading || scripting.hasPartialWrites) return;
     if (this.#isFullSyncSaveDue) this.#saveFullSync();
     const now = monotonicMs();
     if (!this.lastSucceeded && now - this.#triedAtMs <= RETRY_MS) return;
@@ -254,7 +247,7 @@ export class NodePersistence implements Persistence {
       .value("save")
       .find((point) => changes.sinceSave >= point.changes && seconds > point.seconds);
     if (due === undefined) return;
-    this.host.log.notice(`${due.changes} changes in ${due.seconds} seconds. Saving...`);
+    this.parts.log.notice(`${due.changes} changes in ${due.seconds} seconds. Saving...`);
     this.saveInBackground();
   }
 
@@ -265,14 +258,14 @@ export class NodePersistence implements Persistence {
    * @param onHistory told of the history the data is part of, before the first key
    */
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
-    const { aof, config } = this.host;
+    const { aof, config, snapshotFile } = this.parts;
     this.#name.resolve(this.hasSavePoints);
-    aof.resolveName();
+    aof.files.resolveName(false);
     if (this.hasSavePoints && this.path !== "") this.#lockAtStartup();
     // Without an append-only file yet, the data of a dump begin one.
     this.#load =
       (config.flag("appendonly") ? aof.openLoad(readAofFingerprint(this.path)) : undefined) ??
-      openDump(this.path, this.host, { ...this.#loadOptions(isMaster), onHistory });
+      openDump(this.path, snapshotFile.keyspace, { ...this.#loadOptions(isMaster), onHistory });
   }
 
   /** Reserves the file for this node, which may change `path`. Throws DiskError. */
@@ -297,9 +290,9 @@ export class NodePersistence implements Persistence {
     this.#loaded = load.loaded;
     this.#load = undefined;
     if (load instanceof AofLoad) return true;
-    if (this.host.keys.total() !== this.#loaded.keys)
+    if (this.parts.snapshotFile.keyspace.keys.total() !== this.#loaded.keys)
       throw cannotLoad(this.path, "the file contains a duplicated key");
-    this.host.changes.sinceSave = 0;
+    this.parts.changes.sinceSave = 0;
     return true;
   }
 
@@ -310,48 +303,56 @@ export class NodePersistence implements Persistence {
     this.#fileLock.release();
   }
 
-  /** DEBUG RELOAD: the file is looked through first, so that damage costs no data. */
-  reload({ flushFirst, overwriteKeys }: ReloadRequest): boolean {
-    const { host } = this;
-    const adds = !flushFirst && !overwriteKeys;
+  /**
+   * Validates the file for DEBUG RELOAD, so that a corrupt file costs no data. Logs the cause of a failure.
+   * @param adds true if the file's keys and functions must not exist yet
+   */
+  validateFile(adds: boolean): boolean {
+    const { functions, keyspace } = this.parts.snapshotFile;
     const validation = {
       notice: () => {},
       keeps: ({ database, key }: RdbKey): boolean => {
-        if (adds && host.keys.hasIn(database, key, LOOKUP_PEEK))
+        if (adds && keyspace.keys.hasIn(database, key, LOOKUP_PEEK))
           throw new RdbError(`key ${keyText(key)} already exists`);
         return false;
       },
-      library: (code: Uint8Array): void => host.functions.check(code, adds),
+      library: (code: Uint8Array): void => functions.check(code, adds),
     };
     try {
       if (this.#loadBlocking(validation) === undefined) throw new StartError(`${this.path} does not exist`);
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
-      host.log.warn(`DEBUG RELOAD failed, the data in memory is unchanged: ${error.message}`);
+      this.parts.log.warn(`DEBUG RELOAD failed, the data in memory is unchanged: ${error.message}`);
       return false;
     }
-    if (flushFirst) host.databases.discard(true);
-    const library = (code: Uint8Array): void => host.functions.loadFromRdb(code, overwriteKeys);
-    this.#loaded = this.#loadBlocking({ library }) ?? this.#loaded;
-    if (flushFirst) host.databases.finishLoad();
-    host.log.warn("DB reloaded by DEBUG RELOAD");
     return true;
+  }
+
+  /** Loads the validated file synchronously. */
+  reload(overwriteKeys: boolean): void {
+    const library = (code: Uint8Array): void =>
+      this.parts.snapshotFile.functions.loadFromRdb(code, overwriteKeys);
+    this.#loaded = this.#loadBlocking({ library }) ?? this.#loaded;
   }
 
   /** @param how differs from a load at the start. @returns undefined when there is no file. Throws StartError */
   #loadBlocking(how: Partial<LoadOptions>): Loaded | undefined {
-    const { host } = this;
-    const options = this.#loadOptions(!host.replication.isReplicating);
-    const load = openDump(this.path, host, { ...options, onHistory: () => {}, ...how });
+    const options = this.#loadOptions(!this.parts.role.isReplica);
+    const load = openDump(this.path, this.parts.snapshotFile.keyspace, {
+      ...options,
+      onHistory: () => {},
+      ...how,
+    });
     while (load?.step() === false);
     return load?.loaded;
   }
 
   #loadOptions(isMaster: boolean): Omit<LoadOptions, "onHistory"> {
-    const { changes, config, functions, log, rdb } = this.host;
+    const { changes, config, log } = this.parts;
+    const { functions, keyspace } = this.parts.snapshotFile;
     return {
       isMaster,
-      verifiesChecksum: verifiesRdb(config, rdb),
+      verifiesChecksum: verifiesRdb(config, keyspace.rdb),
       expired: (database, key) => changes.propagate(database, ["DEL", key]),
       library: (code) => functions.loadFromRdb(code),
       notice: (text) => log.notice(text),
@@ -360,43 +361,43 @@ export class NodePersistence implements Persistence {
 
   /** Begins a file with the data as it is now. Throws what the disk or memory refuses. */
   #startSnapshot(): SnapshotFile {
-    const { host } = this;
     this.filesStarted++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
     this.#lockFile();
     this.#abandonFullSyncSave();
-    return new SnapshotFile(host, this.path, {
+    return new SnapshotFile(this.parts.snapshotFile, this.path, {
       isAofBase: false,
-      history: () => host.replication.currentHistory(),
-      newerThan: host.aof.staleFingerprint,
-      syncsIncrementally: host.config.flag("rdb-save-incremental-fsync"),
+      history: this.currentHistory,
+      newerThan: this.parts.aof.staleFingerprint,
+      syncsIncrementally: this.parts.config.flag("rdb-save-incremental-fsync"),
     });
   }
 
   #onSaveEnded(running: SnapshotFile, problem: unknown, isFinal: boolean): void {
-    const { host } = this;
     this.#running = undefined;
     if (problem === SNAPSHOT_ABORTED) {
       // A database was flushed that it had not written yet.
-      host.log.warn("Background saving aborted because its snapshot is outdated: a new save is scheduled");
+      this.parts.log.warn(
+        "Background saving aborted because its snapshot is outdated: a new save is scheduled",
+      );
       return this.scheduleSave();
     }
     this.lastSeconds = running.seconds;
     if (problem !== undefined) return this.#failed(problem, isFinal);
-    host.log.notice("Background saving terminated with success: DB saved on disk");
-    host.changes.sinceSave -= running.changes;
+    this.parts.log.notice("Background saving terminated with success: DB saved on disk");
+    this.parts.changes.sinceSave -= running.changes;
     this.#succeeded();
   }
 
   #succeeded(): void {
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
-    this.host.conditions.hasSaveFailed.value = false;
+    this.parts.conditions.hasSaveFailed.value = false;
   }
 
   #failed(error: unknown, isFinal: boolean): void {
-    this.host.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
+    this.parts.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
     if (isFinal) return;
-    this.host.conditions.hasSaveFailed.value = true;
+    this.parts.conditions.hasSaveFailed.value = true;
   }
 }

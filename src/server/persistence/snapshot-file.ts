@@ -23,17 +23,17 @@ const BUDGET_US = 500;
 /** How long it works between two rests of 4 ms: clients get most of the time, as nobody waits for the end of a save. */
 const WORK_US = 2000;
 
-export interface SnapshotFileHost extends KeyspaceParts {
+export interface SnapshotFileParts {
   readonly config: Config;
-  readonly functions: NodeFunctions;
-  readonly changes: Changes;
-  readonly snapshots: Snapshots;
   readonly stats: Stats;
-  /** False = the directory goes with this process: nothing needs to survive a crash. */
+  readonly keyspace: KeyspaceParts;
+  readonly changes: Changes;
+  readonly functions: NodeFunctions;
+  readonly snapshots: Snapshots;
   readonly isDurable: boolean;
 }
 
-export interface SnapshotFileOptions {
+interface SnapshotFileOptions {
   readonly isAofBase: boolean;
   /** Instead of an RDB the file is to hold requests. */
   readonly asRequests?: boolean;
@@ -55,16 +55,17 @@ export class SnapshotFile {
 
   /** Begins with the data as they are now. Throws what the disk or memory refuses. */
   constructor(
-    private readonly host: SnapshotFileHost,
+    private readonly parts: SnapshotFileParts,
     path: string,
     private readonly options: SnapshotFileOptions,
   ) {
-    const { config, changes, keys, memory, rdb, snapshots } = host;
+    const { config, changes, snapshots } = parts;
+    const { keys, memory, rdb } = parts.keyspace;
     changes.handleEvents();
     changes.flush();
     this.changes = changes.sinceSave;
     this.#keysTotal = keys.total();
-    this.#file = new NewFile(path, host.isDurable);
+    this.#file = new NewFile(path, parts.isDurable);
     const hasChecksum = config.flag("rdbchecksum") && options.asRequests !== true;
     const writer = new RdbWriter(
       hasChecksum ? (crc, bytes) => rdb.crc64(crc, bytes) : undefined,
@@ -76,7 +77,7 @@ export class SnapshotFile {
       createdAtMs: this.startedAtMs,
       usedMemory: memory.usedBytes,
       aofBase: options.isAofBase,
-      libraries: host.functions.serializedLibraries,
+      libraries: parts.functions.serializedLibraries,
       ...(replication === undefined ? {} : { replication }),
       ...(newerThan === undefined ? {} : { newerThan }),
     };
@@ -116,11 +117,11 @@ export class SnapshotFile {
       this.abandon();
       ended(problem);
     };
-    this.host.snapshots.add(this.#snapshot, {
+    this.parts.snapshots.add(this.#snapshot, {
       onFailed: fail,
       isWaitedFor: () => {}, // it goes on by itself
     });
-    const pacer = new StepPacer(this.host.stats, WORK_US);
+    const pacer = new StepPacer(this.parts.stats, WORK_US);
     const step = (): void => {
       if (this.#isFinished) return;
       const endUs = monotonicUs() + BUDGET_US;
@@ -132,7 +133,7 @@ export class SnapshotFile {
       if (this.options.syncsIncrementally) this.#file.syncAhead();
       if (this.#isDelayed) return pacer.rest(step);
       if (!this.#snapshot.isDone) return pacer.next(step);
-      this.host.snapshots.remove(this.#snapshot);
+      this.parts.snapshots.remove(this.#snapshot);
       this.#file.finishLater((problem) => {
         if (this.#isFinished) return;
         if (problem !== undefined) return fail(problem);
@@ -145,7 +146,7 @@ export class SnapshotFile {
 
   /** `rdb-key-save-delay`: tests have a save take longer, key by key. */
   get #isDelayed(): boolean {
-    const delayMs = this.host.config.number("rdb-key-save-delay") / 1000;
+    const delayMs = this.parts.config.number("rdb-key-save-delay") / 1000;
     return delayMs > 0 && nowMs() < this.startedAtMs + this.#snapshot.keysDone * delayMs;
   }
 
@@ -153,24 +154,24 @@ export class SnapshotFile {
   abandon(): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
-    this.host.snapshots.remove(this.#snapshot);
+    this.parts.snapshots.remove(this.#snapshot);
     this.#file.abandon();
   }
 
   /** Takes an RDB, and writes requests. */
   #requestWriter(): (bytes: Uint8Array) => void {
-    const codec = codecOf(this.host.rdb);
-    const checker = new KeyspaceSink(this.host, { aux: () => {}, shouldKeep: () => false });
+    const { config, keyspace } = this.parts;
+    const checker = new KeyspaceSink(keyspace, { aux: () => {}, shouldKeep: () => false });
     let selected = -1;
-    if (this.host.config.flag("aof-timestamp-enabled"))
+    if (config.flag("aof-timestamp-enabled"))
       this.#file.write(timestampLine(Math.floor(this.startedAtMs / 1000)));
-    const requests = new RequestSink(checker, this.host.rdb, ({ database }, request) => {
+    const requests = new RequestSink(checker, keyspace.rdb, ({ database }, request) => {
       if (database !== selected) this.#file.write(encodeSelect(database));
       selected = database;
       if (request instanceof Uint8Array) return this.#file.write(request);
       for (const bytes of [request.head, ...request.blocks, request.tail]) this.#file.write(bytes);
     });
-    const reader = new RdbReader(requests, codec, false);
+    const reader = new RdbReader(requests, codecOf(keyspace.rdb), false);
     // A snapshot's bytes lie in the engine's memory, which may grow, and they be gone, as the engine looks through the value.
     return (bytes) => reader.feed(bytes.slice());
   }

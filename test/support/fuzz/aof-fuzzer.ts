@@ -113,9 +113,9 @@ export class AofFuzzer implements Fuzzer {
    * are unchanged. Throws in any other case.
    */
   #load(files: Files): boolean {
-    const { aof } = this.#node;
+    const { databases } = this.#node;
     try {
-      aof.reload();
+      databases.reloadAof();
     } catch (error) {
       if (!(error instanceof StartError) || !LOAD_ERROR.test(error.message)) throw error;
       for (const [name, content] of files)

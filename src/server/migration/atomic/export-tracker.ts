@@ -11,20 +11,23 @@ import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
-import type { SlotOwnership } from "../../pubsub/pubsub.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
 
-export interface ExportTrackerParts extends SlotDeletionsParts {
-  readonly cluster: { ownershipOf(slot: number): SlotOwnership } | undefined;
+interface ExportTrackerParts extends SlotDeletionsParts {
   readonly frame: ExecutionFrame;
-  readonly slotDeletions: SlotDeletions;
   readonly snapshots: Snapshots;
 }
 
 export class ExportTracker {
+  cluster: Pick<ClusterAccess, "ownershipOf"> | undefined;
+  /** Deletes the keys of exported slots. */
+  readonly deletions: SlotDeletions;
   /** By slot: who is to have it. */
   readonly #targets = new Map<number, NodeId>();
 
-  constructor(private readonly parts: ExportTrackerParts) {}
+  constructor(private readonly parts: ExportTrackerParts) {
+    this.deletions = new SlotDeletions(parts, EXPORTED_DATABASE, (slots) => this.#propagateLeft(slots));
+  }
 
   /** Another node may have the slots at any moment from here on. */
   markLeaving(slots: readonly number[], target: NodeId): void {
@@ -49,7 +52,7 @@ export class ExportTracker {
 
   /** They are another node's: nobody sees their keys here any more, which are deleted a few at a time. */
   onSlotsLost(slots: readonly number[]): void {
-    this.parts.frame.run(() => this.parts.slotDeletions.add(this.#moveToStaging(slots)));
+    this.parts.frame.run(() => this.deletions.add(this.#moveToStaging(slots)));
   }
 
   /** Our master says so, or an append-only file: it says as well when which key is deleted. */
@@ -57,19 +60,19 @@ export class ExportTracker {
     for (const slot of slots) this.#targets.delete(slot); // any later key in these slots was imported
     this.parts.frame.run(() => {
       this.#moveToStaging(slots);
-      this.propagateLeft(slots);
+      this.#propagateLeft(slots);
     });
   }
 
-  propagateLeft(slots: readonly number[]): void {
+  #propagateLeft(slots: readonly number[]): void {
     this.#propagate(formatControlRecord({ type: "left", slots }), slots);
   }
 
   /** @returns those whose keys are still to be deleted */
   #moveToStaging(slots: readonly number[]): readonly number[] {
-    const { keys, snapshots } = this.parts;
+    const { keys } = this.parts.keyspace;
     const nonEmpty = slots.filter((slot) => keys.countInSlot(slot, 0) > 0);
-    snapshots.moving(nonEmpty, 0, EXPORTED_DATABASE);
+    this.parts.snapshots.moving(nonEmpty, 0, EXPORTED_DATABASE);
     try {
       for (const slot of nonEmpty) keys.moveSlot(slot, 0, EXPORTED_DATABASE);
       return nonEmpty;
@@ -104,7 +107,7 @@ export class ExportTracker {
    * @returns slots that are its own, as far as it knows, and that another node may have taken
    */
   recover(): ReadonlyMap<number, NodeId> {
-    const { cluster } = this.parts;
+    const { cluster } = this;
     const unresolved = new Map(this.#targets);
     this.#targets.clear();
     this.onSlotsLost([...unresolved.keys()].filter((slot) => cluster?.ownershipOf(slot) === "other"));

@@ -10,7 +10,7 @@ import type { KeyTracking } from "../../pubsub/tracking.ts";
 /** Cached keys looked at in one step: some hundred microseconds. */
 const STEP_KEYS = 256;
 
-export interface ImportInvalidationsParts extends SlotKeyInvalidatorParts {
+interface ImportInvalidationsParts extends SlotKeyInvalidatorParts {
   readonly tracking: KeyTracking;
 }
 

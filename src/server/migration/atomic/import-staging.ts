@@ -17,7 +17,7 @@ import type { Client } from "../../../commands/context.ts";
 import { monotonicUs } from "../../../io/clock.ts";
 import { formatControlRecord, parseControlRecord } from "../../../migration/control-records.ts";
 import { RequestSink } from "../../../rdb/as-requests.ts";
-import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
+import { codecOf, KeyspaceSink } from "../../../rdb/keyspace-sink.ts";
 import { RdbReader, type RdbKey, type RdbPiece, type RdbSink } from "../../../rdb/reader.ts";
 import type { LongRequest } from "../../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
@@ -29,7 +29,7 @@ import type { Dispatcher } from "../../execution/dispatch.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { ImportInvalidations } from "./import-invalidations.ts";
 import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
-import type { SlotOwnership } from "../../pubsub/pubsub.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
 import type { Cron } from "../../base/cron.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import type { Eviction } from "../../writes/eviction.ts";
@@ -37,18 +37,15 @@ import type { Eviction } from "../../writes/eviction.ts";
 /** Everybody else waits for so long while a part of what is left is deleted. */
 const CLEAR_BUDGET_US = 2000;
 
-export interface ImportStagingParts extends KeyspaceParts, SlotDeletionsParts {
+interface ImportStagingParts extends SlotDeletionsParts {
   readonly importInvalidations: ImportInvalidations;
   readonly blocking: BlockedKeys;
-  readonly cluster: { ownershipOf(slot: number): SlotOwnership; noteImport(slot: number): void } | undefined;
   readonly cron: Cron;
   readonly exportTracker: ExportTracker;
-  readonly dispatcher: Dispatcher;
+  readonly dispatcher: Pick<Dispatcher, "receive">;
   readonly eviction: Eviction;
   readonly frame: ExecutionFrame;
   readonly snapshots: Snapshots;
-  /** Of keys of slots that have left. */
-  readonly slotDeletions: SlotDeletions;
 }
 
 /** The keys of slots as they were at one moment, on their way here: an RDB in pieces of any size. */
@@ -66,6 +63,7 @@ export interface ImportSnapshotLoader {
 }
 
 export class ImportStaging {
+  cluster: ClusterAccess | undefined;
   readonly #deletions: SlotDeletions;
 
   constructor(private readonly parts: ImportStagingParts) {
@@ -78,17 +76,19 @@ export class ImportStaging {
    * @returns whether nothing is left
    */
   clearStep(slots: readonly number[]): boolean {
-    const { exportTracker, frame, keys, pauses, slotDeletions } = this.parts;
+    const { exportTracker, frame, keyspace, pauses } = this.parts;
     exportTracker.onSlotsLost(slots);
     const nonEmpty = slots.filter((slot) =>
-      [IMPORTING_DATABASE, EXPORTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
+      [IMPORTING_DATABASE, EXPORTED_DATABASE].some(
+        (database) => keyspace.keys.countInSlot(slot, database) > 0,
+      ),
     );
     if (nonEmpty.length === 0) return true;
     if (!pauses.allowsLocalDeletions) return false;
     const [slotBitmap, endUs] = [bitmapOf(nonEmpty), monotonicUs() + CLEAR_BUDGET_US];
     this.#deletions.add(nonEmpty);
     return frame.run(
-      () => slotDeletions.finish(slotBitmap, endUs) && this.#deletions.finish(slotBitmap, endUs),
+      () => exportTracker.deletions.finish(slotBitmap, endUs) && this.#deletions.finish(slotBitmap, endUs),
     );
   }
 
@@ -97,11 +97,11 @@ export class ImportStaging {
    * `clearStep`: a deletion that is still due for one would take the keys that arrive next.
    */
   clearNow(slots: readonly number[]): void {
-    const { exportTracker, frame, slotDeletions, snapshots } = this.parts;
+    const { exportTracker, frame, snapshots } = this.parts;
     const slotBitmap = bitmapOf(slots);
     frame.run(() => {
       exportTracker.onSlotsLost(slots);
-      slotDeletions.finish(slotBitmap);
+      exportTracker.deletions.finish(slotBitmap);
       this.#deletions.add(slots);
       this.#deletions.finish(slotBitmap);
       snapshots.emptied(slots);
@@ -115,7 +115,7 @@ export class ImportStaging {
    */
   open(stream: ClientConnection, onRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
     const run = (request: Uint8Array): void => {
-      this.run(() => this.parts.dispatcher.receive(stream, request));
+      this.apply(stream, request);
       if (stream.isFinishing) throw OUT_OF_MEMORY;
     };
     return new SnapshotLoader(this.parts, run, onRest);
@@ -123,7 +123,11 @@ export class ImportStaging {
 
   /** Runs requests of the source's stream, in IMPORTING_DATABASE: what has expired there is deleted when the source says so. */
   run<T>(work: () => T): T {
-    return this.parts.memory.withExpired(EXPIRED_ALIVE, work);
+    return this.parts.keyspace.memory.withExpired(EXPIRED_ALIVE, work);
+  }
+
+  apply(stream: ClientConnection, requests: Uint8Array): void {
+    this.run(() => this.parts.dispatcher.receive(stream, requests));
   }
 
   /**
@@ -132,10 +136,10 @@ export class ImportStaging {
    */
   commit(slots: readonly number[]): void {
     if (slots.length === 0) return;
-    const { importInvalidations, blocking, changes, cron, frame, keys, snapshots } = this.parts;
+    const { importInvalidations, blocking, changes, cron, frame, keyspace, snapshots } = this.parts;
     frame.run(() => {
       snapshots.moving(slots, IMPORTING_DATABASE, 0);
-      for (const slot of slots) keys.moveSlot(slot, IMPORTING_DATABASE, 0);
+      for (const slot of slots) keyspace.keys.moveSlot(slot, IMPORTING_DATABASE, 0);
       importInvalidations.add(slots);
       blocking.onSlotsImported(bitmapOf(slots));
       cron.wake();
@@ -153,7 +157,7 @@ export class ImportStaging {
         client.database = record.database;
         return;
       case "arrived":
-        for (const slot of record.slots) this.parts.cluster?.noteImport(slot);
+        for (const slot of record.slots) this.cluster?.noteImport(slot);
         return this.commit(record.slots);
       case "leaving":
         return this.parts.exportTracker.markLeaving(record.slots, record.target);
@@ -184,14 +188,14 @@ export class ImportStaging {
 
   /** This node decides about its keys from here on, after a start or a failover: no slot is on its way any more. */
   recover(): void {
-    const { cluster, keys, slotDeletions } = this.parts;
-    slotDeletions.resume();
+    const { keys } = this.parts.keyspace;
+    this.parts.exportTracker.deletions.resume();
     if (keys.size(IMPORTING_DATABASE) === 0) return;
     const owned: number[] = [];
     const unowned: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
-      (cluster?.ownershipOf(slot) === "self" ? owned : unowned).push(slot);
+      (this.cluster?.ownershipOf(slot) === "self" ? owned : unowned).push(slot);
     }
     this.commit(owned);
     this.discard(unowned);
@@ -220,9 +224,9 @@ class SnapshotLoader implements ImportSnapshotLoader {
     run: (request: Uint8Array) => void,
     private readonly onRest: ((bytes: Uint8Array) => void) | undefined,
   ) {
-    const codec = codecOf(parts.rdb);
-    this.#keyspace = new KeyspaceSink(parts, { aux: () => {}, database: IMPORTING_DATABASE });
-    const { changes, keys } = parts;
+    const { changes } = parts;
+    const { keys, rdb } = parts.keyspace;
+    this.#keyspace = new KeyspaceSink(parts.keyspace, { aux: () => {}, database: IMPORTING_DATABASE });
     const propagate = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
       if (changes.isLogged) changes.log.append(IMPORTING_DATABASE, keys.slotOf(key), request);
     };
@@ -232,9 +236,9 @@ class SnapshotLoader implements ImportSnapshotLoader {
       if (clock === undefined) run(request);
       else keys.withAccessClock(clock, () => run(request));
     };
-    const requests = new RequestSink(this.#keyspace, parts.rdb, propagate, add, () => changes.isLogged);
+    const requests = new RequestSink(this.#keyspace, rdb, propagate, add, () => changes.isLogged);
     const saveRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
-    this.#reader = new RdbReader(this.#sink(requests), codec, true, saveRest);
+    this.#reader = new RdbReader(this.#sink(requests), codecOf(rdb), true, saveRest);
   }
 
   get done(): boolean {
@@ -250,7 +254,8 @@ class SnapshotLoader implements ImportSnapshotLoader {
   }
 
   feed(bytes: Uint8Array): void {
-    const { changes, eviction, frame, keys } = this.parts;
+    const { changes, eviction, frame } = this.parts;
+    const { keys } = this.parts.keyspace;
     let failure: Error | undefined;
     frame.run(() => {
       const before = this.#keyspace.keys;

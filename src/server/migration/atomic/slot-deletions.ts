@@ -5,20 +5,18 @@ import { IMPORTING_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../../assem
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { hasSlot } from "../../../cluster/bus/slot-bitmap.ts";
 import { SlotSet } from "../../../cluster/bus/slot-map.ts";
-import type { Keys } from "../../../engine/keys.ts";
-import type { Memory } from "../../../engine/memory.ts";
 import { monotonicUs } from "../../../io/clock.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { KeyFeed } from "../../writes/key-feed.ts";
 import type { Changes } from "../../writes/changes.ts";
+import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 
 /** Keys deleted in one step: some hundred microseconds. */
 const STEP_KEYS = 128;
 
 export interface SlotDeletionsParts {
-  readonly memory: Memory;
-  readonly keys: Keys;
+  readonly keyspace: KeyspaceParts;
   readonly changes: Changes;
   readonly feed: KeyFeed;
   readonly pauses: Pauses;
@@ -47,7 +45,7 @@ export class SlotDeletions {
 
   /** This node decides about its keys from here on: whatever its master, or its last run, had not deleted is. */
   resume(): void {
-    const { keys } = this.parts;
+    const { keys } = this.parts.keyspace;
     if (keys.size(this.database) === 0) return;
     for (let slot = 0; slot < SLOT_COUNT; slot++)
       if (keys.countInSlot(slot, this.database) > 0) this.#slots.add(slot);
@@ -96,7 +94,8 @@ export class SlotDeletions {
   #deleteFrom(slot: number): void {
     this.#propagatePending();
     const { database } = this;
-    const { memory, keys, changes, feed } = this.parts;
+    const { changes, feed } = this.parts;
+    const { memory, keys } = this.parts.keyspace;
     const hasListeners = feed.hasWatchedKeys && database !== IMPORTING_DATABASE;
     memory.database = database;
     memory.slot = slot;
@@ -118,7 +117,7 @@ export class SlotDeletions {
   }
 
   #onSlotEmptied(slot: number): void {
-    const { keys } = this.parts;
+    const { keys } = this.parts.keyspace;
     this.#slots.delete(slot);
     if (keys.size(this.database) === 0) keys.flush(this.database); // its tables take memory as long as there are any
   }

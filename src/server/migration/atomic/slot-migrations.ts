@@ -38,7 +38,9 @@ import { toUnicode } from "../../../resp/byte-text.ts";
 import { BAD_SLOT, ReplyError, SYNTAX } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Log } from "../../../io/serving/log.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { PeerLink } from "../peer-link.ts";
 import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
@@ -75,9 +77,12 @@ const IMPORT_PHASES: Readonly<Record<ImportPhase, SlotMigrationPhase>> = {
   cancelled: "cancelled",
 };
 
-export interface SlotMigrationsParts extends SlotSourceParts, SlotTargetParts {
-  readonly cluster: Cluster | undefined;
+interface SlotMigrationsParts {
+  readonly config: Config;
+  readonly log: Log;
   readonly blockedClients: BlockedClients;
+  readonly source: SlotSourceParts;
+  readonly target: SlotTargetParts;
 }
 
 /** What a client waits for: that the target of each of these moves agrees. */
@@ -98,8 +103,17 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** How often all keys were deleted here. */
   #flushes = 0;
   #timer: Timer | undefined;
+  #attached: ClusterAccess | undefined;
 
   constructor(private readonly parts: SlotMigrationsParts) {}
+
+  /** Connects atomic migration to the cluster, which is constructed later. */
+  attach(cluster: ClusterAccess): void {
+    this.#attached =
+      this.parts.source.exportTracker.cluster =
+      this.parts.target.importStaging.cluster =
+        cluster;
+  }
 
   get jobs(): readonly SlotMigrationJob[] {
     const active = [...this.#sources, ...this.#targets].map((migration) => this.#jobOf(migration));
@@ -214,9 +228,9 @@ export class NodeSlotMigrations implements SlotMigrations {
     this.#timer?.stop();
   }
 
-  get #cluster(): Cluster {
-    if (this.parts.cluster === undefined) throw new Error("slot migration requires cluster mode");
-    return this.parts.cluster;
+  get #cluster(): ClusterAccess {
+    if (this.#attached === undefined) throw new Error("slot migration requires cluster mode");
+    return this.#attached;
   }
 
   #createExport(id: string, ranges: readonly SlotRange[], target: string): SlotSource {
@@ -232,7 +246,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   #createSource(move: ExportSpec, phase?: ExportPhase): SlotSource {
     const source: SlotSource = new SlotSource(
-      this.parts,
+      this.parts.source,
       this.#cluster,
       move,
       () => this.#onPhaseChanged(source),
@@ -277,13 +291,13 @@ export class NodeSlotMigrations implements SlotMigrations {
         type: "closed",
         reason: "the source started a new migration of these slots",
       });
-      if (!this.parts.importStaging.clearStep(slots)) {
+      if (!this.parts.target.importStaging.clearStep(slots)) {
         connection.send(KEEPALIVE_NEWLINE);
         return void after(CLEAR_INTERVAL_MS, begin);
       }
-      this.parts.clients.remove(client);
+      this.parts.target.clients.remove(client);
       const target: SlotTarget = new SlotTarget(
-        this.parts,
+        this.parts.target,
         this.#cluster,
         { id, ranges, slots, source },
         connection,
@@ -327,7 +341,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const isAlreadyLeaving = slots.every((slot) => this.#cluster.state.slots.leaving.has(slot));
     if (!isAlreadyLeaving && "error" in this.#cluster.ask({ type: "freezeSlots", slots, node: target }))
       return;
-    this.parts.exportTracker.markLeaving(slots, target);
+    this.parts.source.exportTracker.markLeaving(slots, target);
     const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
     this.#launch([this.#createSource(move, "unconfirmed")]);
   }
@@ -406,7 +420,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   /** Once the keys of slots that were handed over are gone, or a master's of ours, nobody who follows us need see to that. */
   #checkCleanup(slots: readonly number[]): void {
-    const { exportTracker, keys, pauses } = this.parts;
+    const { exportTracker, keys, pauses } = this.parts.source;
     if (pauses.areWritesPaused) return;
     const { isMaster } = this.#cluster;
     if (isMaster && slots.some((slot) => keys.countInSlot(slot, EXPORTED_DATABASE) > 0)) return;

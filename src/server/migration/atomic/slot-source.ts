@@ -17,7 +17,7 @@ import {
 import { Snapshot, type SnapshotSource } from "../../../rdb/snapshot.ts";
 import { RdbWriter } from "../../../rdb/writer.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
 import type { Config } from "../../../config/config.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import { dataErrorText } from "../../persistence/snapshot-file.ts";
@@ -86,7 +86,7 @@ export class SlotSource {
    */
   constructor(
     private readonly parts: SlotSourceParts,
-    private readonly cluster: Cluster,
+    private readonly cluster: ClusterAccess,
     readonly spec: ExportSpec,
     private readonly onPhaseChanged: () => void,
     phase?: ExportPhase,

@@ -10,11 +10,9 @@ import { RdbError } from "../../../rdb/reader.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
-import type { Log } from "../../../io/serving/log.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
+import type { ClusterAccess } from "./cluster-access.ts";
 import type { Pauses } from "../../writes/pauses.ts";
-import type { NodeReplication } from "../../replication/replication.ts";
-import type { Dispatcher } from "../../execution/dispatch.ts";
+import type { ReplicationMaster } from "../../replication/master.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
 import { JobTimes } from "./job-times.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
@@ -22,12 +20,10 @@ import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
 const encoder = new TextEncoder();
 
 export interface SlotTargetParts {
-  readonly clients: Clients;
-  readonly log: Log;
   readonly importStaging: ImportStaging;
-  readonly dispatcher: Dispatcher;
+  readonly clients: Clients;
   readonly pauses: Pauses;
-  readonly replication: NodeReplication;
+  readonly master: ReplicationMaster;
 }
 
 export interface ImportSpec {
@@ -52,7 +48,7 @@ export class SlotTarget {
    */
   constructor(
     private readonly parts: SlotTargetParts,
-    private readonly cluster: Cluster,
+    private readonly cluster: ClusterAccess,
     readonly spec: ImportSpec,
     private readonly connection: Connection,
     private readonly onPhaseChanged: () => void,
@@ -63,26 +59,21 @@ export class SlotTarget {
     importStaging.clearNow(spec.slots);
     this.client = createStreamClient(clients, connection, {
       failed: () => {}, // as it did at the source
-      stopped: (cause) => this.#feed({ type: "closed", reason: `the source sent ${cause}` }),
+      stopped: (cause) => this.handleEvent({ type: "closed", reason: `the source sent ${cause}` }),
     });
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
     connection.handler = {
       received: (bytes) => this.#received(bytes),
-      closed: () => this.#feed({ type: "closed", reason: "the source closed the connection" }),
+      closed: () => this.handleEvent({ type: "closed", reason: "the source closed the connection" }),
     };
     this.#send("+OK");
-  }
-
-  /** A request of `CLUSTER SYNCSLOTS` in the stream. */
-  handleEvent(event: ImportEvent): void {
-    this.#feed(event);
   }
 
   tick(): void {
     const { source, slots } = this.spec;
     const refusal = checkCanImport(this.cluster.state, slots, source);
-    this.#feed(refusal === undefined ? { type: "tick" } : { type: "closed", reason: refusal.error });
+    this.handleEvent(refusal === undefined ? { type: "tick" } : { type: "closed", reason: refusal.error });
   }
 
   routesChanged(): void {
@@ -100,14 +91,14 @@ export class SlotTarget {
     if (this.machine.isOver) return;
     // Nothing may reach the log then: a replica that takes over is to have all of it.
     if (this.parts.pauses.areWritesPaused)
-      return this.#feed({ type: "closed", reason: "writes are paused on the target" });
+      return this.handleEvent({ type: "closed", reason: "writes are paused on the target" });
     if (this.#loader.done) return this.#run(bytes);
     if (this.#loader.mustWait) return this.#retryLater(bytes);
     try {
       this.parts.importStaging.run(() => this.#loader.feed(bytes));
     } catch (error) {
       if (!(error instanceof RdbError) && !(error instanceof ReplyError)) throw error;
-      this.#feed({ type: "closed", reason: error.message });
+      this.handleEvent({ type: "closed", reason: error.message });
     }
   }
 
@@ -123,18 +114,18 @@ export class SlotTarget {
   /** Requests behind the copy. */
   #run(bytes: Uint8Array): void {
     if (this.machine.phase === "snapshot") {
-      this.#feed({ type: "copied" });
+      this.handleEvent({ type: "copied" });
       const { slots, source } = this.spec;
       const epoch = this.cluster.state.currentEpoch + 1;
       this.cluster.rehearse([{ type: "takeSlots", slots, source, epoch }]);
     }
-    this.parts.importStaging.run(() => this.parts.dispatcher.receive(this.client, bytes));
+    this.parts.importStaging.apply(this.client, bytes);
     // A source never says SELECT: whoever does is none.
     if (this.client.database !== IMPORTING_DATABASE)
-      this.#feed({ type: "closed", reason: "the source selected another database" });
+      this.handleEvent({ type: "closed", reason: "the source selected another database" });
   }
 
-  #feed(event: ImportEvent): void {
+  handleEvent(event: ImportEvent): void {
     const { phase } = this.machine;
     this.#applyEffects(this.machine.step(event, monotonicMs()));
     if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
@@ -142,7 +133,7 @@ export class SlotTarget {
   }
 
   #applyEffects(effects: readonly ImportEffect[]): void {
-    const { importStaging, replication } = this.parts;
+    const { importStaging, master } = this.parts;
     const { slots, source } = this.spec;
     for (const effect of effects) {
       switch (effect.type) {
@@ -150,20 +141,23 @@ export class SlotTarget {
           this.#send(effect.line);
           break;
         case "waitForReplicas":
-          replication.master.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
-            this.#feed({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
+          master.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
+            this.handleEvent({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
           );
           break;
         case "reserve": {
           const result = this.cluster.ask({ type: "reserveEpoch", slots, from: source });
-          this.#feed({ type: "reserved", epoch: "error" in result ? undefined : Number(result.status) });
+          this.handleEvent({
+            type: "reserved",
+            epoch: "error" in result ? undefined : Number(result.status),
+          });
           break;
         }
         case "take": {
           this.#isTaking = true;
           const result = this.cluster.ask({ type: "takeSlots", slots, source, epoch: effect.epoch });
           this.#isTaking = false;
-          this.#feed({ type: "answered", refusal: "error" in result ? result.error : undefined });
+          this.handleEvent({ type: "answered", refusal: "error" in result ? result.error : undefined });
           break;
         }
         case "adopt":

@@ -3,13 +3,11 @@
 // acknowledged are deleted then, all at once, as a DEL would.
 import type { Client } from "../../../commands/context.ts";
 import type { MigrateRequest, Migration } from "../../../commands/generic/migrate.ts";
-import type { Keys } from "../../../engine/keys.ts";
 import type { MovingKeys } from "../../../engine/moving-keys.ts";
 import { RequestWriter } from "../../../resp/request-writer.ts";
 import type { Changes } from "../../writes/changes.ts";
 import { type ClientConnection, connectionOf, type Logs } from "../../connections/client.ts";
 import type { Gates } from "../../base/gates.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { BlockedKeys } from "../../pubsub/blocked-keys.ts";
@@ -17,16 +15,19 @@ import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { KeyFeed } from "../../writes/key-feed.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { Deadlines } from "../../../io/deadlines.ts";
+import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
+import { Emitter } from "../../base/emitter.ts";
 import { KeysInFlight } from "./keys-in-flight.ts";
 import { TargetLinks } from "./target-links.ts";
-import { RestoreEncoder, type RestoreEncoderParts } from "./restore-encoder.ts";
+import { RestoreEncoder } from "./restore-encoder.ts";
 import { type Outcome, Transfer } from "./transfer.ts";
 
 /** So many are kept for the next requests. */
 const SPARE_WRITERS = 4;
 
-export interface MigrationParts extends RestoreEncoderParts, Logs {
-  readonly keys: Keys;
+interface MigrationParts {
+  readonly keyspace: KeyspaceParts;
+  readonly logs: Logs;
   readonly changes: Changes;
   readonly gates: Gates;
   readonly feed: KeyFeed;
@@ -35,7 +36,6 @@ export interface MigrationParts extends RestoreEncoderParts, Logs {
   readonly blocking: BlockedKeys;
   readonly pauses: Pauses;
   readonly snapshots: Snapshots;
-  readonly cluster: Cluster | undefined;
 }
 
 interface MigrateJob {
@@ -46,6 +46,8 @@ interface MigrateJob {
 
 export class NodeMigration implements Migration {
   readonly inFlight: KeysInFlight;
+  /** Emitted when keys stop being in flight while writes are paused. A manual failover waits for that. */
+  readonly settledWhilePaused = new Emitter();
   readonly #links = new TargetLinks();
   readonly #deadlines = new Deadlines();
   readonly #jobs = new Set<MigrateJob>();
@@ -53,7 +55,7 @@ export class NodeMigration implements Migration {
   readonly #writers: RequestWriter[] = [];
 
   constructor(private readonly parts: MigrationParts) {
-    this.inFlight = new KeysInFlight(parts.gates, parts.keys);
+    this.inFlight = new KeysInFlight(parts.gates, parts.keyspace.keys);
   }
 
   get cachedLinkCount(): number {
@@ -70,7 +72,7 @@ export class NodeMigration implements Migration {
       deadlines: this.#deadlines,
       createEncoder: (isSelected: boolean) => {
         const writer = this.#writers.pop() ?? new RequestWriter();
-        return new RestoreEncoder(this.parts, writer, database, request, isSelected);
+        return new RestoreEncoder(this.parts.keyspace, writer, database, request, isSelected);
       },
       // Looking at a key may find that it has expired, which is told like any change.
       encodeStep: (encoder: RestoreEncoder) => this.parts.frame.run(() => encoder.step()),
@@ -128,12 +130,13 @@ export class NodeMigration implements Migration {
 
   /** The deletion is the client's own write, as WAIT has it. */
   #resume(client: ClientConnection): void {
-    client.recordLogOffsets(this.parts);
+    client.recordLogOffsets(this.parts.logs);
     client.resume();
   }
 
   #delete(client: ClientConnection, database: number, keys: MovingKeys, replyCount: number): void {
-    const { memory, changes, feed, snapshots } = this.parts;
+    const { changes, feed, keyspace, snapshots } = this.parts;
+    const { memory } = keyspace;
     // A snapshot that was begun after the request was let through has yet to write them.
     if (!snapshots.isEmpty) for (const key of keys.sent()) snapshots.prepare(key, true);
     memory.database = database;
@@ -144,7 +147,7 @@ export class NodeMigration implements Migration {
     changes.sinceSave += count;
     if (changes.isLogged) {
       const deleted = keys.deletedKeys();
-      memory.slot = this.parts.keys.slotOf(deleted[0]!); // in a cluster, that of all
+      memory.slot = keyspace.keys.slotOf(deleted[0]!); // in a cluster, that of all
       changes.propagate(database, ["DEL", ...deleted]);
     }
     feed.currentClient = undefined;
@@ -152,9 +155,9 @@ export class NodeMigration implements Migration {
 
   /** Keys that were in flight no longer are: who waited for them is served, and a failover may have waited as well. */
   #onKeysSettled(): void {
-    const { blocking, cluster, pauses } = this.parts;
+    const { blocking, pauses } = this.parts;
     blocking.retryPostponed();
-    if (pauses.areWritesPaused) cluster?.reportReplication();
+    if (pauses.areWritesPaused) this.settledWhilePaused.emit();
   }
 
   /** They are not in flight any more. */

@@ -2,10 +2,9 @@
 // others are served. Nothing changes the keys meanwhile (keys-in-flight.ts), but they may expire or be evicted: those are
 // left out. Short values are written by the engine, many in one call.
 import type { MigrateRequest } from "../../../commands/generic/migrate.ts";
-import type { Memory } from "../../../engine/memory.ts";
-import type { Rdb } from "../../../engine/rdb.ts";
 import type { SteppedDump } from "../../../engine/stepped-dump.ts";
 import type { RequestWriter } from "../../../resp/request-writer.ts";
+import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 
 /** Bytes of long values written in one step. */
 const STEP_BYTES = 131_072;
@@ -20,15 +19,10 @@ export interface EncodedRequests {
   readonly restoreCount: number;
 }
 
-export interface RestoreEncoderParts {
-  readonly memory: Memory;
-  readonly rdb: Rdb;
-  /** RESTORE-ASKING is sent in place of RESTORE. */
-  readonly clusterEnabled: boolean;
-}
-
 export class RestoreEncoder {
   readonly #setupCount: number;
+  /** Cluster mode sends RESTORE-ASKING instead of RESTORE. */
+  readonly #isAsking: boolean;
   /** The long value at hand, and what is written of it. */
   #dump: SteppedDump | undefined;
   #pieces: Uint8Array[] = [];
@@ -39,7 +33,7 @@ export class RestoreEncoder {
    * @param isSelected the database they go to is the one the connection has selected
    */
   constructor(
-    private readonly parts: RestoreEncoderParts,
+    private readonly keyspace: KeyspaceParts,
     readonly writer: RequestWriter,
     private readonly database: number,
     private readonly request: MigrateRequest,
@@ -47,6 +41,7 @@ export class RestoreEncoder {
   ) {
     const { auth, keys } = request;
     keys.rewind();
+    this.#isAsking = keyspace.clusterEnabled === true;
     this.#setupCount = (auth === undefined ? 0 : 1) + (isSelected ? 0 : 1);
     if (auth !== undefined) {
       this.writer.begin(1 + auth.length);
@@ -62,13 +57,13 @@ export class RestoreEncoder {
   /** Writes on for a while. @returns all of it, once it is written. Throws OUT_OF_MEMORY: `close` it then. */
   step(): EncodedRequests | undefined {
     const { keys, replace } = this.request;
-    this.parts.memory.database = this.database;
+    this.keyspace.memory.database = this.database;
     if (this.#dump !== undefined && !this.#continueDump(this.#dump)) return undefined;
-    const packed = keys.pack(this.parts.clusterEnabled, replace);
+    const packed = keys.pack(this.#isAsking, replace);
     this.writer.raw(keys.packed);
     if (packed === "all")
       return { blocks: this.writer.take(), setupCount: this.#setupCount, restoreCount: keys.sentCount };
-    if (packed === "long") this.#dump = this.parts.rdb.beginDump(keys.next);
+    if (packed === "long") this.#dump = this.keyspace.rdb.beginDump(keys.next);
     return undefined;
   }
 
@@ -96,7 +91,7 @@ export class RestoreEncoder {
   /** Writes the request that carries a long value, unless its key has gone in the end. */
   #writeLargeRestore(payloadBytes: number): void {
     const { keys, replace } = this.request;
-    const payloadOffset = keys.packWithoutPayload(payloadBytes, this.parts.clusterEnabled, replace);
+    const payloadOffset = keys.packWithoutPayload(payloadBytes, this.#isAsking, replace);
     if (payloadOffset === undefined) return;
     const { packed } = keys;
     this.writer.raw(packed.subarray(0, payloadOffset));

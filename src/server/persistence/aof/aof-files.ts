@@ -34,14 +34,12 @@ import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
 import { syncDirectory } from "../../../io/files/fsync.ts";
 import { journalOf } from "../../../io/journal.ts";
 import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
-import { DataFileName, type DataFileNameHost } from "../data-file-name.ts";
+import { DataFileName, type DataFileParts } from "../data-file-name.ts";
 import { DataFileLock } from "../data-file-lock.ts";
 import { cannotLoad } from "../load-errors.ts";
 
 /** What follows `appendfilename` in the name of a base that is still being written. */
 const TEMPORARY_BASE = /^\.(?:\d+|received)\.base\.(?:aof|rdb)\.tmp-\d+$/;
-
-export type AofFilesHost = DataFileNameHost;
 
 export class AofFiles {
   #manifest = NO_FILES;
@@ -54,14 +52,14 @@ export class AofFiles {
   readonly #fileLock: DataFileLock;
   readonly #fileName: DataFileName;
 
-  constructor(private readonly host: AofFilesHost) {
-    this.#fileLock = new DataFileLock(host, "appendfilename");
+  constructor(private readonly parts: DataFileParts) {
+    this.#fileLock = new DataFileLock(parts.dataDirectory, "appendfilename");
     this.#fileName = new DataFileName(
-      host,
+      parts,
       "appendfilename",
       (name) =>
         exists(absolute(`${name}.manifest`, this.directory)) ||
-        exists(absolute(name, host.persistence.directory)),
+        exists(absolute(name, parts.dataDirectory.path)),
     );
   }
 
@@ -77,11 +75,15 @@ export class AofFiles {
 
   /** `appendfilename`, as text that stands for bytes. */
   get name(): string {
-    return this.host.config.text("appendfilename");
+    return this.parts.config.text("appendfilename");
+  }
+
+  get isDurable(): boolean {
+    return this.parts.dataDirectory.isDurable;
   }
 
   get directory(): string {
-    return absolute(this.host.config.path("appenddirname"), this.host.persistence.directory);
+    return absolute(this.parts.config.path("appenddirname"), this.parts.dataDirectory.path);
   }
 
   pathOf({ name }: Pick<AofPart, "name">): string {
@@ -158,7 +160,7 @@ export class AofFiles {
 
   /** Throws DiskError; `manifest` is unchanged then. */
   save(manifest: AofManifest): void {
-    replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.host.isDurable);
+    replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.isDurable);
     this.#manifest = manifest;
     this.#manifestDirectory = this.directory;
   }
@@ -201,7 +203,7 @@ export class AofFiles {
 
   /** Deletes files that count no more, unless `aof-disable-auto-gc` says to keep them. */
   removeHistory(): void {
-    const { config, log } = this.host;
+    const { config, log } = this.parts;
     const { history } = this.#manifest;
     if (history.length === 0 || config.flag("aof-disable-auto-gc")) return;
     for (const part of history) {
@@ -229,7 +231,7 @@ export class AofFiles {
 
   /** Where servers before Redis 7 kept the one file they had; who holds it, holds ours. */
   get #legacyPath(): string {
-    return absolute(toUnicode(this.name), this.host.persistence.directory);
+    return absolute(toUnicode(this.name), this.parts.dataDirectory.path);
   }
 
   get #manifestPath(): string {
@@ -254,7 +256,7 @@ export class AofFiles {
   #makeDirectory(): void {
     const { directory } = this;
     const make = (): void => makeDirectory(directory);
-    if (!this.host.isDurable || exists(directory) || !exists(directoryOf(directory))) make();
+    if (!this.isDurable || exists(directory) || !exists(directoryOf(directory))) make();
     else attempt(directory, () => syncDirectory(directory, make));
   }
 
@@ -277,7 +279,7 @@ export class AofFiles {
     this.save(this.#manifest);
     rename(old, absolute(toUnicode(this.name), this.directory));
     this.#isLegacy = false;
-    this.host.log.notice(
+    this.parts.log.notice(
       `Successfully migrated an old-style AOF file (${old}) into the AOF directory (${this.directory})`,
     );
   }

@@ -6,8 +6,6 @@ import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
 import { type AofPart, partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
-import type { Config } from "../../../config/config.ts";
-import { verifiesRdb } from "../dump-loader.ts";
 import { cannotLoad, isDataError } from "../load-errors.ts";
 import {
   type DataLoad,
@@ -18,16 +16,12 @@ import {
   SteppedLoad,
 } from "../stepped-load.ts";
 import type { AofFiles } from "./aof-files.ts";
-import { AofCommandError, AofReplay, type AofReplayHost } from "./aof-replay.ts";
+import { AofCommandError, AofReplay, type AofReplayParts } from "./aof-replay.ts";
 
 // Redis's phrases for these failures, which operators and monitoring rules search for.
 const BAD_FORMAT = "Bad file format reading the append only file";
 const UNEXPECTED_END = "Unexpected end of file reading the append only file";
 const UNRECOVERABLE = "Unrecoverable error reading the append only file";
-
-export interface AofLoaderHost extends AofReplayHost {
-  readonly config: Config;
-}
 
 export class AofLoad implements DataLoad {
   readonly #startedAtMs = nowMs();
@@ -37,12 +31,12 @@ export class AofLoad implements DataLoad {
   /** Throws StartError when a file cannot be read. */
   constructor(
     private readonly files: AofFiles,
-    private readonly host: AofLoaderHost,
+    private readonly parts: AofReplayParts,
   ) {
-    const parts = partsOf(files.manifest);
-    this.#files = parts.map((part) => {
+    const listed = partsOf(files.manifest);
+    this.#files = listed.map((part) => {
       const kind = part === files.manifest.base ? "base" : "incr";
-      return new FileReader(files.pathOf(part), part, kind, host);
+      return new FileReader(files.pathOf(part), part, kind, parts);
     });
     const opened: InputFile[] = [];
     try {
@@ -52,7 +46,7 @@ export class AofLoad implements DataLoad {
       throw diskErrorToStartError(error);
     }
     const last = opened.findLastIndex(({ sizeBytes }) => sizeBytes > 0);
-    const firstTruncatable = Math.min(1, parts.length - 1); // a base with increments behind it was whole
+    const firstTruncatable = Math.min(1, listed.length - 1); // a base with increments behind it was whole
     for (const file of this.#files.slice(Math.max(last, firstTruncatable))) file.isLast = true;
     this.#load = new SteppedLoad(opened.map((source, i) => ({ source, reader: this.#files[i]! })));
   }
@@ -75,7 +69,7 @@ export class AofLoad implements DataLoad {
       this.close();
       throw diskErrorToStartError(error);
     }
-    this.host.log.notice(`DB loaded from append only file: ${secondsSince(this.#startedAtMs)} seconds`);
+    this.parts.log.notice(`DB loaded from append only file: ${secondsSince(this.#startedAtMs)} seconds`);
     return true;
   }
 
@@ -95,12 +89,9 @@ class FileReader implements DataReader {
     readonly path: string,
     private readonly part: AofPart,
     private readonly kind: "base" | "incr",
-    private readonly host: AofLoaderHost,
+    private readonly parts: AofReplayParts,
   ) {
-    this.replay = new AofReplay(host, {
-      verifiesRdb: verifiesRdb(host.config, host.rdb),
-      onTruncated: (validBytes) => this.#onTruncated(validBytes),
-    });
+    this.replay = new AofReplay(parts, (validBytes) => this.#onTruncated(validBytes));
   }
 
   expect(bytes: number): void {
@@ -115,7 +106,9 @@ class FileReader implements DataReader {
   finish(): void {
     this.#attempt(() => this.replay.finish());
     const seconds = secondsSince(this.#startedAtMs ?? nowMs());
-    this.host.log.notice(`DB loaded from ${this.kind} file ${toUnicode(this.part.name)}: ${seconds} seconds`);
+    this.parts.log.notice(
+      `DB loaded from ${this.kind} file ${toUnicode(this.part.name)}: ${seconds} seconds`,
+    );
   }
 
   abandon(): void {
@@ -123,7 +116,7 @@ class FileReader implements DataReader {
   }
 
   #onTruncated(validBytes: number): void {
-    const { config, log } = this.host;
+    const { config, log } = this.parts;
     const location = `${this.path}, at byte ${validBytes}`;
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
     if (!config.flag("aof-load-truncated")) {

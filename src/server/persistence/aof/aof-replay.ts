@@ -3,38 +3,34 @@
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
 import { unconnected } from "../../../io/sockets.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
-import type { MutationLog } from "../../../log/mutation-log.ts";
+import type { Changes } from "../../writes/changes.ts";
 import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { hasRdbSignature, RDB_SIGNATURE_BYTES, RdbReader } from "../../../rdb/reader.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { Log } from "../../../io/serving/log.ts";
-import type { ImportStaging } from "../../migration/atomic/import-staging.ts";
 import type { Dispatcher } from "../../execution/dispatch.ts";
 import type { DataReader } from "../stepped-load.ts";
 import type { NodeFunctions } from "../../execution/scripting/functions.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Emitter } from "../../base/emitter.ts";
+import { verifiesRdb } from "../dump-loader.ts";
 
 /** A file of commands starts with a RESP array or an annotation. */
 const FIRST_BYTES = "*#";
 
-export interface AofReplayHost extends KeyspaceParts {
-  readonly importStaging: ImportStaging;
-  readonly clients: Clients;
-  readonly dispatcher: Dispatcher;
-  readonly functions: NodeFunctions;
+export interface AofReplayParts {
+  readonly config: Config;
   readonly log: Log;
-  readonly mutations: MutationLog;
-}
-
-export interface AofReplayOptions {
-  readonly verifiesRdb: boolean;
-  /**
-   * The file ends within a request, or within a transaction.
-   * @param validBytes where it would end without that
-   */
-  onTruncated(validBytes: number): void;
+  readonly keyspace: KeyspaceParts;
+  readonly changes: Changes;
+  readonly clients: Clients;
+  readonly dispatcher: Pick<Dispatcher, "receive">;
+  readonly functions: NodeFunctions;
+  /** Emitted for each control record in the file. */
+  readonly controlRecord: Emitter<[client: ClientConnection, text: string]>;
 }
 
 /** A well-formed AOF that contains a command that this node cannot run. */
@@ -51,9 +47,10 @@ export class AofReplay implements DataReader {
   /** What the requests hold that cannot be run here, and how far before their end. */
   #unsupported: { readonly what: string; readonly bytesBeforeEnd: number } | undefined;
 
+  /** @param onTruncated called with the length of the valid prefix if the file ends inside a command or MULTI */
   constructor(
-    private readonly host: AofReplayHost,
-    private readonly options: AofReplayOptions,
+    private readonly parts: AofReplayParts,
+    private readonly onTruncated: (validBytes: number) => void,
   ) {}
 
   /** Memory the data of an RDB took where it was written. */
@@ -86,8 +83,8 @@ export class AofReplay implements DataReader {
     this.#rdb?.finish();
     const scanner = this.#scanner;
     if (scanner === undefined || scanner.isComplete) return;
-    if (scanner.isInTransaction) this.host.log.warn("Revert incomplete MULTI/EXEC transaction in AOF file");
-    this.options.onTruncated(scanner.completeOffset);
+    if (scanner.isInTransaction) this.parts.log.warn("Revert incomplete MULTI/EXEC transaction in AOF file");
+    this.onTruncated(scanner.completeOffset);
   }
 
   /** It is given up, or done. */
@@ -98,17 +95,18 @@ export class AofReplay implements DataReader {
     if (client === undefined) return;
     client.input.release();
     client.connection.close();
-    this.host.clients.remove(client);
+    this.parts.clients.remove(client);
   }
 
   #begin(all: Uint8Array): void {
     this.#head = new Uint8Array(0);
     if (all.length === 0 || FIRST_BYTES.includes(String.fromCharCode(all[0]!))) return this.#scan(all);
     if (!hasRdbSignature(all)) throw new AofError("unknown file format, neither an RDB nor RESP commands", 0);
-    const library = (code: Uint8Array): void => this.host.functions.loadFromRdb(code);
-    this.#sink = new KeyspaceSink(this.host, { aux: () => {}, library });
-    const codec = codecOf(this.host.rdb);
-    this.#rdb = new RdbReader(this.#sink, codec, this.options.verifiesRdb, (rest) => this.#scan(rest));
+    const { config, functions, keyspace } = this.parts;
+    const library = (code: Uint8Array): void => functions.loadFromRdb(code);
+    this.#sink = new KeyspaceSink(keyspace, { aux: () => {}, library });
+    const verifies = verifiesRdb(config, keyspace.rdb);
+    this.#rdb = new RdbReader(this.#sink, codecOf(keyspace.rdb), verifies, (rest) => this.#scan(rest));
     this.#rdb.expect(this.#inputBytes);
     this.#rdb.feed(all);
   }
@@ -123,12 +121,12 @@ export class AofReplay implements DataReader {
   }
 
   #run(requests: Uint8Array, endsAt: number): void {
-    const { dispatcher, memory, mutations } = this.host;
+    const { changes, dispatcher, keyspace } = this.parts;
     const client = (this.#client ??= this.#createClient());
-    mutations.isMuted = true;
+    changes.log.isMuted = true;
     // They see what they saw when they ran first: a key that has expired since was there.
-    memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
-    mutations.isMuted = false;
+    keyspace.memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
+    changes.log.isMuted = false;
     if (this.#unsupported !== undefined)
       throw new AofCommandError(
         `the file contains ${this.#unsupported.what}`,
@@ -138,13 +136,13 @@ export class AofReplay implements DataReader {
   }
 
   #createClient(): ClientConnection {
-    const client = createStreamClient(this.host.clients, unconnected(), {
-      failed: (text) => this.host.log.warn(`A command from the append only file failed: ${text}`),
+    const client = createStreamClient(this.parts.clients, unconnected(), {
+      failed: (text) => this.parts.log.warn(`A command from the append only file failed: ${text}`),
       stopped: (what) => {
         this.#unsupported ??= { what, bytesBeforeEnd: client.input.end - client.decoder.start };
       },
     });
-    client.onControlRecord = (text) => this.host.importStaging.onControlRecord(client, text);
+    client.onControlRecord = (text) => this.parts.controlRecord.emit(client, text);
     return client;
   }
 }

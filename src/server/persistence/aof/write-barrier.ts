@@ -4,7 +4,7 @@ import type { Conditions } from "../../base/conditions.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Changes } from "../../writes/changes.ts";
 
-export interface WriteBarrierParts {
+interface WriteBarrierParts {
   readonly changes: Changes;
   readonly conditions: Conditions;
   readonly pauses: Pauses;

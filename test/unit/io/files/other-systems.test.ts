@@ -56,7 +56,7 @@ async function runNode(): Promise<void> {
     for (const request of ["INCR n", "SAVE", "BGSAVE", "SAVE", "BGREWRITEAOF"])
       peer.submit(...request.split(" "));
     await eventually(() => !node.aof.isRewriting && !node.persistence.isSaving, 5000);
-    expect([node.aof.lastSucceeded, node.persistence.lastSucceeded]).toEqual([true, true]);
+    expect([node.aof.rewriter.lastSucceeded, node.persistence.lastSucceeded]).toEqual([true, true]);
     await eventually(() => peer.peek().includes("rewriting started"), 5000);
     expect(peer.takeOutput()).toStartWith(`:${count}\r\n+OK\r\n`);
     node.stop();

@@ -2,7 +2,6 @@
 // leaving slots). A promoted replica or a restarted node uses the list to delete the keys of slots whose
 // ownership has been transferred.
 import { expect, test } from "bun:test";
-import { ExportTracker } from "../../../../src/server/migration/atomic/export-tracker.ts";
 import { FullSync } from "../../../../src/server/replication/full-sync.ts";
 import { ReplicaLoader } from "../../../../src/server/replication/replica-loader.ts";
 import { streamTo } from "../../../support/slot-import.ts";
@@ -22,19 +21,8 @@ test("a promoted replica deletes only the keys of slots that its master had expo
   master.exportTracker.markLeaving([a, b, c], TARGET);
   master.exportTracker.clearLeaving([c]);
   // Slots a and c now belong to another node. Slot c is no longer marked as leaving, so its keys must stay.
-  const cluster = { ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
-  const exportTracker = new ExportTracker({
-    changes: replica.changes,
-    cluster,
-    feed: replica.feed,
-    frame: replica.frame,
-    keys: replica.keys,
-    memory: replica.memory,
-    pauses: replica.pauses,
-    slotDeletions: replica.slotDeletions,
-    snapshots: replica.snapshots,
-  });
-  Object.defineProperty(replica, "exportTracker", { value: exportTracker });
+  const { exportTracker } = replica;
+  exportTracker.cluster = { ownershipOf: (slot: number) => (slot === a || slot === c ? "other" : "self") };
   const stream = streamTo(replica);
   stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());

@@ -57,7 +57,7 @@ test("a rewrite with concurrent writes records each change exactly once", async 
     for (let i = 0; i < 50; i++) peer.submit("INCR", `key:${(i * 97) % 2500}`);
     await new Promise(setImmediate);
   }
-  expect([node.aof.lastSucceeded, node.aof.rewrites]).toEqual([true, 1]);
+  expect([node.aof.rewriter.lastSucceeded, node.aof.rewriter.count]).toEqual([true, 1]);
   await eventually(() => names(node).length === 3, 5000, "the obsolete files are deleted");
   const expected = digest(node);
   expect(expected).toMatch(/^\+[0-9a-f]{40}\r\n$/);
@@ -116,7 +116,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
   for (let failures = 1; failures <= 3; failures++) {
     node.aof.tick();
     await waitForRewrite(node);
-    expect([node.aof.lastSucceeded, node.aof.failures]).toEqual([false, failures]);
+    expect([node.aof.rewriter.lastSucceeded, node.aof.rewriter.retries.failures]).toEqual([false, failures]);
   }
   node.aof.tick();
   expect(node.aof.isRewriting).toBe(false);
@@ -124,7 +124,7 @@ test("an automatic rewrite starts when the AOF has grown, and is delayed after r
     rmSync(join(directory, `appendonly.aof.${seq}.base.rdb`), { recursive: true });
   expect(peer.ask("BGREWRITEAOF")).toStartWith("+");
   await waitForRewrite(node);
-  expect([node.aof.lastSucceeded, node.aof.failures]).toEqual([true, 0]);
+  expect([node.aof.rewriter.lastSucceeded, node.aof.rewriter.retries.failures]).toEqual([true, 0]);
   expect(startedNode({}, node).keys.total()).toBe(2);
 });
 
@@ -160,7 +160,7 @@ test("shutdown fails if the AOF buffer cannot be written, unless FORCE is given"
   symlinkSync("/dev/full", increment);
   load(node);
   new Peer(node).submit("SET", "key", "value");
-  await eventually(() => node.aof.writeError !== undefined, 5000, "the AOF write fails");
+  await eventually(() => node.conditions.aofError !== undefined, 5000, "the AOF write fails");
   const request = { save: undefined, now: true, force: false };
   expect(node.shutdown.prepare(request)).toBe("Errors trying to SHUTDOWN. Check logs.");
   expect(node.shutdown.prepare({ ...request, force: true })).toBeUndefined();
@@ -253,7 +253,7 @@ test("startup does not rewrite the manifest if all files exist, because the disk
   node.aof.finish();
   const manifest = join(node.directory, "appendonlydir", "appendonly.aof.manifest");
   const before = statSync(manifest).ino;
-  node.aof.reload();
+  node.databases.reloadAof();
   expect([node.aof.state, node.keys.total(), statSync(manifest).ino]).toEqual(["on", 1, before]);
 });
 
@@ -293,7 +293,7 @@ test("CONFIG SET dir aborts a running rewrite and leaves the files in the new di
   const peer = new Peer(node);
   expect(peer.ask("BGREWRITEAOF")).toContain("rewriting started");
   expect(peer.ask("CONFIG", "SET", "dir", other.directory)).toBe("+OK\r\n");
-  expect([node.aof.isRewriting, node.aof.lastSucceeded]).toEqual([false, false]);
+  expect([node.aof.isRewriting, node.aof.rewriter.lastSucceeded]).toEqual([false, false]);
   await new Promise(setImmediate);
   expect(names(node)).toEqual(["appendonly.aof.manifest"]);
   expect(startedNode({}, other).keys.total()).toBe(1);
@@ -318,7 +318,7 @@ test("a rewrite aborted by a full sync restarts after the replica has finished l
   node.conditions.isLoadingSync.value = true;
   node.frame.run(() => node.databases.discard(true));
   node.cron.run();
-  expect([node.aof.isRewriting, node.aof.isScheduled]).toEqual([false, true]);
+  expect([node.aof.isRewriting, node.aof.rewriter.isScheduled]).toEqual([false, true]);
   node.conditions.isLoadingSync.value = false;
   node.cron.run();
   expect(node.aof.isRewriting).toBe(true);
@@ -333,10 +333,14 @@ test("FLUSHALL during a rewrite restarts the rewrite", async () => {
   peer.submit("BGREWRITEAOF");
   peer.submit("FLUSHALL");
   peer.submit("SET", "only", "one");
-  expect([node.aof.isRewriting, node.aof.isScheduled, node.aof.failures]).toEqual([false, true, 0]);
+  expect([node.aof.isRewriting, node.aof.rewriter.isScheduled, node.aof.rewriter.retries.failures]).toEqual([
+    false,
+    true,
+    0,
+  ]);
   node.aof.tick();
   await waitForRewrite(node);
-  expect([node.aof.lastSucceeded, startedNode({}, node).keys.total()]).toEqual([true, 1]);
+  expect([node.aof.rewriter.lastSucceeded, startedNode({}, node).keys.total()]).toEqual([true, 1]);
 });
 
 test("if there is no AOF, the data loaded from the RDB file creates one", () => {
@@ -361,7 +365,7 @@ test("a load error gives the byte offset and the cause, and suggests no repair t
     node.aof.finish();
     writeFileSync(join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof"), whole + end);
     try {
-      node.aof.reload();
+      node.databases.reloadAof();
     } catch (error) {
       return String(error);
     }

@@ -67,7 +67,7 @@ class Scenario {
       }
       await eventually(() => {
         this.node.aof.tick();
-        return this.node.aof.waitingBytes === 0 && !this.node.aof.isSyncing;
+        return this.node.aof.waitingBytes === 0 && !this.node.aof.writer.isSyncing;
       }, 5000);
     },
     save: (): void => {
@@ -89,7 +89,7 @@ class Scenario {
     },
     done: async (): Promise<void> => {
       await eventually(() => !this.node.aof.isRewriting, 5000);
-      expect(this.node.aof.lastSucceeded).toBe(true);
+      expect(this.node.aof.rewriter.lastSucceeded).toBe(true);
     },
     end: (): void => {
       expect(this.node.shutdown.prepare({ save: undefined, now: true, force: false })).toBeUndefined();

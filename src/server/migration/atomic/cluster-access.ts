@@ -1,0 +1,13 @@
+// What atomic slot migration needs from the cluster layer.
+import type { Answer, ClusterRequest } from "../../../cluster/requests/request.ts";
+import type { ClusterState } from "../../../cluster/state.ts";
+import type { SlotOwnership } from "../../pubsub/pubsub.ts";
+
+export interface ClusterAccess {
+  readonly state: Readonly<ClusterState>;
+  readonly isMaster: boolean;
+  ask(request: ClusterRequest): Answer;
+  rehearse(requests: readonly ClusterRequest[]): void;
+  ownershipOf(slot: number): SlotOwnership;
+  noteImport(slot: number): void;
+}

@@ -1,0 +1,140 @@
+// Background AOF rewrites: BGREWRITEAOF, automatic rewrites on growth, and retries after a failure.
+import type { Config } from "../../../config/config.ts";
+import { monotonicMs } from "../../../io/clock.ts";
+import { remove } from "../../../io/disk.ts";
+import type { Log } from "../../../io/serving/log.ts";
+import type { AofPart } from "../../../log/aof-manifest.ts";
+import { SNAPSHOT_ABORTED } from "../../../resp/errors.ts";
+import type { Changes } from "../../writes/changes.ts";
+import { dataErrorText, type SnapshotFile } from "../snapshot-file.ts";
+import type { AofFiles } from "./aof-files.ts";
+import type { AofRotation } from "./aof-rotation.ts";
+import { RetryLimit } from "./retry-limit.ts";
+import type { WriteBarrier } from "./write-barrier.ts";
+
+interface AofRewriterParts {
+  readonly config: Config;
+  readonly log: Log;
+  readonly changes: Changes;
+}
+
+interface Rewrite {
+  readonly file: SnapshotFile;
+  readonly base: AofPart;
+  /** Undefined if the AOF is off. */
+  readonly increment: AofPart | undefined;
+  /** `rdbSaves.filesStarted` when the rewrite started. */
+  readonly rdbFilesStarted: number;
+}
+
+export class AofRewriter {
+  /** NodePersistence registers itself here. */
+  rdbSaves: { readonly isSaving: boolean; readonly filesStarted: number } = {
+    isSaving: false,
+    filesStarted: 0,
+  };
+  lastSucceeded = true;
+  /** -1 before the first rewrite. */
+  lastSeconds = -1;
+  count = 0;
+  isScheduled = false;
+  readonly retries = new RetryLimit();
+  #running: Rewrite | undefined;
+
+  constructor(
+    private readonly parts: AofRewriterParts,
+    private readonly files: AofFiles,
+    private readonly rotation: AofRotation,
+    private readonly barrier: WriteBarrier,
+  ) {}
+
+  /** Undefined if no rewrite is running. */
+  get progress(): SnapshotFile["progress"] | undefined {
+    return this.#running?.file.progress;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== undefined;
+  }
+
+  /** Logs the cause and returns false if the rewrite cannot start. */
+  start(): boolean {
+    const { log, changes } = this.parts;
+    this.isScheduled = false;
+    try {
+      this.files.prepare(this.rotation.state === "on");
+      changes.handleEvents();
+      changes.flush();
+      const increment = this.rotation.beginIncrement();
+      this.count++;
+      const { base, file } = this.rotation.beginBase();
+      const rewrite = { file, base, increment, rdbFilesStarted: this.rdbSaves.filesStarted };
+      this.#running = rewrite;
+      log.notice("Background append only file rewriting started");
+      file.write((problem) => this.#onEnded(rewrite, problem));
+      return true;
+    } catch (error) {
+      log.warn(`Can't rewrite append only file in background: ${dataErrorText(error)}`);
+      this.#onFailed(dataErrorText(error));
+      return false;
+    }
+  }
+
+  /** Starts a scheduled or automatic rewrite. */
+  startIfDue(): void {
+    if (this.isRunning || !this.retries.allows(monotonicMs())) return;
+    if (this.isScheduled) return void this.start();
+    const { config, log } = this.parts;
+    const { state, sizeBytes, baseBytes } = this.rotation;
+    const limit = config.number("auto-aof-rewrite-percentage");
+    if (state !== "on" || limit === 0 || sizeBytes <= config.number("auto-aof-rewrite-min-size")) return;
+    const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
+    if (growth < limit) return;
+    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth`);
+    this.start();
+  }
+
+  abandon(): void {
+    this.#running?.file.abandon();
+    this.#running = undefined;
+  }
+
+  fail(reason: string): void {
+    this.abandon();
+    this.parts.log.warn(`Background AOF rewrite terminated with error: ${reason}`);
+    this.#onFailed(reason);
+  }
+
+  #onEnded({ file, base, increment, rdbFilesStarted }: Rewrite, problem: unknown): void {
+    const { log } = this.parts;
+    this.#running = undefined;
+    this.lastSeconds = file.seconds;
+    // While the AOF is off, an RDB save that started later has newer data but would look older than this base.
+    const isStale =
+      problem === undefined &&
+      this.rotation.state === "off" &&
+      rdbFilesStarted !== this.rdbSaves.filesStarted;
+    if (isStale) remove(this.files.pathOf(base));
+    if (problem === SNAPSHOT_ABORTED || isStale) {
+      log.warn("Background AOF rewrite aborted because its snapshot is outdated: a new rewrite is scheduled");
+      this.isScheduled = true;
+      return;
+    }
+    try {
+      if (problem !== undefined) throw problem;
+      this.rotation.replaceBase(base, increment);
+    } catch (error) {
+      return this.fail(dataErrorText(error));
+    }
+    this.lastSucceeded = true;
+    this.retries.reset();
+    log.notice("Background AOF rewrite finished successfully");
+  }
+
+  #onFailed(reason: string): void {
+    this.barrier.failed(reason);
+    this.lastSucceeded = false;
+    this.retries.failed(monotonicMs());
+    if (this.rotation.state === "waiting") this.isScheduled = true;
+  }
+}

@@ -1,0 +1,143 @@
+// Creates the AOF's base and increment files, switches the writer to them and records them in the manifest.
+import type { Config } from "../../../config/config.ts";
+import { AppendFile } from "../../../io/append-file/append-file.ts";
+import { remove, sizeOf } from "../../../io/disk.ts";
+import type { Log } from "../../../io/serving/log.ts";
+import {
+  type AofManifest,
+  type AofPart,
+  nextBase,
+  nextIncrement,
+  withBase,
+  withIncrement,
+} from "../../../log/aof-manifest.ts";
+import { toUnicode } from "../../../resp/byte-text.ts";
+import { SnapshotFile, type SnapshotFileParts } from "../snapshot-file.ts";
+import type { AofFiles } from "./aof-files.ts";
+import type { AofWriter } from "./aof-writer.ts";
+import type { WriteBarrier } from "./write-barrier.ts";
+
+/** "waiting": the first base is missing, and changes go to an increment that the manifest does not list yet. */
+export type AofState = "off" | "waiting" | "on";
+
+interface AofRotationParts {
+  readonly config: Config;
+  readonly log: Log;
+  readonly snapshotFile: SnapshotFileParts;
+}
+
+export class AofRotation {
+  #state: AofState = "off";
+  /** The AOF is enabled, but its state is "off" while the dataset is being replaced. */
+  isInterrupted = false;
+  /** Size after the last rewrite or at startup. Growth is measured against it. */
+  baseBytes = 0;
+  /** Size of all files except the current increment. */
+  closedFilesBytes = 0;
+
+  constructor(
+    private readonly parts: AofRotationParts,
+    private readonly files: AofFiles,
+    private readonly writer: AofWriter,
+    private readonly barrier: WriteBarrier,
+  ) {}
+
+  get state(): AofState {
+    return this.#state;
+  }
+
+  setState(state: AofState): void {
+    this.#state = state;
+    this.barrier.set(state === "waiting" && this.parts.config.value("appendfsync") === "always");
+  }
+
+  get sizeBytes(): number {
+    return this.closedFilesBytes + this.writer.sizeBytes;
+  }
+
+  /** Starts a snapshot for the next base. Throws disk and memory errors. */
+  beginBase(): { readonly base: AofPart; readonly file: SnapshotFile } {
+    const { config, snapshotFile } = this.parts;
+    const isRdb = config.flag("aof-use-rdb-preamble");
+    const base = nextBase(this.files.manifest, this.files.name, isRdb);
+    const file = new SnapshotFile(snapshotFile, this.files.pathOf(base), {
+      isAofBase: true,
+      asRequests: !isRdb,
+      syncsIncrementally: config.flag("aof-rewrite-incremental-fsync"),
+    });
+    return { base, file };
+  }
+
+  /** Writes a base synchronously and returns its manifest, unsaved. Throws disk and memory errors. */
+  writeBase(): AofManifest {
+    this.files.prepare(false);
+    const { base, file } = this.beginBase();
+    file.writeBlocking();
+    this.parts.log.notice(`Creating AOF base file ${toUnicode(base.name)}`);
+    return withBase(this.files.manifest, base, undefined);
+  }
+
+  /**
+   * Turns the AOF on and appends to the manifest's last increment, or to a new one. Writes nothing if an
+   * increment exists, so a node with a full disk can start and serve reads. Throws DiskError.
+   */
+  openIncrement(manifest: AofManifest): void {
+    const { files } = this;
+    const isNew = manifest.increments.length === 0;
+    const increment = manifest.increments.at(-1) ?? nextIncrement(manifest, files.name);
+    this.parts.log.notice(`${isNew ? "Creating" : "Opening"} AOF incr file ${toUnicode(increment.name)}`);
+    const file = new AppendFile(files.pathOf(increment), isNew, files.isDurable);
+    try {
+      if (isNew) files.save(withIncrement(manifest, increment));
+      this.closedFilesBytes = files.sizeBytes() - file.sizeBytes;
+      this.baseBytes = manifest.base === undefined ? 0 : sizeOf(files.pathOf(manifest.base));
+      this.writer.switchTo(file);
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+    this.setState("on");
+    this.isInterrupted = false;
+    files.removeHistory();
+  }
+
+  /** Opens the increment that follows a rewrite's snapshot, unless the AOF is off. Throws DiskError. */
+  beginIncrement(): AofPart | undefined {
+    const { files, writer } = this;
+    if (this.state === "off") return undefined;
+    if (this.state === "waiting") writer.stop(); // the base will cover the increment of a failed attempt
+    writer.drain(); // before the manifest changes: only the last increment may be truncated
+    const part = nextIncrement(files.manifest, files.name);
+    const file = new AppendFile(files.pathOf(part), true, files.isDurable);
+    const { sizeBytes } = this;
+    try {
+      // In the waiting state, the increment enters the manifest together with its base.
+      if (this.state === "on") files.save(withIncrement(files.manifest, part));
+      writer.switchTo(file);
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+    this.closedFilesBytes = sizeBytes;
+    this.parts.log.notice(`Creating AOF incr file ${toUnicode(part.name)} on background rewrite`);
+    return part;
+  }
+
+  /** Commits a rewrite by saving a manifest that lists its base. Throws DiskError. */
+  replaceBase(base: AofPart, increment: AofPart | undefined): void {
+    const { files, writer } = this;
+    try {
+      files.save(withBase(files.manifest, base, increment));
+    } catch (error) {
+      if (!files.mayList(base)) remove(files.pathOf(base));
+      throw error;
+    }
+    if (this.state !== "off") {
+      this.setState("on");
+      this.closedFilesBytes = files.sizeBytes() - writer.sizeBytes;
+      this.baseBytes = this.sizeBytes;
+      writer.onRewritten();
+    }
+    files.removeHistory();
+  }
+}
