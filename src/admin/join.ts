@@ -12,15 +12,14 @@
 // cluster is completed.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { nowMs, pause } from "../io/clock.ts";
-import { ReplyError } from "../resp/errors.ts";
-import { type CommandLink, isLoading, retryWhileLoading } from "../client/command-link.ts";
+import { type CommandLink, isErrorReply, retryOn } from "../client/command-link.ts";
 import {
   countSlots,
   checkView,
   isUnreachable,
   isBlank,
   type NodeLine,
-  parseView,
+  viewOf,
   signatureOf,
   splitSlots,
   type NodeView,
@@ -49,6 +48,7 @@ export interface JoinedCluster {
 /** Initial polling interval. It grows up to `MAX_POLL_MS`, because polling slows the nodes down. */
 const POLL_MS = 5;
 const MAX_POLL_MS = 50;
+const LOADING = "LOADING ";
 /**
  * How long to wait for externally managed nodes once all other nodes are ready. The wait is short, because
  * their operator may start them only later.
@@ -81,7 +81,7 @@ export async function untilHealthy(links: readonly CommandLink[], timeoutMs: num
 
 /** Returns the views of all nodes, plus the views and links of the nodes that are still cluster members. */
 async function membersAmong(links: readonly CommandLink[], deadlineMs: number) {
-  const views = await Promise.all(links.map((link) => retryWhileLoading(deadlineMs, () => viewOf(link))));
+  const views = await Promise.all(links.map((link) => retryOn(LOADING, deadlineMs, () => viewOf(link))));
   const members = views.filter((view) => isMember(view, views));
   return { views, members, joined: links.filter((_, i) => members.includes(views[i]!)) };
 }
@@ -147,7 +147,9 @@ async function form(
       const master = views[i % masters]!.myself;
       const { myself } = views[masters + i]!;
       if (myself.masterId !== undefined || myself.slots.length > 0) return;
-      await replicate(link, master.masterId ?? master.id, deadlineMs);
+      // The replica knows its master only after gossip has introduced them.
+      const id = master.masterId ?? master.id;
+      await retryOn("ERR Unknown node", deadlineMs, () => link.ask("CLUSTER", "REPLICATE", id));
     }),
   );
 }
@@ -196,23 +198,9 @@ async function meetOthers(
   const meetings = links.map(async ({ target: { host, port } }, i) => {
     if (i === from) return;
     const { busPort } = views[i]!.myself;
-    await retryWhileLoading(deadlineMs, () => links[from]!.ask("CLUSTER", "MEET", host, port, busPort));
+    await retryOn(LOADING, deadlineMs, () => links[from]!.ask("CLUSTER", "MEET", host, port, busPort));
   });
   await Promise.all(meetings);
-}
-
-/** Sends CLUSTER REPLICATE, and retries until the replica has learned of its master through gossip. */
-async function replicate(link: CommandLink, master: string, deadlineMs: number): Promise<void> {
-  for (;;) {
-    try {
-      await link.ask("CLUSTER", "REPLICATE", master);
-      return;
-    } catch (reason) {
-      const isMasterUnknown = reason instanceof ReplyError && reason.message.startsWith("ERR Unknown node");
-      if (!isMasterUnknown || nowMs() > deadlineMs) throw reason;
-      await pause(POLL_MS);
-    }
-  }
 }
 
 type Agreement = Pick<JoinedCluster, "view" | "externalNodes">;
@@ -276,7 +264,7 @@ async function queryUnlessLoading(link: CommandLink): Promise<NodeReport | undef
   try {
     return await queryNode(link);
   } catch (reason) {
-    if (isLoading(reason)) return undefined;
+    if (isErrorReply(reason, LOADING)) return undefined;
     throw reason;
   }
 }
@@ -290,10 +278,6 @@ async function queryNode(link: CommandLink): Promise<NodeReport> {
     link.ask("CLUSTER", "SLOTS"),
   ]);
   return { view, info, replication, slots: JSON.stringify(slots) };
-}
-
-async function viewOf(link: CommandLink): Promise<NodeView> {
-  return parseView(await link.text("CLUSTER", "NODES"));
 }
 
 /**

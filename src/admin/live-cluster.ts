@@ -2,13 +2,14 @@
 // per node, waits for the nodes to agree about the topology, and resolves the node names that users type. A
 // view is one node's parsed CLUSTER NODES reply.
 import { resolveHost } from "../io/dns.ts";
-import { after, nowMs, pause } from "../io/clock.ts";
+import { nowMs, pause } from "../io/clock.ts";
 import { reasonOf } from "../io/reason.ts";
 import type { Part } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
-import { CommandLink, type LinkTarget } from "../client/command-link.ts";
-import { type NodeLine, type NodeView, parseView, signatureOf } from "./node-view.ts";
+import { CommandLink, ReplyTimeout } from "../client/command-link.ts";
+import type { Target } from "../client/resp-client.ts";
+import { type NodeLine, type NodeView, signatureOf, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
@@ -30,7 +31,7 @@ export class NodeReplyError extends OperatorError {
 }
 
 /** Converts the error of a failed request to an OperatorError that names the node. */
-function failureOf(error: unknown, { host, port }: LinkTarget, request: string): OperatorError {
+function failureOf(error: unknown, { host, port }: Target, request: string): OperatorError {
   if (error instanceof ReplyError) return new NodeReplyError(`${host}:${port}`, request, error.message);
   return new OperatorError(`${host}:${port}: ${reasonOf(error)}`, { cause: error });
 }
@@ -47,15 +48,14 @@ export class LiveNode {
    * Connects to a node and reads its view. Rejects with an OperatorError if the node is unreachable or does
    * not support CLUSTER NODES.
    */
-  static async open(target: LinkTarget, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
-    const link = await CommandLink.open(target, Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs)).catch(
-      (error: unknown) => {
-        throw failureOf(error, target, "AUTH");
-      },
-    );
+  static async open(target: Target, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
+    const connectTimeoutMs = Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs);
+    const link = await CommandLink.open(target, connectTimeoutMs, replyTimeoutMs).catch((error: unknown) => {
+      throw failureOf(error, target, "AUTH");
+    });
     const node = new LiveNode(link, replyTimeoutMs);
     try {
-      node.#initialView = await node.fetchView();
+      node.#initialView = await viewOf(node);
       return node;
     } catch (error) {
       link.close();
@@ -72,7 +72,7 @@ export class LiveNode {
     return this.initialView.myself.id;
   }
 
-  get target(): LinkTarget {
+  get target(): Target {
     return this.link.target;
   }
 
@@ -89,28 +89,17 @@ export class LiveNode {
    * timeout or a closed connection.
    */
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
-    let isTimedOut = false;
-    const timeout = after(this.replyTimeoutMs, () => {
-      isTimedOut = true;
-      this.link.close();
-    });
     try {
       return await this.link.ask(...request);
     } catch (error) {
-      if (isTimedOut)
+      if (error instanceof ReplyTimeout)
         throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);
       throw failureOf(error, this.target, request.slice(0, 2).join(" "));
-    } finally {
-      timeout.stop();
     }
   }
 
   async text(...request: readonly Part[]): Promise<string> {
     return String(await this.ask(...request));
-  }
-
-  async fetchView(): Promise<NodeView> {
-    return parseView(await this.text("CLUSTER", "NODES"));
   }
 
   close(): void {
@@ -136,7 +125,7 @@ export class LiveCluster {
    * Connects to the entry node, through which the other nodes are discovered.
    * @param replyTimeoutMs the timeout of every request
    */
-  static async connect(target: LinkTarget, replyTimeoutMs?: number): Promise<LiveCluster> {
+  static async connect(target: Target, replyTimeoutMs?: number): Promise<LiveCluster> {
     return new LiveCluster(await LiveNode.open(target, replyTimeoutMs));
   }
 
@@ -194,7 +183,7 @@ export class LiveCluster {
     includeLoading = false,
   }: AgreementOptions): Promise<NodeView | string> {
     const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
-    const results = await Promise.allSettled(asked.map((node) => node.fetchView()));
+    const results = await Promise.allSettled(asked.map((node) => viewOf(node)));
     const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
     // Take the union of all views, because a node that has just joined may know only itself.
     const alive = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
@@ -202,7 +191,7 @@ export class LiveCluster {
     const views = await Promise.all(
       Array.from(alive.values(), async (line) => {
         try {
-          return await (await this.connectTo(line)).fetchView();
+          return await viewOf(await this.connectTo(line));
         } catch (error) {
           const isLoading = error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
           if (!isLoading || includeLoading) throw error;

@@ -2,6 +2,7 @@
 // and compares views.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import type { CommandLink } from "../client/command-link.ts";
 import { printableLine } from "../resp/printable.ts";
 import { OperatorError } from "./operator-error.ts";
 
@@ -127,3 +128,7 @@ export function signatureOf({ nodes }: NodeView): string {
     [id, masterId ?? "master", ...slots.map(rangeText)].join(" ");
   return nodes.map(line).toSorted().join("\n");
 }
+
+/** Asks a node for its view of the cluster. */
+export const viewOf = async (node: Pick<CommandLink, "text">): Promise<NodeView> =>
+  parseView(await node.text("CLUSTER", "NODES"));

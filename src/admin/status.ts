@@ -3,7 +3,8 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import { reasonOf } from "../io/reason.ts";
-import { isUnreachable, type NodeLine, type NodeView, parseView } from "./node-view.ts";
+import { infoFields } from "../resp/info-fields.ts";
+import { isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
 
 const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
@@ -65,7 +66,7 @@ export class StatusCollector {
     for (const line of [myself, ...nodes.filter(({ id }) => id !== myself.id)]) {
       try {
         const node = await this.cluster.connectTo(line);
-        this.#view = await node.fetchView();
+        this.#view = await viewOf(node);
         return node;
       } catch {
         // Try the next node. The node that failed will be shown as not responding.
@@ -76,10 +77,8 @@ export class StatusCollector {
 
   async #statsOf(line: NodeLine): Promise<NodeStats> {
     const node = await this.cluster.connectTo(line);
-    const [nodes, info] = await Promise.all([node.text("CLUSTER", "NODES"), node.text("INFO")]);
-    const fields = new Map(
-      Array.from(info.matchAll(/^(\w+):(.*?)\r?$/gm), ([, name, value]) => [name, value]),
-    );
+    const [{ nodes }, info] = await Promise.all([viewOf(node), node.text("INFO")]);
+    const fields = infoFields(info);
     const number = (name: string): number => Number(fields.get(name) ?? 0);
     const keys = Array.from(info.matchAll(/^db\d+:keys=(\d+)/gm), ([, count]) => Number(count));
     return {
@@ -87,8 +86,7 @@ export class StatusCollector {
       memoryBytes: number("used_memory"),
       opsPerSecond: number("instantaneous_ops_per_sec"),
       clients: number("connected_clients"),
-      links: parseView(nodes).nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other))
-        .length,
+      links: nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other)).length,
       isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
     };
   }

@@ -2,11 +2,11 @@
 // restarts with old or no data from disk. If the node were still master at that point, its replica would
 // resync from it and lose the newer data.
 import { nowMs, pause } from "../io/clock.ts";
-import { CommandLink, type LinkTarget } from "../client/command-link.ts";
-import { type NodeView, parseView } from "./node-view.ts";
+import { type CommandLink, tryQuery } from "../client/command-link.ts";
+import type { Target } from "../client/resp-client.ts";
+import { type NodeView, viewOf } from "./node-view.ts";
 
 const POLL_INTERVAL_MS = 100;
-const REPLY_TIMEOUT_MS = 2000;
 
 /** Time allowed for a forced takeover to complete and for the other nodes to learn of it. */
 const TAKEOVER_TIMEOUT_MS = 10_000;
@@ -21,7 +21,7 @@ const TAKEOVER_TIMEOUT_MS = 10_000;
  */
 export async function untilTakenOver(
   port: number,
-  others: () => readonly LinkTarget[],
+  others: () => readonly Target[],
   untilMs: number,
 ): Promise<boolean> {
   if (await isTakenOver(port, others, untilMs)) return true;
@@ -29,11 +29,7 @@ export async function untilTakenOver(
   return await isTakenOver(port, others, nowMs() + TAKEOVER_TIMEOUT_MS);
 }
 
-async function isTakenOver(
-  port: number,
-  others: () => readonly LinkTarget[],
-  untilMs: number,
-): Promise<boolean> {
+async function isTakenOver(port: number, others: () => readonly Target[], untilMs: number): Promise<boolean> {
   while (nowMs() < untilMs) {
     const views = await Promise.all(others().map((target) => tryQuery(target, viewOf)));
     if (views.length === 0) return true;
@@ -44,7 +40,7 @@ async function isTakenOver(
   return false;
 }
 
-async function forceTakeover(port: number, others: readonly LinkTarget[]): Promise<void> {
+async function forceTakeover(port: number, others: readonly Target[]): Promise<void> {
   const offsets = await Promise.all(others.map((target) => tryQuery(target, (link) => offsetOf(link, port))));
   const maxOffset = Math.max(...offsets.map((offset) => offset ?? -1));
   const chosen = others[offsets.indexOf(maxOffset)];
@@ -57,24 +53,6 @@ async function offsetOf(link: CommandLink, port: number): Promise<number | undef
   const master = nodes.find(({ id }) => id === myself.masterId);
   if (master?.port !== port) return undefined;
   return Number(/^slave_repl_offset:(\d+)/m.exec(await link.text("INFO", "replication"))?.[1] ?? 0);
-}
-
-const viewOf = async (link: CommandLink): Promise<NodeView> => parseView(await link.text("CLUSTER", "NODES"));
-
-/** Runs a query on a new connection to a node. Returns undefined on any error. */
-async function tryQuery<T>(
-  target: LinkTarget,
-  ask: (link: CommandLink) => Promise<T>,
-): Promise<T | undefined> {
-  let link: CommandLink | undefined;
-  try {
-    link = await CommandLink.open(target, REPLY_TIMEOUT_MS);
-    return await ask(link);
-  } catch {
-    return undefined; // this node may be stopping too
-  } finally {
-    link?.close();
-  }
 }
 
 /** Returns true if the node on `port` still owns slots and has a replica that is not marked as failed. */

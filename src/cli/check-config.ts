@@ -1,5 +1,6 @@
-// `slotmesh check-config redis.conf`: what a start would make of a configuration, without starting anything. All faults are
-// told at once, each where it stands.
+// Implements `slotmesh check-config`: validates a configuration without starting anything, and reports all
+// errors at once, each with its location.
+import { columns } from "../admin/table.ts";
 import { commandTable } from "../commands/families.ts";
 import {
   absolute,
@@ -27,10 +28,10 @@ interface Entry {
 
 interface Findings {
   subject: "node" | "sentinel";
-  /** By directive: later lines override earlier ones. */
+  /** Keyed by directive, so that later lines override earlier ones. */
   readonly set: Map<string, Entry>;
   readonly ignored: Map<string, Entry>;
-  /** Directives that are set to their defaults. */
+  /** Number of directives that are set to their default value. */
   defaultCount: number;
   readonly errors: FatalConfigError[];
 }
@@ -41,8 +42,8 @@ interface CheckResult {
 }
 
 /**
- * Checks the configuration of a server, of a sentinel (it has `sentinel` lines) or of a proxy (a .yml or .yaml file).
- * @param args as `slotmesh server` takes them
+ * Checks the configuration of a server, a sentinel (with `sentinel` lines) or a proxy (a YAML file).
+ * @param args the same arguments as for `slotmesh server`
  */
 export async function checkConfig(args: readonly string[]): Promise<CheckResult> {
   if (/\.ya?ml$/i.test(args[0] ?? "")) return await checkProxy(args);
@@ -89,7 +90,7 @@ async function collectFindings(args: readonly string[], sources: Sources, mode: 
     else if (error instanceof FatalConfigError) findings.errors.push(error);
     else throw error;
   }
-  // Some are taken first and turn out to be wrong with others.
+  // A line may have been applied before a later check found that it conflicts with other lines.
   for (const { line } of findings.errors) {
     const { text = "" } = line ?? {};
     if (line !== undefined && findings.set.get(text)?.place === placeOf(line)) findings.set.delete(text);
@@ -106,7 +107,7 @@ async function examine(
   const { set, ignored, errors } = findings;
   const lines = new Map<Name, Line>();
   const refuse = (error: FatalConfigError): void => {
-    const isKnown = errors.some(({ message }) => message === error.message); // its file is included twice
+    const isKnown = errors.some(({ message }) => message === error.message); // the file was included twice
     if (!isKnown) errors.push(error);
   };
   const config = configure(args, sources, mode, {
@@ -139,14 +140,14 @@ async function examine(
 
 const placeOf = ({ place, where }: Omit<Line, "words">): string => place ?? where;
 
-/** As CONFIG GET has it; what is secret stays so. */
+/** Formats a directive with its value as in CONFIG GET, but hides secrets. */
 function textOf(config: Config, name: Name): string {
   const text = config.text(name);
   const isHidden = config.isSecret(name) && text !== "";
   return `${name} ${isHidden ? "(secret)" : text === "" ? '""' : printable(text)}`;
 }
 
-/** As a reader goes through the files. */
+/** Sorts by file and line number. */
 const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric: true });
 
 function describe({ subject, set, ignored, defaultCount, errors }: Findings): string {
@@ -168,13 +169,12 @@ function describe({ subject, set, ignored, defaultCount, errors }: Findings): st
 
 function table(title: string, entries: readonly Entry[]): readonly string[] {
   if (entries.length === 0) return [];
-  const width = Math.min(40, Math.max(...entries.map(({ text }) => text.length)));
   const inOrder = entries.toSorted((a, b) => byPlace(a.place, b.place));
-  const rows = inOrder.map(({ text, place, note }) => {
-    const why = note === undefined ? "" : `  (${note})`;
-    return `  ${text.padEnd(width)}  ${place}${why}`;
-  });
-  return [title, ...rows, ""];
+  const rows = inOrder.map(({ text, place, note }) => [
+    text,
+    note === undefined ? place : `${place}  (${note})`,
+  ]);
+  return [title, ...columns(rows, 2, 40), ""];
 }
 
 function describeError({ reason, line }: FatalConfigError): string {

@@ -1,71 +1,60 @@
-// A minimal pipelining RESP client for one node, used by the code that starts or administers a cluster.
-// Requests are sent immediately, and replies are matched to them in order.
-import { after, nowMs, pause } from "../io/clock.ts";
-import { connect, type Connection } from "../io/sockets.ts";
-import { encodeRequest, type Part } from "../resp/encode.ts";
+// A promise interface to RespClient, for the code that starts or administers a cluster.
+import { nowMs, pause } from "../io/clock.ts";
+import type { Part } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { printableLine } from "../resp/printable.ts";
-import { ReplyReader, type ReplyValue } from "../resp/reply-reader.ts";
+import type { ReplyValue } from "../resp/reply-reader.ts";
+import { type Failure, RespClient, type Target } from "./resp-client.ts";
 
-/** Retry interval while a node is loading its data. */
-const POLL_MS = 5;
+const QUERY_TIMEOUT_MS = 2000;
+const RETRY_MS = 5;
 
-interface Waiting {
-  readonly resolve: (value: ReplyValue) => void;
-  readonly reject: (reason: Error) => void;
-}
+/** The server did not reply in time. The link is closed. */
+export class ReplyTimeout extends Error {}
 
-export interface LinkTarget {
-  readonly host: string;
-  readonly port: number;
-  readonly username?: string | undefined;
-  readonly password?: Part | undefined;
+/** Error replies are printed to a terminal, so they must not contain line breaks or control characters. */
+const replyError = (text: string): ReplyError => new ReplyError(printableLine(text));
+
+function errorOf({ kind, reason, cause }: Failure, { host, port }: Target): unknown {
+  if (kind === "auth") return replyError(reason);
+  if (kind === "timeout") return new ReplyTimeout(reason);
+  return cause ?? new Error(kind === "closed" ? `${host}:${port} closed the connection` : reason);
 }
 
 export class CommandLink {
-  readonly #reader = new ReplyReader();
-  readonly #waiting: Waiting[] = [];
-
   private constructor(
-    private readonly connection: Connection,
-    readonly target: LinkTarget,
-  ) {
-    connection.handler = {
-      received: (chunk) => this.#received(chunk),
-      closed: () => this.#fail(new Error(`${target.host}:${target.port} closed the connection`)),
-    };
-  }
-
-  /** Connects, and authenticates if there is a password. Rejects if either step fails or times out. */
-  static async open(target: LinkTarget, timeoutMs: number): Promise<CommandLink> {
-    const link = new CommandLink(await connect(target.host, target.port, timeoutMs), target);
-    const { username, password } = target;
-    if (password === undefined) return link;
-    const timeout = after(timeoutMs, () => link.#fail(new Error("no answer")));
-    try {
-      await link.ask("AUTH", ...(username === undefined ? [] : [username]), password);
-      return link;
-    } catch (reason) {
-      link.close();
-      throw reason;
-    } finally {
-      timeout.stop();
-    }
-  }
+    private readonly client: RespClient<ReplyValue>,
+    readonly target: Target,
+  ) {}
 
   /**
-   * Sends a request and returns the reply. Rejects with a ReplyError on an error reply, or with an Error if
-   * the connection closes.
+   * Connects, and authenticates if there is a password. Rejects if either step fails or exceeds `timeoutMs`.
+   * @param replyTimeoutMs the timeout of each later request. Default: none.
    */
-  ask(...request: readonly Part[]): Promise<ReplyValue> {
+  static open(target: Target, timeoutMs: number, replyTimeoutMs?: number): Promise<CommandLink> {
     return new Promise((resolve, reject) => {
-      if (this.connection.isClosed) {
-        reject(new Error(`no connection to ${this.target.host}:${this.target.port}`));
-        return;
-      }
-      this.#waiting.push({ resolve, reject });
-      this.connection.send(encodeRequest(request));
+      const client: RespClient<ReplyValue> = new RespClient(target, {
+        read: (reader) => reader.next(),
+        connectTimeoutMs: timeoutMs,
+        authTimeoutMs: timeoutMs,
+        replyTimeoutMs,
+        connected: () => resolve(new CommandLink(client, target)),
+        closed: (failure) => reject(errorOf(failure, target)),
+      });
     });
+  }
+
+  /** Returns the reply. Rejects with a ReplyError, a ReplyTimeout, or an Error if the connection closes. */
+  ask(...request: readonly Part[]): Promise<ReplyValue> {
+    const { target } = this;
+    if (this.isClosed) return Promise.reject(new Error(`no connection to ${target.host}:${target.port}`));
+    return new Promise((resolve, reject) =>
+      this.client.ask(
+        request,
+        (reply) => (reply instanceof ReplyError ? reject(replyError(reply.message)) : resolve(reply)),
+        (failure) => reject(errorOf(failure, target)),
+      ),
+    );
   }
 
   /** Like `ask`, but rejects unless the reply is a string. */
@@ -76,42 +65,53 @@ export class CommandLink {
   }
 
   get isClosed(): boolean {
-    return this.connection.isClosed;
+    return this.client.isClosed;
   }
 
   close(): void {
-    this.connection.close();
-  }
-
-  #received(chunk: Uint8Array): void {
-    const parseError = this.#reader.read(chunk, (value) => {
-      const waiting = this.#waiting.shift();
-      // Error messages are printed to a terminal, so they must not contain line breaks or control characters.
-      if (value instanceof ReplyError) waiting?.reject(new ReplyError(printableLine(value.message)));
-      else waiting?.resolve(value);
-    });
-    if (parseError === undefined) return;
-    this.#fail(parseError);
-    this.connection.close();
-  }
-
-  #fail(reason: Error): void {
-    for (const waiting of this.#waiting.splice(0)) waiting.reject(reason);
+    this.client.close();
   }
 }
 
-/** Retries a request while the node replies with LOADING, until the deadline. */
-export async function retryWhileLoading<T>(deadlineMs: number, ask: () => Promise<T>): Promise<T> {
+/** Runs `use` on a link, and closes the link afterwards. */
+export async function withLink<T>(
+  opening: Promise<CommandLink>,
+  use: (link: CommandLink) => Promise<T>,
+): Promise<T> {
+  const link = await opening;
+  return await use(link).finally(() => link.close());
+}
+
+/** Like `withLink` for several links. If one link fails to open, the other links are closed too. */
+export async function withLinks<T>(
+  openings: readonly Promise<CommandLink>[],
+  use: (links: readonly CommandLink[]) => Promise<T>,
+): Promise<T> {
+  try {
+    return await use(await Promise.all(openings));
+  } finally {
+    await Promise.allSettled(openings.map(async (opening) => (await opening).close()));
+  }
+}
+
+/** Runs a query on a new link to a server that may be down or stalled. Returns undefined on any failure. */
+export const tryQuery = <T>(
+  target: Target,
+  query: (link: CommandLink) => Promise<T>,
+): Promise<T | undefined> =>
+  withLink(CommandLink.open(target, QUERY_TIMEOUT_MS, QUERY_TIMEOUT_MS), query).catch(() => undefined);
+
+export const isErrorReply = (error: unknown, prefix: string): boolean =>
+  error instanceof ReplyError && error.message.startsWith(prefix);
+
+/** Repeats a request while the error reply starts with `prefix`, such as "LOADING ", until the deadline. */
+export async function retryOn<T>(prefix: string, deadlineMs: number, ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await ask();
-    } catch (reason) {
-      if (!isLoading(reason) || nowMs() > deadlineMs) throw reason;
-      await pause(POLL_MS);
+    } catch (error) {
+      if (!isErrorReply(error, prefix) || nowMs() > deadlineMs) throw error;
+      await pause(RETRY_MS);
     }
   }
-}
-
-export function isLoading(reason: unknown): boolean {
-  return reason instanceof ReplyError && reason.message.startsWith("LOADING ");
 }

@@ -5,7 +5,7 @@ import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bit
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
 import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
-import { CommandLink } from "../client/command-link.ts";
+import { CommandLink, withLink } from "../client/command-link.ts";
 import { copyFunctions } from "../admin/functions.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
@@ -215,14 +215,8 @@ export class Cluster {
 }
 
 /** Sends one command to a node over a new client connection. Rejects with a ReplyError on an error reply. */
-async function ask({ target }: EmbeddedNode, ...request: readonly Part[]): Promise<ReplyValue> {
-  const link = await CommandLink.open(target, READY_TIMEOUT_MS);
-  try {
-    return await link.ask(...request);
-  } finally {
-    link.close();
-  }
-}
+const ask = ({ target }: EmbeddedNode, ...request: readonly Part[]): Promise<ReplyValue> =>
+  withLink(CommandLink.open(target, READY_TIMEOUT_MS), (link) => link.ask(...request));
 
 /**
  * Returns undefined if the predicate is true, otherwise a text that describes the unmet condition. An

@@ -28,10 +28,6 @@ export async function fill(
       await Promise.all(keys.slice(from, from + BATCH).map((key, i) => write(key, from + i)));
     return keys;
   } finally {
-    for (const link of links.values())
-      void link.then(
-        (each) => each.close(),
-        () => {},
-      );
+    await Promise.allSettled([...links.values()].map(async (link) => (await link).close()));
   }
 }

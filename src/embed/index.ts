@@ -6,7 +6,7 @@
 //   ...
 //   await cluster.stop();
 import { absolute, removeDirectory } from "../io/disk.ts";
-import { CommandLink } from "../client/command-link.ts";
+import { CommandLink, withLinks } from "../client/command-link.ts";
 import { join } from "../admin/join.ts";
 import { makeNodeDirectories } from "../admin/node-directories.ts";
 import { StartError } from "../io/serving/start-error.ts";
@@ -133,17 +133,6 @@ async function untilJoined(
   shape: { masters: number; replicas: number; timeoutMs: number },
 ): Promise<void> {
   if (areNew) return untilHealthy(nodes, shape.timeoutMs);
-  const opened: CommandLink[] = [];
-  try {
-    const links = await Promise.all(
-      nodes.map(async ({ target }) => {
-        const link = await CommandLink.open(target, shape.timeoutMs);
-        opened.push(link);
-        return link;
-      }),
-    );
-    await join(links, shape);
-  } finally {
-    for (const link of opened) link.close();
-  }
+  const openings = nodes.map(({ target }) => CommandLink.open(target, shape.timeoutMs));
+  await withLinks(openings, (links) => join(links, shape));
 }

@@ -7,7 +7,7 @@ import { printError } from "../io/process.ts";
 import { socketsReleased } from "../io/sockets.ts";
 import { writeBatch } from "../io/write-batch.ts";
 import { passwordOf, reachableHost } from "../admin/node-address.ts";
-import type { LinkTarget } from "../client/command-link.ts";
+import type { Target } from "../client/resp-client.ts";
 import type { Cluster } from "../server/cluster/cluster.ts";
 import type { Node } from "../server/node.ts";
 import type { OnCrash } from "./api.ts";
@@ -99,7 +99,7 @@ export class EmbeddedNode {
    * The address and password for a client connection. Throws an Error if the node is stopped or paused,
    * because such a node would not reply.
    */
-  get target(): LinkTarget {
+  get target(): Target {
     const { host, port, password } = this;
     if (this.running.domain.isPaused) throw new Error(`the node on port ${port} is paused: resume it first`);
     return { host, port, password };

@@ -3,7 +3,7 @@
 import { bytesOf } from "../resp/byte-text.ts";
 import { replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
-import { CommandLink } from "../client/command-link.ts";
+import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
@@ -79,17 +79,9 @@ export async function startSentinelDeployment(
     nodes.push(node);
     sentinels.push(node);
   }
-  const links = await Promise.all(sentinels.map(({ target }) => CommandLink.open(target, timeoutMs)));
-  try {
-    await untilSentinelsReady(
-      links,
-      watched.map(({ name }) => name),
-      replicas,
-      deadlineMs - nowMs(),
-    );
-  } finally {
-    for (const link of links) link.close();
-  }
+  const names = watched.map(({ name }) => name);
+  const openings = sentinels.map(({ target }) => CommandLink.open(target, timeoutMs));
+  await withLinks(openings, (links) => untilSentinelsReady(links, names, replicas, deadlineMs - nowMs()));
   const replicasOf = (master: number): EmbeddedNode[] =>
     replicaNodes.filter((_, i) => i % masters === master);
   return {
@@ -99,14 +91,11 @@ export async function startSentinelDeployment(
 }
 
 async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void> {
-  const link = await CommandLink.open(node.target, deadlineMs - nowMs());
-  try {
+  await withLink(CommandLink.open(node.target, deadlineMs - nowMs()), async (link) => {
     while (!(await link.text("INFO", "replication")).includes("master_link_status:up")) {
       if (nowMs() > deadlineMs)
         throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
       await pause(POLL_INTERVAL_MS);
     }
-  } finally {
-    link.close();
-  }
+  });
 }

@@ -22,7 +22,8 @@ import { RedirectingRequest } from "./shards/redirecting-request.ts";
 import type { Links, Redirects, ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { errorBytes } from "./shards/reply-collector.ts";
-import { unsubscribeAll, noSubscriptions } from "./subscribing.ts";
+import { noSubscriptions } from "./shards/subscriber-link.ts";
+import { unsubscribeAll } from "./subscribing.ts";
 import { Transaction } from "./transaction.ts";
 
 /** Requests that may be without an answer at a time, at most and at least: as many as give `BACKPRESSURE_BYTES` of answers. */

@@ -11,7 +11,7 @@ import type { Reply } from "../resp/reply.ts";
 import { VERSION } from "../config/version.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Pool } from "./pool.ts";
-import { addressText } from "./shards/address.ts";
+import { addressText } from "../client/address.ts";
 
 const sectionsOf = (pool: Pool): readonly Section[] => [
   [

@@ -183,6 +183,7 @@ export class Pool {
 
   /** Asks shards, one after the other, which commands they know. */
   #discoverCommands(onDiscovered: () => void, index = 0): void {
+    if (this.#hasStopped) return;
     const { shards, settings } = this.set;
     const receiver = new ReplyCollector((reply) => {
       try {

@@ -6,7 +6,7 @@ import { ReplyError } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
 import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
-import { bulksOf, errorText, isNoPasswordError } from "./shards/reply-collector.ts";
+import { bulksOf, errorText } from "./shards/reply-collector.ts";
 import type { Shard } from "./shards/shard.ts";
 
 interface Topic {
@@ -145,7 +145,6 @@ export class PubSubHub {
   #onMessage(feed: SubscriberLink, message: Uint8Array): void {
     if (message[0] === MINUS) {
       const error = errorText(message);
-      if (isNoPasswordError(error)) return;
       if (this.set.redirects?.followRedirect(error) !== undefined)
         return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
       return this.#onFeedFailed(feed, new ReplyError(error));

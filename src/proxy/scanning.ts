@@ -26,7 +26,7 @@ import { deliverReply, type ConnectionProfile, type Link } from "./shards/link.t
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
-import { addressText } from "./shards/address.ts";
+import { addressText } from "../client/address.ts";
 
 const CURSOR_LIMIT = 2n ** 64n;
 /** Slots that are listed in one step, at most, and those asked for together. */

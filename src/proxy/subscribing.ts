@@ -4,16 +4,7 @@ import { bytesOf } from "../resp/byte-text.ts";
 import type { ReplyError } from "../resp/errors.ts";
 import { NOT_IN_TRANSACTION } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
-import { type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
-
-/** What a client is subscribed to, by kind. */
-export type Subscriptions = Readonly<Record<TopicKind, Set<string>>>;
-
-export const noSubscriptions = (): Subscriptions => ({
-  channel: new Set(),
-  pattern: new Set(),
-  shard: new Set(),
-});
+import { type Subscriptions, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 
 /** As confirmations count: sharded channels by themselves. */
 const countOf = ({ channel, pattern, shard }: Subscriptions, kind: TopicKind): number =>

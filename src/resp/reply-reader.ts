@@ -1,21 +1,24 @@
-// Parses RESP2 replies, for code in which slotmesh acts as a client. The reader is designed for a few short
+// Parses a server's replies, for code in which slotmesh acts as a client. Decoding is designed for a few short
 // replies, not for speed: an incomplete reply is parsed again from its start when more bytes arrive. If the
-// input ended inside a bulk string, the next attempt waits until that whole string has arrived. Replies
-// longer than REPLY_LIMIT are rejected.
+// input ended inside a bulk string, the next attempt waits until that whole string has arrived.
+import { byteText } from "./byte-text.ts";
 import { ReplyError } from "./errors.ts";
+import { ReplyScanner } from "./reply-scanner.ts";
 
 /**
  * A parsed reply. Errors are returned as values, not thrown, because they can also appear inside an array.
  */
 export type ReplyValue = string | number | null | ReplyError | readonly ReplyValue[];
 
-/** Maximum size of a reply in bytes. */
+/** Maximum size of a decoded reply in bytes. */
 const REPLY_LIMIT = 67_108_864;
+const MAX_LINE_BYTES = 65_536;
 
 const CR = 13;
 const LF = 10;
 const decoder = new TextDecoder();
-const decodeUtf8 = (bytes: Uint8Array): string => decoder.decode(bytes);
+type Decode = (bytes: Uint8Array) => string;
+const decodeUtf8: Decode = (bytes) => decoder.decode(bytes);
 
 /** Thrown when the input ends in the middle of a reply. `next` catches it. */
 const UNFINISHED = Symbol("unfinished");
@@ -27,9 +30,9 @@ export class ReplyReader {
   #end = 0;
   /** The reply that starts at `#at` cannot be complete until `#end` reaches this offset. */
   #neededEnd = 0;
-
-  /** @param decode converts the bytes of a string reply to text. Default: UTF-8. */
-  constructor(private readonly decode: (bytes: Uint8Array) => string = decodeUtf8) {}
+  #scanner: ReplyScanner | undefined;
+  /** Number of unread bytes that `#scanner` has already seen. */
+  #scanned = 0;
 
   feed(chunk: Uint8Array): void {
     const kept = this.#end - this.#at;
@@ -45,33 +48,37 @@ export class ReplyReader {
     this.#end += chunk.length;
   }
 
-  /**
-   * Appends a chunk and calls `take` for each complete reply.
-   * @returns an error if the input is not valid RESP2, after which the reader is unusable
-   */
-  read(chunk: Uint8Array, take: (value: ReplyValue) => void): Error | undefined {
-    this.feed(chunk);
-    for (;;) {
-      let value: ReplyValue | undefined;
-      try {
-        value = this.next();
-      } catch (reason) {
-        return reason instanceof Error ? reason : new Error(String(reason));
-      }
-      if (value === undefined) return undefined;
-      take(value);
-    }
+  /** Returns the next line as a byte string, without its line ending. Throws an Error if it is too long. */
+  nextLine(): string | undefined {
+    const unread = this.#bytes.subarray(this.#at, this.#end);
+    const end = unread.indexOf(LF);
+    if (end < 0 && unread.length > MAX_LINE_BYTES)
+      throw new Error("protocol error: the reply line is too long");
+    if (end < 0) return undefined;
+    this.#at += end + 1;
+    return byteText(unread, 0, unread[end - 1] === CR ? end - 1 : end);
+  }
+
+  /** Returns a copy of the next RESP2 or RESP3 reply, undecoded and of any size. Throws like `next`. */
+  nextEncoded(): Uint8Array | undefined {
+    const unread = this.#bytes.subarray(this.#at, this.#end);
+    const end = (this.#scanner ??= new ReplyScanner()).next(unread, this.#scanned);
+    this.#scanned = end < 0 ? unread.length : 0;
+    if (end < 0) return undefined;
+    this.#at += end;
+    return unread.slice(0, end);
   }
 
   /**
    * Returns the next complete reply, or undefined if more bytes are needed. Throws an Error if the input is
-   * not valid RESP2.
+   * not valid RESP2, after which the reader is unusable.
+   * @param decode converts the bytes of a string to text. Default: UTF-8.
    */
-  next(): ReplyValue | undefined {
+  next(decode = decodeUtf8): ReplyValue | undefined {
     if (this.#end < this.#neededEnd) return undefined;
     const start = this.#at;
     try {
-      return this.#value();
+      return this.#value(decode);
     } catch (reason) {
       this.#at = start;
       if (reason !== UNFINISHED) throw reason;
@@ -80,8 +87,8 @@ export class ReplyReader {
     }
   }
 
-  #value(): ReplyValue {
-    const line = this.#line();
+  #value(decode: Decode): ReplyValue {
+    const line = decode(this.#line());
     const text = line.slice(1);
     switch (line[0]) {
       case "+":
@@ -91,32 +98,32 @@ export class ReplyReader {
       case ":":
         return Number(text);
       case "$":
-        return text === "-1" ? null : this.#bulk(count(line));
+        return text === "-1" ? null : decode(this.#bulk(count(line)));
       case "*":
-        return text === "-1" ? null : Array.from({ length: count(line) }, () => this.#value());
+        return text === "-1" ? null : Array.from({ length: count(line) }, () => this.#value(decode));
       default:
         throw new Error(`reply is not valid RESP2: ${JSON.stringify(line.slice(0, 40))}`);
     }
   }
 
-  #line(): string {
+  #line(): Uint8Array {
     const end = this.#bytes.indexOf(CR, this.#at);
     if (end < 0 || end + 1 >= this.#end) throw UNFINISHED;
     if (this.#bytes[end + 1] !== LF) throw new Error("reply line does not end in CRLF");
-    const line = this.decode(this.#bytes.subarray(this.#at, end));
+    const line = this.#bytes.subarray(this.#at, end);
     this.#at = end + 2;
     return line;
   }
 
-  #bulk(length: number): string {
+  #bulk(length: number): Uint8Array {
     const end = this.#at + length;
     if (this.#end < end + 2) {
       this.#neededEnd = end + 2;
       throw UNFINISHED;
     }
-    const text = this.decode(this.#bytes.subarray(this.#at, end));
+    const data = this.#bytes.subarray(this.#at, end);
     this.#at = end + 2;
-    return text;
+    return data;
   }
 }
 

@@ -3,7 +3,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../io/clock.ts";
-import { countSlots, type NodeLine, type NodeView } from "../node-view.ts";
+import { countSlots, type NodeLine, type NodeView, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { exportsIn, fieldsOf, type Job } from "./jobs.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "../live-cluster.ts";
@@ -72,7 +72,7 @@ async function untilNoMigrations(cluster: LiveCluster, dialogue: Dialogue): Prom
     const moving = await Promise.all(
       masters.map(async ({ id }) => {
         const node = cluster.node(id);
-        const [open] = (await node.fetchView()).myself.openSlots;
+        const [open] = (await viewOf(node)).myself.openSlots;
         if (open !== undefined)
           throw new OperatorError(
             `slot ${open} of ${nameOf(id)} has an unfinished key-by-key migration: see redis-cli --cluster fix ${node.address}`,

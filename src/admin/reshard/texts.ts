@@ -1,6 +1,7 @@
 // Formats the output of the resharding commands: the plan table, the progress bar, counts and durations.
 import { rangesOf, rangeText, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { countSlots } from "../node-view.ts";
+import { columns } from "../table.ts";
 import { loadOf, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 
 /** Compares numerically, so that 9000 sorts before 10000. */
@@ -56,20 +57,8 @@ export function planText(
       typeof cell === "number" ? grouped(cell) : cell,
     );
   });
-  const table = columns([["master", "slots", "after", "keys", "after"], ...rows]);
+  const table = columns([["master", "slots", "after", "keys", "after"], ...rows], 1);
   return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
-}
-
-/**
- * Aligns rows as a table.
- * @param textColumns number of leading columns that are left-aligned; the others are right-aligned
- */
-export function columns(rows: readonly (readonly string[])[], textColumns = 1): string[] {
-  const widths = rows[0]!.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
-  return rows.map(
-    (row) =>
-      `  ${row.map((cell, i) => (i < textColumns ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  ")}`,
-  );
 }
 
 const BAR_WIDTH = 16;

@@ -4,11 +4,11 @@
 //
 // Windows uses a named pipe instead. A pipe does not appear in the directory, so an empty marker file is
 // created there for discovery.
+import { RespClient } from "../../client/resp-client.ts";
 import { absolute, listDirectory, problemOf, remove, replaceFile, userDirectory } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { connectAt, isServed, listenAt, type Connection, type Listener } from "../../io/sockets.ts";
-import { encodeRequest } from "../../resp/encode.ts";
+import { isServed, listenAt, type Connection, type Listener } from "../../io/sockets.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
 import { listenOnPath } from "../../io/serving/listen.ts";
@@ -66,8 +66,13 @@ export async function listenForControl(
     const reader = new ReplyReader(); // a request is an array of bulk strings, which the reply parser can read
     return {
       received: (chunk) => {
-        const parseError = reader.read(chunk, (request) => void serve(connection, request));
-        if (parseError !== undefined) connection.close();
+        reader.feed(chunk);
+        try {
+          for (let words = reader.next(); words !== undefined; words = reader.next())
+            void serve(connection, words);
+        } catch {
+          connection.close(); // not RESP
+        }
       },
       closed: () => {},
     };
@@ -87,24 +92,19 @@ export async function runningClusterPorts(): Promise<readonly number[]> {
  * Sends a request to a cluster's supervisor and returns the reply. Rejects with an Error on an error reply or
  * a closed connection.
  */
-export async function askSupervisor(port: number, words: readonly string[]): Promise<string> {
-  const connection = await connectAt(addressOf(port), CONNECT_TIMEOUT_MS);
-  const reader = new ReplyReader();
-  try {
-    return await new Promise((resolve, reject) => {
-      connection.handler = {
-        received: (chunk) => {
-          const parseError = reader.read(chunk, (reply) => {
-            if (reply instanceof ReplyError) reject(new Error(reply.message.replace(/^ERR /, "")));
-            else resolve(String(reply));
-          });
-          if (parseError !== undefined) reject(parseError);
-        },
-        closed: () => reject(new Error("the cluster has stopped")),
-      };
-      connection.send(encodeRequest(words));
+export function askSupervisor(port: number, words: readonly string[]): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const target = { host: "", port, path: addressOf(port) };
+    const client = new RespClient(target, {
+      read: (reader) => reader.next(),
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      closed: ({ kind, reason, cause }) =>
+        reject(cause ?? new Error(kind === "closed" ? "the cluster has stopped" : reason)),
     });
-  } finally {
-    connection.close();
-  }
+    client.ask(words, (reply) => {
+      client.close();
+      if (reply instanceof ReplyError) reject(new Error(reply.message.replace(/^ERR /, "")));
+      else resolve(String(reply));
+    });
+  });
 }

@@ -4,8 +4,8 @@
 import { nowMs, pause, Sequence } from "../../io/clock.ts";
 import { remove } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { CommandLink } from "../../client/command-link.ts";
-import { type NodeLine, parseView } from "../../admin/node-view.ts";
+import { type CommandLink, withLink } from "../../client/command-link.ts";
+import { type NodeLine, viewOf } from "../../admin/node-view.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../cluster/running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
@@ -174,7 +174,7 @@ export class Faults {
    */
   async #restartWithData(node: RunningNode): Promise<string> {
     if (node.state === "paused") this.#resume(node);
-    const before = await this.#describeData(node);
+    const before = await withLink(this.cluster.connectTo(node), describeData);
     if (before.role === "sentinel") return await this.#restart(node);
     await this.#saveAndStop(node);
     const { unmaintainedSnapshot } = await this.#start(node);
@@ -201,28 +201,20 @@ export class Faults {
   async #start(node: RunningNode): Promise<NodeData> {
     await this.cluster.start(node);
     this.#require(node, "running");
-    return await this.#describeData(node);
-  }
-
-  async #describeData(node: RunningNode): Promise<NodeData> {
-    const link = await this.cluster.connectTo(node);
-    return await describeData(link).finally(() => link.close());
+    return await withLink(this.cluster.connectTo(node), describeData);
   }
 
   async #failover(node: RunningNode): Promise<string> {
-    const link = await this.cluster.connectTo(node);
-    try {
+    await withLink(this.cluster.connectTo(node), async (link) => {
       await this.#requireReplica(node, link);
       await link.ask("CLUSTER", "FAILOVER");
       const deadlineMs = nowMs() + FAILOVER_TIMEOUT_MS;
-      while (parseView(await link.text("CLUSTER", "NODES")).myself.masterId !== undefined) {
+      while ((await viewOf(link)).myself.masterId !== undefined) {
         if (nowMs() > deadlineMs)
           throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);
         await pause(POLL_INTERVAL_MS);
       }
-    } finally {
-      link.close();
-    }
+    });
     return "was promoted to master";
   }
 
@@ -235,7 +227,7 @@ export class Faults {
       throw new Error(
         "sentinels control these failovers: send SENTINEL FAILOVER <master name> to a sentinel",
       );
-    const { myself, nodes } = parseView(await link.text("CLUSTER", "NODES"));
+    const { myself, nodes } = await viewOf(link);
     const isRunning = (line: NodeLine): boolean =>
       this.cluster.nodes.some((each) => each.port === line.port && each.state === "running");
     const master = nodes.find(({ id }) => id === myself.masterId);

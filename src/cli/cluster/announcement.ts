@@ -1,5 +1,6 @@
 // Formats what `slotmesh cluster` prints when all nodes are ready: a table, or one line of JSON with
 // `--json`.
+import { columns } from "../../admin/table.ts";
 import { inColour } from "../../io/terminal.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ready } from "./formation.ts";
@@ -19,18 +20,17 @@ export const ROLE_COLOURS = { master: "green", replica: "cyan", sentinel: "yello
 export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): string {
   const { headline, rows, summary, next } = ready;
   const { host, password, sentinelPorts } = plan;
-  const width = Math.max(...rows.map(({ role }) => role.length));
-  const lines = rows.map(({ port, role, serves }) => {
-    const place = `${String(port).padEnd(5)}  ${String(pidOf(port) ?? "-").padEnd(7)}`;
-    return `  ${place}  ${inColour(role.padEnd(width), role === "-" ? "red" : ROLE_COLOURS[role])}  ${serves}`;
-  });
+  const cells = rows.map(({ port, role, serves }) => [`${port}`, `${pidOf(port) ?? "-"}`, role, serves]);
+  const [head = "", ...lines] = columns([["port ", "process", "role", "serves"], ...cells]);
   const retention = plan.dir === undefined ? "removed on exit" : "kept for the next start";
   const where = host === "127.0.0.1" ? "" : `-h ${host} `;
   const auth = password === undefined || sentinelPorts.length > 0 ? "" : " --askpass";
   return [
     inColour(headline, "bold"),
-    inColour(`  port   process  ${"role".padEnd(width)}  serves`, "dim"),
-    ...lines,
+    inColour(head, "dim"),
+    ...rows.map(({ role }, i) =>
+      lines[i]!.replace(role, inColour(role, role === "-" ? "red" : ROLE_COLOURS[role])),
+    ),
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
     `next: ${inColour(`redis-cli ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
     "",

@@ -4,7 +4,8 @@ import { BUS_OFFSET } from "../../cluster/options.ts";
 import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import type { CommandLink, LinkTarget } from "../../client/command-link.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
 import { join, untilHealthy } from "../../admin/join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
@@ -60,7 +61,7 @@ export class ClusterFormation implements Formation {
     await untilHealthy(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // a failed master that was not replaced keeps its FAIL flag for two node timeouts
   }
 
-  async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
+  async untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined> {
     const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
     return (await untilTakenOver(port, others, untilMs))
       ? undefined

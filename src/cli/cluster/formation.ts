@@ -2,7 +2,8 @@
 // a formation. A formation is either a cluster, or masters and replicas with sentinels. The supervisor
 // manages the node processes, which are called members. The formation decides each member's arguments, when
 // the members are ready, and when a stopped member may restart.
-import type { CommandLink, LinkTarget } from "../../client/command-link.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
 
 export interface Member {
   readonly port: number;
@@ -59,5 +60,5 @@ export interface Formation {
    * @param others returns the addresses of the members that are still running
    * @returns undefined if the member may be restarted, or otherwise the reason why it must not be
    */
-  untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined>;
+  untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined>;
 }

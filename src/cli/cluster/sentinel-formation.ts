@@ -5,7 +5,8 @@ import { nowMs, pause } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import { CommandLink, type LinkTarget } from "../../client/command-link.ts";
+import { type CommandLink, tryQuery } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
 import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "../../admin/sentinel-files.ts";
@@ -20,7 +21,9 @@ const DOWN_AFTER_MS = 1000;
 /** Timeout for the sentinels to complete a failover, including failed attempts. */
 const FAILOVER_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 100;
-const REPLY_TIMEOUT_MS = 2000;
+
+const isIn = ({ master, replicas }: ReplicationGroup, port: number): boolean =>
+  master === port || replicas.includes(port);
 
 export class SentinelFormation implements Formation {
   /** The path of each server's configuration file, by port. */
@@ -117,7 +120,7 @@ export class SentinelFormation implements Formation {
    * resync from it and lose their newer data. Returns undefined if the server may restart, or otherwise the
    * reason why it must not.
    */
-  async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
+  async untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined> {
     const configuration = this.#configurations.get(port);
     if (configuration === undefined || this.plan.replicas === 0) return undefined; // a sentinel, or no replica to promote
     const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
@@ -141,19 +144,10 @@ export class SentinelFormation implements Formation {
    * Asks a sentinel for the master and replicas of the group that contains `port`. Returns undefined if the
    * sentinel does not respond or does not know the port.
    */
-  async #groupContaining(target: LinkTarget, port: number): Promise<ReplicationGroup | undefined> {
-    let link: CommandLink | undefined;
-    try {
-      const opened = (link = await CommandLink.open(target, REPLY_TIMEOUT_MS));
-      const groups = await Promise.all(this.#names.map((name) => replicationGroupOf(opened, name)));
-      return groups.find((group) => isIn(group, port));
-    } catch {
-      return undefined;
-    } finally {
-      link?.close();
-    }
+  async #groupContaining(target: Target, port: number): Promise<ReplicationGroup | undefined> {
+    const groups = await tryQuery(target, (link) =>
+      Promise.all(this.#names.map((name) => replicationGroupOf(link, name))),
+    );
+    return groups?.find((group) => isIn(group, port));
   }
 }
-
-const isIn = ({ master, replicas }: ReplicationGroup, port: number): boolean =>
-  master === port || replicas.includes(port);

@@ -32,7 +32,8 @@ import { listen, type Listener } from "../../io/sockets.ts";
 import { jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
-import { CommandLink, retryWhileLoading, type LinkTarget } from "../../client/command-link.ts";
+import { CommandLink, retryOn, withLink, withLinks } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
 import { listenForControl } from "../chaos/control-socket.ts";
 import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
 import { describeExit } from "../describe-exit.ts";
@@ -247,7 +248,7 @@ class Supervisor implements Supervised {
    */
   untilReplaced(port: number): Promise<string | undefined> {
     const { host } = this.plan;
-    const others = (): LinkTarget[] =>
+    const others = (): Target[] =>
       this.#isStopping
         ? []
         : this.nodes
@@ -274,9 +275,9 @@ class Supervisor implements Supervised {
     this.#watch(node);
     const { child } = node;
     const answered = async (): Promise<void> => {
-      const link = await this.connectTo(node);
-      await retryWhileLoading(nowMs() + this.#readyTimeoutMs(), () => link.ask("PING"));
-      link.close();
+      await withLink(this.connectTo(node), (link) =>
+        retryOn("LOADING ", nowMs() + this.#readyTimeoutMs(), () => link.ask("PING")),
+      );
       if (node.child !== child || node.state !== "starting") return;
       node.state = "running";
       printError(`node ${port} was restarted as process ${child.pid}\n`);
@@ -285,12 +286,8 @@ class Supervisor implements Supervised {
   }
 
   async untilHealthy(): Promise<void> {
-    const links = await Promise.all(this.nodes.map((node) => this.connectTo(node)));
-    try {
-      await this.#formation.untilHealthy(links, this.#readyTimeoutMs());
-    } finally {
-      for (const link of links) link.close();
-    }
+    const openings = this.nodes.map((node) => this.connectTo(node));
+    await withLinks(openings, (links) => this.#formation.untilHealthy(links, this.#readyTimeoutMs()));
   }
 
   /**

@@ -1,4 +1,5 @@
 // Generates the `--help` texts and docs/command-line.md from the subcommand table.
+import { columns } from "../../admin/table.ts";
 import { DESCRIPTIONS } from "../../config/descriptions.ts";
 import { VERSION } from "../../config/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
@@ -9,7 +10,7 @@ When run through a symlink named redis-server or redis-sentinel, slotmesh accept
 
 export function overview(): string {
   const rows = commandEntries.map(([name, { summary }]) => [name, summary] as const);
-  return `slotmesh ${VERSION}: a Redis-compatible cluster database\n\n${columns(rows)}\n${OVERVIEW_END}`;
+  return `slotmesh ${VERSION}: a Redis-compatible cluster database\n\n${table(rows)}\n${OVERVIEW_END}`;
 }
 
 export function helpOf(name: CommandName): string {
@@ -24,9 +25,9 @@ export function helpOf(name: CommandName): string {
     : [];
   return [
     `slotmesh ${name}: ${summary}\n\nusage: slotmesh ${name} ${synopsis}\n`,
-    columns(Object.entries(words)),
-    columns([...own, ...directives, ...others]),
-    `exit status:\n${columns(Object.entries(exits))}`,
+    table(Object.entries(words)),
+    table([...own, ...directives, ...others]),
+    `exit status:\n${table(Object.entries(exits))}`,
   ]
     .filter(Boolean)
     .join("\n");
@@ -40,7 +41,4 @@ export function helpPages(): string {
   return pages.join("\n");
 }
 
-function columns(rows: readonly (readonly [string, string])[]): string {
-  const width = Math.max(...rows.map(([first]) => first.length));
-  return rows.map(([first, second]) => `  ${first.padEnd(width)}  ${second}\n`).join("");
-}
+const table = (rows: readonly (readonly string[])[]): string => [...columns(rows), ""].join("\n");

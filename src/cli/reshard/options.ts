@@ -1,7 +1,7 @@
 // Parses the command lines of `slotmesh rebalance`, `add-node` and `drain`.
 import { environment } from "../../io/process.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
-import type { LinkTarget } from "../../client/command-link.ts";
+import type { Target } from "../../client/resp-client.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { MEASURES, type Options } from "../../admin/reshard/operation.ts";
 import type { Operation } from "../command-line/commands.ts";
@@ -10,7 +10,7 @@ import { parseAddress } from "../../admin/live-cluster.ts";
 
 export interface CommandOptions extends Options {
   /** The node to connect to first. Any node of the cluster will do. */
-  readonly entry: LinkTarget;
+  readonly entry: Target;
   /** True with `--yes`: do not ask for confirmation. */
   readonly skipsConfirmation: boolean;
   /** True with `--dry-run`: only show the plan. */
@@ -46,7 +46,7 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
  * Returns the address and credentials of the node to connect to first. Throws an OperatorError if the port is
  * invalid.
  */
-export function readEntry(flags: Flags): LinkTarget {
+export function readEntry(flags: Flags): Target {
   const host = toUnicode(flags.value("host") ?? "127.0.0.1");
   const password = flags.value("pass") ?? fromUnicode(environment("REDISCLI_AUTH"));
   return {

@@ -48,6 +48,7 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly #clock = new ShardClock(() => this.#tick());
   #refreshedAtMs = -Infinity;
   #isRefreshing = false;
+  #hasStopped = false;
   #next = 0;
   /** Nodes in a row that have said they are alone. */
   #isolatedReplyCount = 0;
@@ -119,6 +120,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   stop(): void {
+    this.#hasStopped = true;
     this.#clock.stop();
     for (const node of this.#nodes.values()) node.close();
   }
@@ -161,6 +163,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#isRefreshing = true;
     const waitMs = Math.max(0, this.#refreshedAtMs + MIN_REFRESH_INTERVAL_MS - monotonicMs());
     after(waitMs, () => {
+      if (this.#hasStopped) return;
       this.#refreshedAtMs = monotonicMs();
       const all = [...this.#nodes.values()];
       const responsive = all.filter((node) => !node.isUnresponsive(REPLY_TIMEOUT_MS));

@@ -41,7 +41,6 @@ export class FixedShards implements ShardSet {
     this.shards = shards.map((shard, i) => new Shard(shard, settings, now, () => this.#eject(i)));
     for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // another server may do better
     this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
-    this.#discovery?.start();
     if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
   }
 

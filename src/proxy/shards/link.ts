@@ -9,10 +9,11 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import type { Address } from "../../config/proxy-settings.ts";
-import { addressText, connectTo } from "./address.ts";
+import { addressText, connectTo } from "../../client/address.ts";
+import { isNoPasswordError } from "../../client/resp-client.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, isNoPasswordError, ReplyCollector } from "./reply-collector.ts";
+import { errorText, ReplyCollector } from "./reply-collector.ts";
 
 /** Who waits for a reply. */
 export interface ReplyReceiver {

@@ -1,7 +1,7 @@
 // Those who wait for a reply to a question of the proxy's own.
 import { joinBytes } from "../../resp/copies.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
-import { NO_PASSWORD, type ReplyError } from "../../resp/errors.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
 import type { ReplyReceiver, Link } from "./link.ts";
 
@@ -26,10 +26,6 @@ export function bulksOf(reply: Uint8Array, maxCount = Number.POSITIVE_INFINITY):
   }
   return words;
 }
-
-/** What a server says to AUTH that wants no password, today and before Redis 6. To Twemproxy, too, it is as good as any other. */
-export const isNoPasswordError = (error: string): boolean =>
-  error === NO_PASSWORD.message || error === "ERR Client sent AUTH, but no password is set";
 
 /** Waits for a whole reply, an error included. */
 export class ReplyCollector implements ReplyReceiver {

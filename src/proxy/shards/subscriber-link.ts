@@ -1,15 +1,9 @@
-// What a shard publishes: one connection that all subscribers behind the proxy share. Lost, it is made anew and subscribed to the
-// same again; what was published meanwhile is gone, as with any lost connection.
+// The Pub/Sub connection to one shard, shared by all subscribers of a pool. After a disconnection it reconnects
+// and subscribes again. Messages published in the meantime are lost.
+import { type Failure, RespClient } from "../../client/resp-client.ts";
 import { after, type Timer } from "../../io/clock.ts";
-import { contained } from "../../io/fault-domain.ts";
-import { reasonOf } from "../../io/reason.ts";
-import type { Connection } from "../../io/sockets.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { encodeRequest, type Part } from "../../resp/encode.ts";
-import { ReplyScanner } from "../../resp/reply-scanner.ts";
-import { connectTo } from "./address.ts";
 import type { Shard } from "./shard.ts";
-import { ReplyCollector } from "./reply-collector.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -20,133 +14,99 @@ export const VERBS: Readonly<Record<TopicKind, readonly [subscribe: string, unsu
   shard: ["ssubscribe", "sunsubscribe"],
 };
 
+/** Subscribed names by kind, as byte strings. */
+export type Subscriptions = Readonly<Record<TopicKind, Set<string>>>;
+
+export const noSubscriptions = (): Subscriptions => ({
+  channel: new Set(),
+  pattern: new Set(),
+  shard: new Set(),
+});
+
 const CONNECT_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
 
 export class SubscriberLink {
-  /** By kind: names as text that stands for bytes. */
-  readonly #subscriptions: Readonly<Record<TopicKind, Set<string>>> = {
-    channel: new Set(),
-    pattern: new Set(),
-    shard: new Set(),
-  };
-  #connection: Connection | undefined;
-  #isConnecting = false;
+  readonly #subscriptions = noSubscriptions();
+  #client: RespClient<Uint8Array> | undefined;
+  #isReady = false;
   #isClosed = false;
   #retry: Timer | undefined;
 
   /**
-   * @param onMessage told of each message and confirmation, whole
-   * @param onFailure told why when the shard cannot be reached; it is tried again
+   * @param onMessage receives each message, confirmation and error reply, undecoded
+   * @param onFailure receives an error text if the shard is unreachable or rejects AUTH; the link retries
    */
   constructor(
     private readonly shard: Shard,
     private readonly onMessage: (message: Uint8Array) => void,
-    private readonly onFailure: (reason: string) => void,
+    private readonly onFailure: (error: string) => void,
   ) {
-    shard.masterChangeListeners.add(this.#onMasterChanged);
+    shard.masterChangeListeners.add(this.#reconnect);
   }
 
   subscribe(kind: TopicKind, name: string): void {
     this.#subscriptions[kind].add(name);
-    if (this.#connection === undefined) this.#connect();
-    else this.#send(VERBS[kind][0], bytesOf(name));
+    if (this.#client === undefined) this.#reconnect();
+    else if (this.#isReady) this.#client.request(VERBS[kind][0], bytesOf(name));
   }
 
   unsubscribe(kind: TopicKind, name: string): void {
-    if (this.#subscriptions[kind].delete(name)) this.#send(VERBS[kind][1], bytesOf(name));
+    if (this.#subscriptions[kind].delete(name) && this.#isReady)
+      this.#client?.request(VERBS[kind][1], bytesOf(name));
   }
 
-  /** The shard does not answer: whoever waits is told why, and the connection is made anew. */
+  /** Drops the connection, reports the reason and reconnects later. */
   abort(reason: string): void {
-    const connection = this.#connection;
-    this.#connection = undefined;
-    connection?.close();
-    this.#failed(reason);
+    this.#onClosed({ kind: "timeout", reason });
   }
-
-  /** Another server is the master: that is where is published now. */
-  readonly #onMasterChanged = (): void => {
-    const connection = this.#connection;
-    this.#connection = undefined;
-    connection?.close();
-    this.#isConnecting = false; // to where the master was
-    this.#connect();
-  };
 
   close(): void {
-    this.shard.masterChangeListeners.delete(this.#onMasterChanged);
+    this.shard.masterChangeListeners.delete(this.#reconnect);
     this.#isClosed = true;
+    this.#disconnect();
+  }
+
+  #disconnect(): void {
     this.#retry?.stop();
-    const connection = this.#connection;
-    this.#connection = undefined;
-    connection?.close();
+    this.#client?.close();
+    this.#client = undefined;
+    this.#isReady = false;
   }
 
-  #send(...request: readonly Part[]): void {
-    this.#connection?.send(encodeRequest(request));
-  }
-
-  #connect(): void {
-    if (this.#isConnecting || this.#isClosed || this.#connection !== undefined) return;
-    this.#retry?.stop();
-    const { address } = this.shard;
-    if (address === undefined) return this.#failed("its address is unknown");
-    this.#isConnecting = true;
-    const opened = contained((connection: Connection) => {
-      if (this.#isClosed || address !== this.shard.address) return connection.close();
-      this.#isConnecting = false;
-      this.#opened(connection);
+  readonly #reconnect = (): void => {
+    this.#disconnect();
+    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0)) return;
+    const { address, password } = this.shard;
+    if (address === undefined) return this.abort("its address is unknown");
+    const target = { ...address, password: password || undefined };
+    const client: RespClient<Uint8Array> = new RespClient(target, {
+      read: (reader) => reader.nextEncoded(),
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      isAuthOptional: true,
+      connected: () => this.#subscribeAll(client),
+      onReply: this.onMessage,
+      closed: (failure) => this.#onClosed(failure),
     });
-    const refused = contained((reason: unknown) => {
-      if (address !== this.shard.address) return;
-      this.#isConnecting = false;
-      this.#failed(reasonOf(reason));
-    });
-    connectTo(address, CONNECT_TIMEOUT_MS).then(opened, refused);
-  }
+    this.#client = client;
+  };
 
-  #failed(reason: string): void {
-    if (this.#isClosed) return;
-    this.onFailure(`ERR shard ${this.shard.name}: ${reason}`);
-    this.#retry = after(RETRY_MS, () => this.#connect());
-  }
-
-  #opened(connection: Connection): void {
-    this.#connection = connection;
-    connection.handler = {
-      received: this.#reader(connection),
-      closed: () => {
-        if (this.#connection !== connection) return;
-        this.#connection = undefined;
-        this.#retry = after(RETRY_MS, () => this.#connect());
-      },
-    };
-    const { password } = this.shard;
-    if (password !== "") this.#send("AUTH", password);
+  #subscribeAll(client: RespClient<Uint8Array>): void {
+    this.#isReady = true;
     for (const kind of TOPIC_KINDS) {
       const names = [...this.#subscriptions[kind]].map(bytesOf);
-      if (kind === "shard") for (const name of names) this.#send(VERBS[kind][0], name);
-      else if (names.length > 0) this.#send(VERBS[kind][0], ...names);
+      // The channels of one SSUBSCRIBE must be in the same slot.
+      if (kind === "shard") for (const name of names) client.request(VERBS[kind][0], name);
+      else if (names.length > 0) client.request(VERBS[kind][0], ...names);
     }
   }
 
-  #reader(connection: Connection): (chunk: Uint8Array) => void {
-    const scanner = new ReplyScanner();
-    let message = new ReplyCollector(this.onMessage);
-    return (chunk) => {
-      try {
-        for (let at = 0; at < chunk.length;) {
-          const end = scanner.next(chunk, at);
-          if (end < 0) return message.take(chunk, at, chunk.length, false);
-          const whole = message;
-          message = new ReplyCollector(this.onMessage);
-          whole.take(chunk, at, end, true);
-          at = end;
-        }
-      } catch {
-        connection.close(); // no messages, whatever it is
-      }
-    };
+  #onClosed({ kind, reason }: Failure): void {
+    this.#disconnect();
+    if (this.#isClosed) return;
+    this.#retry = after(RETRY_MS, this.#reconnect);
+    if (kind === "auth") this.onFailure(reason);
+    else if (kind === "connect" || kind === "timeout")
+      this.onFailure(`ERR shard ${this.shard.name}: ${reason}`);
   }
 }

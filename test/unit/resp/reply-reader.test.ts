@@ -1,5 +1,6 @@
 // Tests the RESP2 reply parser that slotmesh uses when it acts as a client.
 import { expect, test } from "bun:test";
+import { bytesOf, byteText } from "../../../src/resp/byte-text.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../../src/resp/reply-reader.ts";
 
@@ -39,3 +40,35 @@ test.each(["hello\r\n", "$x\r\n", "*1x\r\n", "+a\rb\r\n", "%1\r\n+a\r\n+b\r\n"])
     expect(() => read([bytes])).toThrow(/reply/);
   },
 );
+
+test.each([1, 7, 1000])("undecoded replies and lines are split correctly in chunks of %d bytes", (size) => {
+  const split = (text: string, next: (reader: ReplyReader) => string | undefined): string[] => {
+    const reader = new ReplyReader();
+    const found: string[] = [];
+    for (let at = 0; at < text.length; at += size) {
+      reader.feed(bytesOf(text.slice(at, at + size)));
+      for (let each = next(reader); each !== undefined; each = next(reader)) found.push(each);
+    }
+    return found;
+  };
+  const replies = ["+OK\r\n", "*2\r\n$3\r\n\xff\r\n\r\n:1\r\n", ">1\r\n_\r\n"];
+  const encoded = split(replies.join(""), (reader) => {
+    const bytes = reader.nextEncoded();
+    return bytes && byteText(bytes);
+  });
+  expect(encoded).toEqual(replies);
+  expect(split(":1 7\r\n\r\n\n-\xff\n+par", (reader) => reader.nextLine())).toEqual([
+    ":1 7",
+    "",
+    "",
+    "-\xff",
+  ]);
+});
+
+test("an unfinished line may have 64 KiB", () => {
+  const reader = new ReplyReader();
+  reader.feed(new Uint8Array(65_536));
+  expect(reader.nextLine()).toBeUndefined();
+  reader.feed(new Uint8Array(1));
+  expect(() => reader.nextLine()).toThrow("the reply line is too long");
+});

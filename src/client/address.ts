@@ -1,0 +1,16 @@
+// Opens the socket of an outbound client connection, over TCP or a Unix socket.
+import type { Address } from "../config/proxy-settings.ts";
+import { formatAddress } from "../io/serving/addresses.ts";
+import { connect, connectAt, type Connection } from "../io/sockets.ts";
+
+/** Without TCP keepalive, a subscriber or a blocked client would not notice that the server's host rebooted. */
+const KEEP_ALIVE_S = 60;
+
+export async function connectTo({ host, port, path }: Address, timeoutMs: number): Promise<Connection> {
+  if (path !== undefined) return connectAt(path, timeoutMs);
+  const connection = await connect(host, port, timeoutMs);
+  connection.keepAlive(KEEP_ALIVE_S);
+  return connection;
+}
+
+export const addressText = ({ host, port, path }: Address): string => path ?? formatAddress(host, port);

@@ -1,0 +1,180 @@
+// The outbound RESP client: one connection to one server, with AUTH, timeouts and pipelining. Callbacks run
+// synchronously from socket events, in the fault domain that created the client. To reconnect, create a new
+// client. See command-link.ts for a promise interface.
+import type { Address } from "../config/proxy-settings.ts";
+import { after, type Timer } from "../io/clock.ts";
+import { contained } from "../io/fault-domain.ts";
+import { reasonOf } from "../io/reason.ts";
+import type { Connection } from "../io/sockets.ts";
+import { encodeRequest, type Part } from "../resp/encode.ts";
+import { NO_PASSWORD, ReplyError } from "../resp/errors.ts";
+import { ReplyReader } from "../resp/reply-reader.ts";
+import { connectTo } from "./address.ts";
+
+export interface Target extends Address {
+  readonly username?: Part | undefined;
+  /** If set, the client sends AUTH and waits for the reply before it sends any other request. */
+  readonly password?: Part | undefined;
+}
+
+export interface Failure {
+  /** `auth`: the server rejected AUTH. `protocol`: a reply could not be parsed. */
+  readonly kind: "connect" | "auth" | "protocol" | "timeout" | "closed";
+  readonly reason: string;
+  /** The system error of a failed connection attempt. */
+  readonly cause?: unknown;
+}
+
+export interface ClientOptions<Reply> {
+  /** Selects the form of the replies, by calling one of the reader's `next` methods. */
+  readonly read: (reader: ReplyReader) => Reply | undefined;
+  readonly connectTimeoutMs: number;
+  /** The connection fails if AUTH takes longer. Default: no limit. */
+  readonly authTimeoutMs?: number;
+  /** The connection fails if the reply to an `ask` takes longer. Default: no limit. */
+  readonly replyTimeoutMs?: number | undefined;
+  /** Also accept a server that requires no password, and therefore rejects AUTH. Default: false. */
+  readonly isAuthOptional?: boolean;
+  /** Called once the connection is established and authenticated. */
+  connected?(localIp: string): void;
+  /** Receives the replies that no `ask` is waiting for: Pub/Sub messages, and replies to `request`. */
+  onReply?(reply: Reply): void;
+  /** Called when the socket has accepted all queued output. */
+  drained?(): void;
+  /** Called once when the connection fails or the server closes it. Not called after `close`. */
+  closed(failure: Failure): void;
+}
+
+interface Pending<Reply> {
+  readonly onReply: (reply: Reply) => void;
+  readonly onFailure: ((failure: Failure) => void) | undefined;
+  readonly timer: Timer | undefined;
+}
+
+const CLOSED: Failure = { kind: "closed", reason: "the connection was closed" };
+const TIMED_OUT: Failure = { kind: "timeout", reason: "no answer" };
+
+/** Recognizes the reply to AUTH of a server without a password, in the wording of Redis 6+ and of Redis 5. */
+export const isNoPasswordError = (error: string): boolean =>
+  error === NO_PASSWORD.message || error === "ERR Client sent AUTH, but no password is set";
+
+export class RespClient<Reply> {
+  #state: "connecting" | "authenticating" | "ready" | "closed" = "connecting";
+  #connection: Connection | undefined;
+  #authTimer: Timer | undefined;
+  readonly #reader = new ReplyReader();
+  /** Requests that wait for the connection to become ready. */
+  readonly #unsent: Uint8Array[] = [];
+  readonly #pending: Pending<Reply>[] = [];
+
+  /** Starts connecting. No callback runs before the constructor returns. */
+  constructor(
+    private readonly target: Target,
+    private readonly options: ClientOptions<Reply>,
+  ) {
+    connectTo(target, options.connectTimeoutMs).then(
+      contained((connection: Connection) => this.#opened(connection)),
+      contained((cause: unknown) => this.#fail({ kind: "connect", reason: reasonOf(cause), cause })),
+    );
+  }
+
+  get isClosed(): boolean {
+    return this.#state === "closed" || this.#connection?.isClosed === true;
+  }
+
+  /** True if the connection is ready and the socket has accepted all output so far. */
+  get isWritable(): boolean {
+    return this.#state === "ready" && !this.isClosed && this.#connection?.queuedBytes === 0;
+  }
+
+  /** Sends encoded requests, or queues them until the connection is ready. The caller may reuse `bytes`. */
+  send(bytes: Uint8Array): void {
+    if (this.#state === "ready") this.#connection?.send(bytes);
+    else if (this.#state !== "closed") this.#unsent.push(new Uint8Array(bytes));
+  }
+
+  request(...parts: readonly Part[]): void {
+    this.send(encodeRequest(parts));
+  }
+
+  /**
+   * Sends a request, and calls `onReply` with its reply or `onFailure` if the connection ends first. Replies
+   * are matched by order, so do not use `ask` while a reply to `request` or a Pub/Sub message can arrive.
+   */
+  ask(parts: readonly Part[], onReply: (reply: Reply) => void, onFailure?: (failure: Failure) => void): void {
+    if (this.#state === "closed") return onFailure?.(CLOSED);
+    this.#pending.push({ onReply, onFailure, timer: this.#failAfter(this.options.replyTimeoutMs) });
+    this.send(encodeRequest(parts));
+  }
+
+  /** Closes the connection or abandons the attempt. Pending `ask` calls receive `failure`. */
+  close(failure = CLOSED): void {
+    this.#state = "closed";
+    this.#authTimer?.stop();
+    this.#connection?.close();
+    for (const { timer, onFailure } of this.#pending.splice(0)) {
+      timer?.stop();
+      onFailure?.(failure);
+    }
+  }
+
+  #opened(connection: Connection): void {
+    if (this.#state === "closed") return connection.close();
+    this.#connection = connection;
+    connection.handler = {
+      received: (chunk) => this.#received(chunk, connection),
+      drained: () => this.options.drained?.(),
+      closed: () => this.#fail(CLOSED),
+    };
+    const { username, password } = this.target;
+    if (password === undefined) return this.#becomeReady(connection);
+    this.#state = "authenticating";
+    this.#authTimer = this.#failAfter(this.options.authTimeoutMs);
+    connection.send(encodeRequest(["AUTH", ...(username === undefined ? [] : [username]), password]));
+  }
+
+  #becomeReady(connection: Connection): void {
+    this.#state = "ready";
+    this.#authTimer?.stop();
+    for (const bytes of this.#unsent.splice(0)) connection.send(bytes);
+    this.options.connected?.(connection.localAddress);
+  }
+
+  #received(chunk: Uint8Array, connection: Connection): void {
+    this.#reader.feed(chunk);
+    if (this.#state === "authenticating") {
+      const reply = this.#parse((reader) => reader.next());
+      if (reply === undefined) return;
+      if (reply instanceof ReplyError && !(this.options.isAuthOptional && isNoPasswordError(reply.message)))
+        return this.#fail({ kind: "auth", reason: reply.message });
+      this.#becomeReady(connection);
+    }
+    while (this.#state === "ready") {
+      const reply = this.#parse(this.options.read);
+      if (reply === undefined) return;
+      const pending = this.#pending.shift();
+      pending?.timer?.stop();
+      if (pending === undefined) this.options.onReply?.(reply);
+      else pending.onReply(reply);
+    }
+  }
+
+  /** Catches only parse errors. An exception from a callback is a bug, and must reach the fault domain. */
+  #parse<T>(read: (reader: ReplyReader) => T | undefined): T | undefined {
+    try {
+      return read(this.#reader);
+    } catch (error) {
+      return void this.#fail({ kind: "protocol", reason: reasonOf(error) });
+    }
+  }
+
+  #failAfter(timeoutMs: number | undefined): Timer | undefined {
+    return timeoutMs === undefined ? undefined : after(timeoutMs, () => this.#fail(TIMED_OUT));
+  }
+
+  #fail(failure: Failure): void {
+    if (this.#state === "closed") return;
+    this.close(failure);
+    this.options.closed(failure);
+  }
+}

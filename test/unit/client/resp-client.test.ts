@@ -1,0 +1,125 @@
+// Tests the outbound RESP client and its promise interface against a scripted server.
+import { expect, test } from "bun:test";
+import { CommandLink, ReplyTimeout, withLinks } from "../../../src/client/command-link.ts";
+import {
+  type ClientOptions,
+  type Failure,
+  RespClient,
+  type Target,
+} from "../../../src/client/resp-client.ts";
+import { configure } from "../../../src/config/start.ts";
+import { NO_PASSWORD } from "../../../src/resp/errors.ts";
+import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
+import { PeerLink } from "../../../src/server/migration/peer-link.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/ports.ts";
+import { startScriptedServer } from "../../support/scripted-server.ts";
+
+const scope = fileScope();
+
+function open(target: Target, options: Partial<ClientOptions<ReplyValue>> = {}) {
+  const events: unknown[] = [];
+  const ended = Promise.withResolvers<Failure>();
+  const client = new RespClient(target, {
+    read: (reader) => reader.next(),
+    connectTimeoutMs: 5000,
+    connected: () => events.push("connected"),
+    onReply: (reply) => events.push(["unrequested", reply]),
+    closed(failure) {
+      events.push(failure.kind);
+      ended.resolve(failure);
+    },
+    ...options,
+  });
+  scope.defer(() => client.close());
+  return { client, events, failure: ended.promise };
+}
+
+test("requests wait for AUTH, replies are matched in order, and further replies go to onReply", async () => {
+  const server = startScriptedServer(scope, (chunk) =>
+    chunk.includes("AUTH") ? "+OK\r\n" : chunk.includes("second") ? ":1\r\n:2\r\n:3\r\n" : "",
+  );
+  const { client, events } = open({ ...server, username: "u", password: "p" });
+  for (const name of ["first", "second"]) client.ask([name], (reply) => events.push([name, reply]));
+  await eventually(() => events.length === 4, 5000);
+  expect(events).toEqual(["connected", ["first", 1], ["second", 2], ["unrequested", 3]]);
+  expect(server.received).toStartWith("*3\r\n$4\r\nAUTH\r\n$1\r\nu\r\n$1\r\np\r\n");
+});
+
+test.each([
+  ["auth", "WRONGPASS no", "-WRONGPASS no\r\n"],
+  ["auth", NO_PASSWORD.message, `-${NO_PASSWORD.message}\r\n`],
+  ["protocol", 'reply is not valid RESP2: "HTTP/1.1 400"', "HTTP/1.1 400\r\n"],
+  ["closed", "the connection was closed", null],
+  ["timeout", "no answer", ""],
+] as const)(
+  "a failed AUTH (%s: %s) is reported once, and no request is sent",
+  async (kind, reason, reply) => {
+    const server = startScriptedServer(scope, () => reply);
+    const { client, events, failure } = open(
+      { ...server, password: "p" },
+      reply === "" ? { authTimeoutMs: 20 } : {},
+    );
+    client.ask(
+      ["PING"],
+      (value) => events.push(value),
+      () => events.push("PING failed"),
+    );
+    expect(await failure).toEqual({ kind, reason });
+    await eventually(() => server.acceptedCount === 1 && server.openCount === 0, 5000);
+    expect(events).toEqual(["PING failed", kind]);
+    expect(server.received).not.toContain("PING");
+  },
+);
+
+test("with isAuthOptional, a server without a password is accepted", async () => {
+  const server = startScriptedServer(scope, () => `-${NO_PASSWORD.message}\r\n`);
+  const { events } = open({ ...server, password: "p" }, { isAuthOptional: true });
+  await eventually(() => events.length > 0, 5000);
+  expect(events).toEqual(["connected"]);
+});
+
+test("a client that is closed while connecting sends nothing and calls nothing", async () => {
+  const server = startScriptedServer(scope, () => "");
+  const { client, events } = open(server);
+  client.request("PING");
+  client.close();
+  await eventually(() => server.acceptedCount === 1 && server.openCount === 0, 5000);
+  expect([events, server.received]).toEqual([[], ""]);
+});
+
+test("a reply timeout closes a link", async () => {
+  const link = await CommandLink.open(
+    startScriptedServer(scope, () => ""),
+    5000,
+    20,
+  );
+  expect(await link.ask("PING").catch((error: unknown) => error)).toBeInstanceOf(ReplyTimeout);
+  expect(link.isClosed).toBe(true);
+});
+
+test("withLinks closes the other links if one connection is refused", async () => {
+  const server = startScriptedServer(scope, () => "");
+  const openings = [server, { ...server, port: await freePort() }].map((target) =>
+    CommandLink.open(target, 5000),
+  );
+  expect(await withLinks(openings, async () => {}).catch((error: unknown) => error)).toMatchObject({
+    code: "ECONNREFUSED",
+  });
+  expect((await openings[0]!).isClosed).toBe(true);
+});
+
+test("a peer link sends the bytes of a masterauth that is not ASCII", async () => {
+  const server = startScriptedServer(scope, () => "-WRONGPASS no\r\n");
+  const config = configure(["--masterauth", "gr\xc3\xbcn"]);
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const link = new PeerLink(config, { ip: server.host, port: server.port }, 5000, {
+    connected() {},
+    onLine() {},
+    closed: resolve,
+  });
+  expect(await promise).toBe("authentication with masterauth failed: WRONGPASS no");
+  expect(link.isClosed).toBe(true);
+  expect(server.received).toBe("*2\r\n$4\r\nAUTH\r\n$5\r\ngr\xc3\xbcn\r\n");
+});
