@@ -37,6 +37,8 @@ export class File {
   #unsynced: Change[] = [];
   /** Number of changes before the first element of `#unsynced`. */
   #settledCount = 0;
+  /** Numbers of the blocks whose cached data a failed fsync has marked clean without writing it. */
+  readonly #lostBlocks = new Set<number>();
 
   constructor(
     readonly inode: number,
@@ -56,6 +58,7 @@ export class File {
       bytes: copyWithoutTrailingZeros(data),
     };
     apply(write, this.cache);
+    if (this.#lostBlocks.size > 0) for (const block of blocksOf(write)) this.#markDirty(block);
     this.#unsynced.push(write);
   }
 
@@ -79,8 +82,21 @@ export class File {
   dropWrites(version: number): void {
     for (let i = 0; i < version - this.#settledCount; i++) {
       const change = this.#unsynced[i]!;
-      if (change.kind === "write") this.#unsynced[i] = { kind: "lost", size: change.to };
+      if (change.kind !== "write") continue;
+      this.#unsynced[i] = { kind: "lost", size: change.to };
+      for (const block of blocksOf(change)) this.#lostBlocks.add(block);
     }
+    for (const change of this.#unsynced.slice(Math.max(0, version - this.#settledCount)))
+      if (change.kind === "write") for (const block of blocksOf(change)) this.#markDirty(block);
+  }
+
+  /** The kernel writes whole pages, so a new write to a block also restores the block's lost data. */
+  #markDirty(block: number): void {
+    if (!this.#lostBlocks.delete(block)) return;
+    const [from, bytes] = [block * BLOCK_BYTES, new Uint8Array(BLOCK_BYTES)];
+    const count = this.cache.read(from, bytes);
+    if (count > 0)
+      this.#unsynced.push({ kind: "write", from, to: from + count, bytes: bytes.subarray(0, count) });
   }
 
   /** @param canZeroTail false to rule out a size that covers missing data */
@@ -88,6 +104,7 @@ export class File {
     if (this.#unsynced.length > 0) this.#keepRandomChanges(random, canZeroTail);
     this.#settledCount = this.version;
     this.#unsynced = [];
+    this.#lostBlocks.clear();
     this.cache = this.#durable.clone();
   }
 
@@ -125,6 +142,10 @@ export class File {
 }
 
 const sectorEnd = (offset: number): number => (Math.floor(offset / SECTOR_BYTES) + 1) * SECTOR_BYTES;
+
+function* blocksOf({ from, to }: Write): Iterable<number> {
+  for (let block = Math.floor(from / BLOCK_BYTES); block * BLOCK_BYTES < to; block++) yield block;
+}
 
 function apply(change: Change, content: Content): void {
   if (change.kind === "write") content.write(change.from, change.to, change.bytes);
