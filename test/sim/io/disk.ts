@@ -1,6 +1,6 @@
-// An in-memory implementation of the system calls in src/io/files/file-system.ts. Each simulated machine has one
-// volume. A path outside the volumes does not exist, so a simulation never depends on the files of the host.
-// Symbolic links, special files and permissions are not simulated.
+// An in-memory implementation of the system calls in src/io/files/file-system.ts. Each simulated machine has
+// one volume. A path outside the volumes does not exist, so a simulation never depends on the files of the
+// host. Symbolic links, special files and permissions are not simulated.
 import { constants, type RmOptions } from "node:fs";
 import { posix } from "node:path";
 import {
@@ -40,7 +40,9 @@ export class SimulatedDisk implements FileSystem {
 
   constructor(private readonly environment: DiskEnvironment) {}
 
-  /** Routes the file operations of src/io to this disk. Returns a function that restores the real file system. */
+  /**
+   * Routes the file operations of src/io to this disk. Returns a function that restores the real file system.
+   */
   install(): () => void {
     return replaceFileSystem(this);
   }
@@ -81,7 +83,10 @@ export class SimulatedDisk implements FileSystem {
     return this.#nextDescriptor++;
   }
 
-  /** Also accepts a descriptor that `killProcess` has closed, because the killed node still aborts its resources. */
+  /**
+   * Also accepts a descriptor that `killProcess` has closed, because the killed node still aborts its
+   * resources.
+   */
   closeSync(file: number): void {
     const handle = this.#handles.get(file);
     if (handle === undefined) throw systemError("EBADF", "close");

@@ -34,7 +34,10 @@ export class Content {
     this.size = size;
   }
 
-  /** Fills `into` with the bytes at offset `from`. Returns their count, which is smaller at the end of the file. */
+  /**
+   * Fills `into` with the bytes at offset `from`. Returns their count, which is smaller at the end of the
+   * file.
+   */
   read(from: number, into: Uint8Array): number {
     const count = Math.max(0, Math.min(into.length, this.size - from));
     const stored = this.#buffer.subarray(from, from + count);

@@ -1,4 +1,5 @@
-// Tests the faults of the simulated disk: killed processes, power failures, a full disk and slow or failing fsyncs.
+// Tests the faults of the simulated disk: killed processes, power failures, a full disk and slow or failing
+// fsyncs.
 import { expect, test } from "bun:test";
 import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { recoverFromJournal } from "../../../../src/io/append-file/sync-journal.ts";

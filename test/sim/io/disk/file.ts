@@ -1,9 +1,11 @@
 // A simulated regular file: its content in the page cache, its content on disk, and the unsynced changes in
 // between. A power failure follows the rules of ext4 with data=ordered:
 //
-// - Appends and truncations reach the disk in order. The last surviving append may end at any sector boundary.
+// - Appends and truncations reach the disk in order. The last surviving append may end at any sector
+//   boundary.
 // - Overwritten sectors reach the disk independently of each other. A single sector is never torn.
-// - The size may cover missing data only in the last block that was already allocated. That data reads as zeros.
+// - The size may cover missing data only in the last block that was already allocated. That data reads as
+//   zeros.
 import { Content, copyWithoutTrailingZeros } from "./content.ts";
 
 export const SECTOR_BYTES = 512;
@@ -17,10 +19,15 @@ interface Write {
   readonly bytes: Uint8Array;
 }
 
-/** `lost` is a write whose fsync failed: the file has grown to `size`, but the data never reaches the disk. */
+/**
+ * `lost` is a write whose fsync failed: the file has grown to `size`, but the data never reaches the disk.
+ */
 type Change = Write | { readonly kind: "truncate" | "lost"; readonly size: number };
 
-/** Returns how many of `count` ordered changes survive a power failure. None and all are the likeliest results. */
+/**
+ * Returns how many of `count` ordered changes survive a power failure. None and all are the likeliest
+ * results.
+ */
 export function survivorCount(count: number, random: () => number): number {
   const choice = random();
   if (choice < 0.4) return 0;
@@ -76,8 +83,8 @@ export class File {
   }
 
   /**
-   * Discards the writes before `version`, as Linux does when it marks pages clean after a write error. The data
-   * stays readable in the page cache, but a later successful fsync does not write it.
+   * Discards the writes before `version`, as Linux does when it marks pages clean after a write error. The
+   * data stays readable in the page cache, but a later successful fsync does not write it.
    */
   dropWrites(version: number): void {
     for (let i = 0; i < version - this.#settledCount; i++) {

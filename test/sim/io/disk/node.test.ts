@@ -65,7 +65,8 @@ test.each(pickSeeds(3))("appendfsync always loses no synced write in a crash (se
       const text = "x".repeat(random.between(1, random.pick([100, 2000, 50_000])));
       length += text.length;
       expect(await machine.ask("APPEND", "key", text)).toBe(`:${length}\r\n`);
-      // A `Peer` has no socket, so the node does not hold back its replies. WAITAOF confirms the fsync instead.
+      // A `Peer` has no socket, so the node does not hold back its replies. WAITAOF confirms the fsync
+      // instead.
       expect(await machine.ask("WAITAOF", "1", "0", "0")).toBe("*2\r\n:1\r\n:0\r\n");
       if (random.chance(0.1)) await machine.ask("BGREWRITEAOF");
     }

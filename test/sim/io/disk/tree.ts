@@ -1,6 +1,6 @@
-// The directories of a simulated volume. Creations, renames and unlinks are atomic and reach the disk in order,
-// as in the journal of ext4. Only an fsync of an affected directory forces them to disk. An fsync of a file does
-// not, because POSIX does not promise that.
+// The directories of a simulated volume. Creations, renames and unlinks are atomic and reach the disk in
+// order, as in the journal of ext4. Only an fsync of an affected directory forces them to disk. An fsync of a
+// file does not, because POSIX does not promise that.
 import { systemError } from "./errors.ts";
 import { File, survivorCount } from "./file.ts";
 
@@ -41,7 +41,9 @@ export class Tree {
     this.sync(this.#version);
   }
 
-  /** Looks up a normalized path at or below the mount point. Throws if the parent directory does not exist. */
+  /**
+   * Looks up a normalized path at or below the mount point. Throws if the parent directory does not exist.
+   */
   resolve(path: string, syscall: string): Link {
     const link = this.tryResolve(path);
     if (typeof link === "string") throw systemError(link, syscall, path);

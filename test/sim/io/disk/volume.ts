@@ -11,7 +11,9 @@ export interface DiskEnvironment {
   /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly nowMs: () => number;
-  /** Completes a background operation of the machine at `root`. `run` may be dropped if its process is killed. */
+  /**
+   * Completes a background operation of the machine at `root`. `run` may be dropped if its process is killed.
+   */
   schedule(root: string, delayMs: number, run: () => void): void;
   /** Advances the time during a blocking fsync. */
   block(ms: number): void;
@@ -38,11 +40,13 @@ export class Volume {
   /** While true, every fsync fails with EIO when it finishes. */
   failsFsync = false;
   /**
-   * If true, the data of a failed fsync never reaches the disk, as on Linux. If false, the data stays dirty and
-   * the next successful fsync writes it, as on FreeBSD.
+   * If true, the data of a failed fsync never reaches the disk, as on Linux. If false, the data stays dirty
+   * and the next successful fsync writes it, as on FreeBSD.
    */
   dropsFailedWrites = true;
-  /** If true, a power failure may leave zeros in place of the data that was appended to a file's last block. */
+  /**
+   * If true, a power failure may leave zeros in place of the data that was appended to a file's last block.
+   */
   canZeroTail = false;
   readonly tree: Tree;
   readonly handles = new Set<Handle>();
@@ -69,7 +73,9 @@ export class Volume {
     return [...files].reduce((sum, file) => sum + file.cache.size, 0);
   }
 
-  /** Closes all descriptors, releases the locks and cancels background operations. The page cache survives. */
+  /**
+   * Closes all descriptors, releases the locks and cancels background operations. The page cache survives.
+   */
   killProcess(): void {
     this.#killCount++;
     this.handles.clear();
@@ -94,7 +100,9 @@ export class Volume {
     return typeof link !== "string" && link.entry instanceof File ? link.entry.cache.toBuffer() : undefined;
   }
 
-  /** Durably creates or overwrites a file, regardless of injected faults. `path` may be relative to the root. */
+  /**
+   * Durably creates or overwrites a file, regardless of injected faults. `path` may be relative to the root.
+   */
   write(path: string, data: string | Uint8Array): void {
     const absolute = posix.resolve(this.root, path);
     this.makeDirectory(posix.dirname(absolute));
