@@ -127,7 +127,7 @@ function installSignalHandlers(node: Node, removePidFile: () => void): void {
     }
     if (!isInProgress) signalledAtMs = nowMs();
     node.log.write("warning", `Received ${signal} scheduling shutdown...`);
-    node.shutdown.request(signalRequest(node, signal), () => {});
+    node.shutdown.request(signalRequest(node.config, signal), () => {});
   };
   // Handle the signal in the node's fault domain (the scope that owns the node's open files, see
   // io/fault-domain.ts), as for a client's SHUTDOWN. If the save is then aborted, the domain removes its

@@ -4,11 +4,13 @@ import { pause, Sequence } from "../io/clock.ts";
 import { makeDirectory, removeDirectory } from "../io/disk.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import { printError } from "../io/process.ts";
+import { StartError } from "../io/serving/start-error.ts";
 import { socketsReleased } from "../io/sockets.ts";
 import { writeBatch } from "../io/write-batch.ts";
 import { passwordOf, reachableHost } from "../admin/node-address.ts";
 import type { Target } from "../client/resp-client.ts";
 import type { Cluster } from "../server/cluster/cluster.ts";
+import { logStartupError } from "../server/lifecycle/startup-errors.ts";
 import type { Node } from "../server/node.ts";
 import type { OnCrash } from "./api.ts";
 import { trackNode } from "./clock.ts";
@@ -42,7 +44,10 @@ export class EmbeddedNode {
   async start(): Promise<void> {
     const { node, onCrash } = this;
     trackNode(node);
-    await node.start();
+    await node.start().catch((error: unknown) => {
+      if (error instanceof StartError) logStartupError(node.config, error);
+      throw error;
+    });
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));

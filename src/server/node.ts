@@ -1,26 +1,15 @@
-// One node: the engine, its clients and its place in the cluster, put together. What each part does is told where it
-// is written; here they only meet.
-import {
-  IMPORTING_DATABASE,
-  EXPORTED_DATABASE,
-  CLASS_NEW,
-  EXPIRED_ALIVE,
-  LARGEST_STRING,
-  STATE_KEEP_EXPIRED,
-  STATE_STRING_MAX,
-} from "../../assembly/abi.ts";
+// One node. Constructs the modules layer by layer and connects them. No module imports this file.
+import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../../assembly/abi.ts";
 import { commandTable } from "../commands/families.ts";
 import type { CommandTable } from "../commands/table.ts";
 import type { Server } from "../commands/context.ts";
 import { ReplyArena } from "../engine/arena.ts";
-import { isChange } from "../engine/events.ts";
 import { Args } from "../engine/args.ts";
 import { Keys } from "../engine/keys.ts";
 import { Memory } from "../engine/memory.ts";
 import { Rdb } from "../engine/rdb.ts";
 import { RequestArena } from "../engine/request-memory.ts";
 import { nowMs } from "../io/clock.ts";
-import { absolute, checkDirectoryAccess } from "../io/disk.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import { randomFraction, randomWords } from "../io/random.ts";
 import { MutationLog } from "../log/mutation-log.ts";
@@ -40,7 +29,7 @@ import type { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
 import { NodeSlotStats } from "./cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
-import { crashReport, errorLine } from "./introspection/crash-report.ts";
+import { logCrash } from "./lifecycle/crash-log.ts";
 import { Cron } from "./base/cron.ts";
 import { NodeStatus } from "./base/status.ts";
 import { checkClients } from "./connections/client-checks.ts";
@@ -62,13 +51,12 @@ import { RequestFaults } from "./execution/faults.ts";
 import { Emitter } from "./base/emitter.ts";
 import { Gates } from "./base/gates.ts";
 import { Ports } from "./connections/ports.ts";
-import { Log } from "../io/serving/log.ts";
+import type { Log } from "../io/serving/log.ts";
 import { LatencyMonitor } from "./base/latency-monitor.ts";
 import { Pauses } from "./writes/pauses.ts";
 import { MetricsPort } from "./introspection/metrics/port.ts";
 import { NodeAof } from "./persistence/aof/aof.ts";
-import { StepPacer } from "./base/step-pacer.ts";
-import { type LoadProgress, WORK_US } from "./persistence/stepped-load.ts";
+import type { LoadProgress } from "./persistence/stepped-load.ts";
 import { NodePersistence } from "./persistence/persistence.ts";
 import { NodeReplication } from "./replication/replication.ts";
 import { ImportStaging } from "./migration/atomic/import-staging.ts";
@@ -86,21 +74,20 @@ import { Snapshots } from "./persistence/snapshots.ts";
 import { KeyFeed } from "./writes/key-feed.ts";
 import { KeyTracking } from "./pubsub/tracking.ts";
 import { NodeTransactions } from "./execution/transactions.ts";
-import { StartError } from "../io/serving/start-error.ts";
 import type * as SentinelRole from "./sentinel/role.ts";
 import type { Sentinel } from "./sentinel/sentinel.ts";
 import { DeclaredFlags } from "./execution/scripting/declared-flags.ts";
 import { NodeFunctions } from "./execution/scripting/functions.ts";
 import { NodeScripting } from "./execution/scripting/scripting.ts";
-import { logStartupError } from "./lifecycle/startup-errors.ts";
+import { recoverStep } from "./lifecycle/recovery.ts";
+import { openDirectory, openLog } from "./lifecycle/setup.ts";
+import { startUp } from "./lifecycle/startup.ts";
+import { keyEventRouter } from "./pubsub/key-events.ts";
 import { NodeRole } from "./base/role.ts";
 import { Stats } from "./base/stats.ts";
 import { ReplicaExpiries } from "./writes/replica-expiries.ts";
 import { SteppedRestores } from "./execution/stepped-restores.ts";
 import { BlockedClients } from "./pubsub/blocked-clients.ts";
-
-/** What is loaded in so long is in memory before the node serves at all, microseconds. */
-const FIRST_LOAD_US = 50_000;
 
 export class Node implements Server {
   readonly table: CommandTable;
@@ -130,18 +117,15 @@ export class Node implements Server {
   readonly conditions: Conditions;
   readonly gates: Gates;
   readonly admission: Admission;
-  /** What a test wants answered otherwise. */
   readonly faults = new RequestFaults(this);
   readonly pauses: Pauses;
   readonly feed: KeyFeed;
   readonly replicaExpiries: ReplicaExpiries;
   readonly latencyMonitor = new LatencyMonitor();
   readonly metrics: MetricsPort;
-  /** Whatever changes keys runs in it. */
   readonly frame: ExecutionFrame;
   readonly databases: NodeDatabases;
   readonly slotDeletions: SlotDeletions;
-  /** Of slots that another node serves from now on. */
   readonly disownedKeys: SlotKeyInvalidator;
   readonly importInvalidations: ImportInvalidations;
   readonly slotStats: NodeSlotStats;
@@ -160,58 +144,48 @@ export class Node implements Server {
   readonly replication: NodeReplication;
   readonly migration: NodeMigration;
   readonly slotMigrations: NodeSlotMigrations;
-  /** Slots that another node hands over. */
   readonly importStaging: ImportStaging;
-  /** Those that this node hands over. */
   readonly exportTracker: ExportTracker;
   readonly restores: SteppedRestores;
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
-  /** Undefined on a server. */
+  /** Undefined unless the node is a sentinel. */
   readonly sentinel: Sentinel | undefined;
-  /** Where relative paths begin. */
+  /** The absolute `dir`, against which relative paths are resolved. */
   readonly directory: string;
-  /** Stays when CONFIG SET moves the port: peers know this one. */
+  /** Does not change with CONFIG SET port, because peers know this port. */
   readonly busPort: number;
 
   readonly router: Router;
   readonly context: RequestContext;
   readonly observer: CommandObserver;
-  /** A new one when it is to count requests by slot, or no more: either way it does no more than it must. */
+  /** Replaced when slot statistics are switched, so that they cost nothing while they are off. */
   dispatcher: Dispatcher;
   readonly admin: Admin;
-  readonly shutdown = new Shutdown(this);
-  /** Whatever the node does by itself or is asked for over its sockets runs in it. */
+  readonly shutdown: Shutdown;
+  /** Runs all of the node's timer and socket callbacks. */
   readonly domain: FaultDomain;
-  /** A fault of our own has ended the node, which is closed: whoever runs it need not stop it. */
+  /** Called after a crash. The node is already closed. */
   onCrash: (cause: unknown) => void = () => {};
-  /** SHUTDOWN was said; whoever runs the node may have more to do than stopping it. */
+  /** Called when a shutdown has saved the data. Must stop the node. */
   onShutdown: () => void = () => this.stop();
 
-  /** Throws StartError when the directory or nodes.conf cannot be used, FatalConfigError where a command cannot be renamed. */
+  /** Throws a StartError if `dir` or nodes.conf is unusable, a FatalConfigError if `rename-command` fails. */
   constructor(
     readonly config: Config,
-    /** False when the directory is removed once this process ends: nothing in it needs to survive a crash. */
+    /** False if the directory is temporary, so that its files need not survive a crash. */
     readonly isDurable = true,
-    /** With the configuration of a sentinel: it holds no data and knows other commands. */
+    /**
+     * Required for a sentinel's configuration. It is a parameter so that a server does not load the module.
+     */
     sentinelRole?: typeof SentinelRole,
   ) {
-    const table = sentinelRole?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
-    this.table = renameCommands(table, config.renames);
+    const commands = sentinelRole?.sentinelTable(() => this.#requireSentinel()) ?? commandTable;
+    const table = (this.table = renameCommands(commands, config.renames));
     this.stats = new Stats(this.table.rows.length);
     this.busPort = config.busPort;
-    this.directory = absolute(config.path("dir"));
-    const directoryError = checkDirectoryAccess(this.directory, !config.isSentinel);
-    if (directoryError !== undefined)
-      throw new StartError(`cannot use dir ${this.directory}: ${directoryError}`);
-    config.recordPath("dir", this.directory); // as CONFIG GET and a rewritten file are to name it
-    const logfile = config.path("logfile");
-    this.log = new Log(logfile === "" ? undefined : absolute(logfile, this.directory), nowMs);
-    if (sentinelRole !== undefined) this.log.role = "X";
-    const logError = this.log.checkWritable();
-    if (logError !== undefined) throw new StartError(`cannot open the log file ${logfile}: ${logError}`);
-    config.watch("loglevel", (level) => (this.log.level = level));
-    config.watch("log-format", (format) => (this.log.format = format));
+    this.directory = openDirectory(config);
+    this.log = openLog(config, this.directory);
     this.memory.nowMs = nowMs();
     this.mutations.add(this.backlog);
     limitClients(config, this.log);
@@ -221,10 +195,9 @@ export class Node implements Server {
     // base
     const status = (this.status = new NodeStatus(log));
     this.domain = status.domain;
-    status.failed.on((cause) => this.#logCrash(cause));
     status.crashed.on((cause) => this.onCrash(cause));
     const frame = (this.frame = new ExecutionFrame(memory, changes, backlog));
-    const cron = (this.cron = new Cron({ config, table: this.table, memory, stats, frame }));
+    const cron = (this.cron = new Cron({ config, table, memory, stats, frame }));
     this.conditions = new Conditions(config, this.role);
     this.gates = new Gates(this.table, this.conditions);
 
@@ -234,22 +207,24 @@ export class Node implements Server {
     this.ports = new Ports({ config, directory, domain, log });
 
     // writes
-    const { clients, gates, role } = this;
+    const { clients, conditions, gates, role } = this;
     const feed = (this.feed = new KeyFeed(memory));
-    const pauses = (this.pauses = new Pauses({ gates, clients, memory, role, conditions: this }));
+    const pauses = (this.pauses = new Pauses({ gates, clients, memory, role, conditions }));
     const deletions = { config, keys, changes, latencyMonitor, pauses };
-    this.eviction = new Eviction({ ...deletions, memory, role, conditions: this, cron });
+    this.eviction = new Eviction({ ...deletions, memory, role, conditions, cron });
     this.replicaExpiries = new ReplicaExpiries({ clients, config, feed, keys, memory, role });
     this.expiry = new ActiveExpiry({ ...deletions, stats, replicaExpiries: this.replicaExpiries });
     this.defrag = new Defrag({ config, memory, keys });
     this.idleMemory = new IdleMemory(memory, config);
 
     // pubsub
-    this.pubsub = new NodePubSub(this);
-    this.notifications = new Notifications(this.memory, this.pubsub, this.pushes, config);
-    this.tracking = new KeyTracking(this);
-    this.blockedClients = new BlockedClients(this);
-    this.blocking = new BlockedKeys(this);
+    const { args, replies, reply } = this;
+    const pubsub = (this.pubsub = new NodePubSub({ pushes, keys, replyBarrier }));
+    this.notifications = new Notifications(memory, pubsub, pushes, config);
+    const tracking = (this.tracking = new KeyTracking({ table, args, config, pushes, clients, feed, gates }));
+    const blockedClients = (this.blockedClients = new BlockedClients({ replies, reply, pushes, stats }));
+    const blocking = (this.blocking = new BlockedKeys({ memory, keys, table, blockedClients }));
+    changes.listener = keyEventRouter(blocking, feed, this.notifications);
 
     // execution
     this.transactions = new NodeTransactions(this);
@@ -260,7 +235,7 @@ export class Node implements Server {
 
     // persistence
     this.snapshots = new Snapshots(this);
-    const { blocking, conditions, functions, rdb, scripting, snapshots, tracking, transactions } = this;
+    const { functions, rdb, scripting, snapshots, transactions } = this;
     const clusterEnabled = config.flag("cluster-enabled");
     const keyspace = { memory, keys, rdb, clusterEnabled, loadedDatabases: this.loadedDatabases };
     const dispatcher: Pick<Dispatcher, "receive"> = {
@@ -284,7 +259,7 @@ export class Node implements Server {
     frame.stalled.on(() => this.cluster?.reportReplication());
 
     // migration
-    const { blockedClients, eviction } = this;
+    const { eviction } = this;
     const { master } = this.replication;
     const deleting = { keyspace, changes, feed, pauses, frame, snapshots };
     this.migration = new NodeMigration({
@@ -314,16 +289,24 @@ export class Node implements Server {
     this.disownedKeys = new SlotKeyInvalidator(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
+    pubsub.slotStats = blockedClients.slotStats = this.slotStats;
+    pubsub.cluster = this.cluster;
     clients.bus = aof.bus = this.cluster?.bus;
     if (this.cluster !== undefined) this.slotMigrations.attach(this.cluster);
     this.sentinel = sentinelRole === undefined ? undefined : new sentinelRole.Sentinel(this);
 
+    // lifecycle; SHUTDOWN and INFO use it
+    const { cluster, replication, slotDeletions } = this;
+    const keysInFlight = this.migration.inFlight;
+    const finalSave = { conditions, keys, changes, frame, scripting, persistence, aof, slotDeletions };
+    this.shutdown = new Shutdown({ ...finalSave, config, log, pauses, replication, cluster, keysInFlight });
+    this.shutdown.finished.on(() => this.onShutdown());
+    status.failed.on((cause) => logCrash({ config, log, memory, table, clients }, cause));
+    this.#scheduleTasks();
+
     // introspection
     this.admin = new Admin(this);
     this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
-
-    // lifecycle
-    this.#scheduleTasks();
 
     // execution, until its dependencies on higher layers are removed
     this.router = new Router(this.table, this.requests, this.args, this.cluster?.routing, this.declared);
@@ -343,14 +326,8 @@ export class Node implements Server {
       this.restores.onClientClosed(client);
     });
     this.#watchConfig();
-    this.changes.listener = (change) => {
-      if (change.database === IMPORTING_DATABASE) return;
-      // Our master deletes a key of a slot that has left: to others it is where it was.
-      const event = change.database === EXPORTED_DATABASE ? { ...change, database: 0 } : change;
-      if (event.kind < CLASS_NEW) return this.blocking.signalReady(event);
-      if (this.feed.isActive && isChange(event.kind)) this.feed.onEngineEvent(event);
-      this.notifications.notify(event);
-    };
+    const { context, observer } = this;
+    blocking.hooks = { context, observer, keysInFlight, snapshots, cluster, backlog, aof };
   }
 
   /** Registers the periodic and background tasks, in the order in which they run. */
@@ -368,9 +345,6 @@ export class Node implements Server {
     const { config, memory, rdb } = this;
     watchEncodingLimits(config, memory);
     config.watch("rdbcompression", (on) => (rdb.compression = on));
-    config.watch("proto-max-bulk-len", (bytes) =>
-      memory.setU32(STATE_STRING_MAX, Math.min(bytes, LARGEST_STRING)),
-    );
     config.watch("cluster-slot-stats-enabled", (kept) => {
       if (this.slotStats.enable(kept)) this.dispatcher = this.#newDispatcher();
     });
@@ -398,95 +372,32 @@ export class Node implements Server {
   }
 
   /**
-   * Opens the ports and loads the data; while that takes long, whoever asks is told so. Rejects with a StartError when a
-   * port cannot be had or the data cannot be loaded.
-   * @param onServing called when clients are answered; a small data set is in memory by then
+   * Opens the ports and loads the data. Rejects with a StartError if either fails.
+   * @param onServing called when clients are accepted; a small data set is loaded by then
    */
-  async start(onServing: () => void = () => {}): Promise<void> {
-    this.conditions.isStarting.value = true;
-    try {
-      await this.domain.within(() => this.#listen());
-      if (this.domain.hasEnded) throw new Error("the node stopped during startup");
-      let isLoaded = this.domain.within(() => this.#begin());
-      onServing();
-      const pacer = new StepPacer(this.stats, WORK_US);
-      while (!isLoaded) {
-        await new Promise<void>((resolve) => pacer.next(resolve));
-        if (this.domain.hasEnded) throw new Error("the node crashed while loading its data");
-        if (this.status.isStopped) throw new StartError("shutdown requested before the data was loaded");
-        isLoaded = this.domain.within(() => this.#load());
-        if (isLoaded) this.domain.within(() => this.#onLoaded());
-      }
-    } catch (error) {
-      if (error instanceof StartError) {
-        logStartupError(this.config, error);
-        this.stop();
-      } else {
-        this.domain.fail(error);
-      }
-      throw error;
-    }
+  start(onServing: () => void = () => {}): Promise<void> {
+    const { admin, aof, clients, cluster, conditions, config, cron, frame, metrics, persistence, ports } =
+      this;
+    const {
+      exportTracker,
+      importStaging,
+      replication,
+      sentinel,
+      slotDeletions,
+      slotMigrations,
+      stats,
+      status,
+    } = this;
+    const slots = { exportTracker, importStaging, slotDeletions, slotMigrations };
+    const recovery = { ...slots, config, frame, persistence, aof, replication, cluster, admin };
+    const loadStep = (budgetUs?: number): boolean => recoverStep(recovery, budgetUs);
+    const services = { cron, clients, ports, metrics, replication, cluster, sentinel };
+    return startUp({ ...services, config, status, conditions, stats, loadStep }, onServing, () =>
+      this.stop(),
+    );
   }
 
-  async #listen(): Promise<void> {
-    const { config } = this;
-    const hosts = config.value("bind");
-    const opening = [
-      this.ports.open(),
-      this.cluster?.listen(hosts),
-      this.metrics.move(hosts, config.number("metrics-port")),
-    ];
-    // Each has ended before anybody stops what the other has opened.
-    for (const result of await Promise.allSettled(opening)) {
-      if (result.status === "rejected") throw result.reason;
-    }
-  }
-
-  /** @returns whether all data is in memory: a small file is, before anybody is served */
-  #begin(): boolean {
-    const isLoaded = this.sentinel !== undefined || this.#load(FIRST_LOAD_US);
-    this.conditions.isStarting.value = !isLoaded;
-    this.cluster?.start(!isLoaded);
-    this.ports.serve((connection) => this.clients.accept(connection));
-    this.replication.start();
-    if (isLoaded) this.cluster?.loaded();
-    this.sentinel?.start();
-    this.cron.start();
-    return isLoaded;
-  }
-
-  /** Loads some of what the last run left on disk; true = that is all. */
-  #load(budgetUs?: number): boolean {
-    const { persistence, replication } = this;
-    const isMaster = this.cluster?.isMaster ?? this.config.value("replicaof") === undefined;
-    if (!persistence.isLoading) {
-      persistence.beginLoading(isMaster, (history) => replication.resume(history, isMaster));
-    }
-    if (!persistence.continueLoading(budgetUs)) return false;
-    if (this.config.flag("appendonly")) {
-      this.aof.begin();
-      this.admin.resetStatistics(); // nobody has asked for what was done again
-    }
-    if (isMaster) this.#recoverSlotMigrations();
-    return true;
-  }
-
-  /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
-  #recoverSlotMigrations(): void {
-    this.importStaging.recover();
-    const transferred = this.exportTracker.recover();
-    if (this.cluster !== undefined) this.slotMigrations.recover(transferred);
-    this.frame.run(() => this.slotDeletions.finish());
-  }
-
-  /** It took long, and others were served meanwhile. */
-  #onLoaded(): void {
-    this.conditions.isStarting.value = false;
-    this.replication.loaded();
-    this.cluster?.loaded();
-  }
-
-  /** Closes everything at once. What is to be saved has been saved before: see shutdown.ts. */
+  /** Closes everything immediately, without saving. For an orderly shutdown, see `shutdown`. */
   stop(): void {
     this.status.isStopped = true;
     this.cron.stop();
@@ -503,11 +414,6 @@ export class Node implements Server {
     this.persistence.stop();
     this.cluster?.stop();
     this.sentinel?.stop();
-  }
-
-  #logCrash(cause: unknown): void {
-    const lines = this.config.flag("crash-log-enabled") ? crashReport(this, cause) : [errorLine(cause)];
-    for (const line of lines) this.log.write("warning", line);
   }
 
   simulateCrash(): void {
@@ -530,12 +436,12 @@ export class Node implements Server {
     return this.config.number("databases");
   }
 
-  /** Databases that data may be loaded into. */
+  /** Number of databases that loaded data may use. */
   get loadedDatabases(): number {
     return this.config.flag("cluster-enabled") ? 1 : this.databaseCount;
   }
 
-  /** Data on its way into memory, from the disk or from our master: no key is served meanwhile. */
+  /** Progress of the current load, from disk or from the master. */
   get loading(): LoadProgress | undefined {
     return this.persistence.loading ?? this.replication.loading;
   }

@@ -1,19 +1,21 @@
-// A master that ends on purpose gives its slots to its best replica first (`auto-failover-on-shutdown`): clients wait for some
-// milliseconds, where they would for the node timeout. It asks the replica for what an operator would, so that any will do, a
-// redis-server too. If that one does not take over, the next best is asked.
+// Implements `auto-failover-on-shutdown`: before a master shuts down, it fails over to its best replica, so
+// clients wait for milliseconds instead of the node timeout. The master sends CLUSTER FAILOVER, which a
+// redis-server replica understands too. If that replica does not take over, the master asks the next one.
 import type { ClusterState } from "../../cluster/state.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../cluster/node.ts";
+import type { Config } from "../../config/config.ts";
+import type { Log } from "../../io/serving/log.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { PeerLink } from "../migration/peer-link.ts";
+import type { NodeReplication } from "../replication/replication.ts";
 import type { ReplicaLink } from "../replication/replica-link.ts";
-import type { Node } from "../node.ts";
 
-/** A replica gives up after so long. */
+/** Equal to a replica's timeout for a manual failover. */
 const ATTEMPT_TIMEOUT_MS = 5000;
 
 /**
- * The replicas that may take over from this master; none if it has no slots. Those with a bus link come first, then those that receive the
- * stream, then those with most data. The offset of a disconnected replica may belong to another history.
+ * Returns the replicas that may take over, or none if this master has no slots. Sorts by bus link, then by
+ * replication link, then by offset: a disconnected replica's offset may belong to another history.
  */
 function failoverCandidates(state: Readonly<ClusterState>, links: readonly ReplicaLink[]): ClusterNode[] {
   const { myself } = state;
@@ -33,27 +35,34 @@ function failoverCandidates(state: Readonly<ClusterState>, links: readonly Repli
     );
 }
 
+export interface FailoverParts {
+  readonly config: Config;
+  readonly log: Log;
+  readonly replication: NodeReplication;
+  readonly cluster: { readonly state: Readonly<ClusterState> } | undefined;
+}
+
 export class ShutdownFailover {
-  /** The replica that is being asked; undefined = none is left. */
+  /** The current request. Undefined if no candidate is left. */
   #attempt: { readonly link: PeerLink; readonly timer: Timer } | undefined;
   readonly #asked = new Set<ClusterNode>();
 
-  /** @returns undefined = nobody is to take over, or nobody can */
-  static begin(node: Node): ShutdownFailover | undefined {
-    const { cluster, config } = node;
+  /** Returns undefined if the option is off or there is no candidate. */
+  static begin(parts: FailoverParts): ShutdownFailover | undefined {
+    const { cluster, config } = parts;
     if (cluster === undefined || !config.flag("auto-failover-on-shutdown")) return undefined;
-    const failover = new ShutdownFailover(node, cluster.state);
+    const failover = new ShutdownFailover(parts, cluster.state);
     return failover.isOver ? undefined : failover;
   }
 
   private constructor(
-    private readonly node: Node,
+    private readonly parts: FailoverParts,
     private readonly state: Readonly<ClusterState>,
   ) {
     this.#askNext();
   }
 
-  /** A replica has taken over, or none will. */
+  /** True once a replica has taken over or all candidates have failed. */
   get isOver(): boolean {
     return this.#attempt === undefined || !isMaster(this.state.myself);
   }
@@ -65,8 +74,8 @@ export class ShutdownFailover {
   }
 
   #askNext(): void {
-    const { config, log, replication } = this.node;
-    // Chosen anew each time: one that has moved to another master meanwhile would replace that one.
+    const { config, log, replication } = this.parts;
+    // Recompute the candidates: a replica that has switched masters meanwhile would replace the wrong master.
     const candidate = failoverCandidates(this.state, replication.master.replicas).find(
       (replica) => !this.#asked.has(replica),
     );

@@ -1,55 +1,76 @@
-// Orderly shutdown: by SHUTDOWN, by a signal, or by the program that embeds the node. SHUTDOWN and signals hold writes and
-// wait for keys that MIGRATE is moving, which would be in two places otherwise, and for replicas that lag, so that a failover
-// loses nothing. Then the final snapshot is saved. If that fails the node goes on: its data is nowhere else. A script that has
-// written is waited for first, as long as it takes: what it has changed so far is half of something.
+// Orderly shutdown, requested by SHUTDOWN, a signal or the embedding program. The steps are:
+// 1. Wait without a time limit for a script that has written, because its writes are incomplete.
+// 2. Fail over to a replica, if configured.
+// 3. Pause writes and wait for MIGRATE transfers (their keys would exist twice) and for lagging replicas.
+// 4. Save the final snapshot. If that fails, the node keeps running, because it has the only copy.
 import type { ShutdownRequest } from "../../commands/administration.ts";
 import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
-import type { Node } from "../node.ts";
-import { ShutdownFailover } from "./shutdown-failover.ts";
+import type { Config } from "../../config/config.ts";
+import type { Keys } from "../../engine/keys.ts";
+import { Emitter } from "../base/emitter.ts";
+import type { Conditions } from "../base/conditions.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { NodePersistence } from "../persistence/persistence.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+import type { Pauses } from "../writes/pauses.ts";
+import { type FailoverParts, ShutdownFailover } from "./shutdown-failover.ts";
 
-/** As operators and tools know it from Redis. */
+/** Redis's texts, which tools match. */
 const SHUTDOWN_ERROR = "Errors trying to SHUTDOWN. Check logs.";
 const SAVING = "Saving the final RDB snapshot before exiting.";
-/** How long nothing runs any more until the process is gone. */
+/** Requests are paused for this long while the process exits. */
 const FINAL_PAUSE_MS = 60_000;
 /** Longer than any save takes. */
 const SAVE_PAUSE_MS = 86_400_000;
-/** So many keys are saved in some milliseconds, while everything waits. */
+/** Up to this many keys, the final save blocks the node. It takes some milliseconds. */
 const MAX_BLOCKING_SAVE_KEYS = 10_000;
 const POLL_INTERVAL_MS = 10;
 
-/** What `shutdown-on-sigterm` and `shutdown-on-sigint` ask for. */
-export function signalRequest(node: Node, signal: "SIGTERM" | "SIGINT"): ShutdownRequest {
-  const words = node.config.value(signal === "SIGTERM" ? "shutdown-on-sigterm" : "shutdown-on-sigint");
+export function signalRequest(config: Config, signal: "SIGTERM" | "SIGINT"): ShutdownRequest {
+  const words = config.value(signal === "SIGTERM" ? "shutdown-on-sigterm" : "shutdown-on-sigint");
   const save = words.includes("save") ? true : words.includes("nosave") ? false : undefined;
   return { save, now: words.includes("now"), force: words.includes("force") };
 }
 
-/** Told why the node goes on; undefined = it ends. */
-type ShutdownCallback = (refusal: string | undefined) => void;
+/** Receives the reason why the shutdown failed, or undefined if the node exits. */
+type ShutdownCallback = (error: string | undefined) => void;
 
 interface Wait {
   readonly timer: Timer;
-  /** When it is over at the latest. */
   readonly untilMs: number;
   readonly callbacks: ShutdownCallback[];
   readonly failover?: ShutdownFailover;
 }
 
+interface ShutdownParts extends FailoverParts {
+  readonly keys: Keys;
+  readonly changes: Changes;
+  readonly conditions: Conditions;
+  readonly frame: ExecutionFrame;
+  readonly pauses: Pauses;
+  readonly scripting: { readonly hasPartialWrites: boolean };
+  readonly persistence: NodePersistence;
+  readonly aof: NodeAof;
+  readonly keysInFlight: { readonly isEmpty: boolean };
+  readonly slotDeletions: { finish(): void };
+}
+
 export class Shutdown {
+  /** Emitted when the data is saved and the node should be stopped. */
+  readonly finished = new Emitter();
   #wait: Wait | undefined;
 
-  constructor(private readonly node: Node) {}
+  constructor(private readonly parts: ShutdownParts) {}
 
   /**
-   * Ends the node once replicas have what was written, or `shutdown-timeout` is over.
-   * @param callback called once, before this returns if there is nothing to wait for; whoever asks while the end is
-   * under way is answered with the others
+   * Starts a shutdown, or joins the one in progress.
+   * @param callback called once; synchronously if there is nothing to wait for
    */
   request(request: ShutdownRequest, callback: ShutdownCallback): void {
-    const { scripting } = this.node;
+    const { scripting } = this.parts;
     const isNoSave = request.save === false;
-    // While a script holds the end that a signal asked for, SHUTDOWN NOSAVE is the way out.
+    // SHUTDOWN NOSAVE overrides a shutdown that waits for a script.
     if (this.#wait !== undefined && !(scripting.hasPartialWrites && isNoSave))
       return void this.#wait.callbacks.push(callback);
     const callbacks = [...(this.#wait?.callbacks ?? []), callback];
@@ -57,16 +78,16 @@ export class Shutdown {
     if (!this.#awaitsScript(request, callbacks)) this.#awaitFailover(request, callbacks);
   }
 
-  /** Returns true if a suspended script has written. The shutdown then starts over when the script has ended. */
+  /** Returns true if a suspended script has written. The shutdown restarts when the script has finished. */
   #awaitsScript(request: ShutdownRequest, callbacks: ShutdownCallback[]): boolean {
-    const { scripting } = this.node;
+    const { scripting } = this.parts;
     if (request.save === false || !scripting.hasPartialWrites) return false;
     const hasEnded = (): boolean => !scripting.hasPartialWrites;
     this.#await({ untilMs: Infinity, callbacks }, hasEnded, () => this.#awaitFailover(request, callbacks));
     return true;
   }
 
-  /** Looks until it is so and then goes on; whoever asks meanwhile is among the answers. */
+  /** Polls until `isDone` returns true, and then calls `proceed`. */
   #await(wait: Omit<Wait, "timer">, isDone: () => boolean, proceed: () => void): void {
     const timer = every(POLL_INTERVAL_MS, () => {
       if (!isDone()) return;
@@ -76,11 +97,10 @@ export class Shutdown {
     this.#wait = { ...wait, timer };
   }
 
-  /** A replica takes over from a master before it ends, where that is wanted. */
   #awaitFailover(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
-    const { node } = this;
-    const untilMs = nowMs() + node.config.number("shutdown-timeout") * 1000;
-    const failover = request.now ? undefined : ShutdownFailover.begin(node);
+    const { parts } = this;
+    const untilMs = nowMs() + parts.config.number("shutdown-timeout") * 1000;
+    const failover = request.now ? undefined : ShutdownFailover.begin(parts);
     if (failover === undefined) return this.#awaitReplicas(request, callbacks, untilMs);
     const isOver = (): boolean => failover.isOver || nowMs() >= untilMs;
     this.#await({ untilMs, callbacks, failover }, isOver, () =>
@@ -89,38 +109,36 @@ export class Shutdown {
   }
 
   #awaitReplicas(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
-    const { node } = this;
-    node.frame.flushLog();
-    // Nothing is added to the stream to hurry them: a replica that ends at the same time shall have all of it.
+    const { parts } = this;
+    parts.frame.flushLog();
+    // Do not add REPLCONF GETACK to the stream: a replica that shuts down at the same time must have all of
+    // it.
     let offset: number | undefined;
-    const lagging = (): number => node.replication.master.countLagging((offset ??= node.replication.offset));
-    const { inFlight } = node.migration;
+    const lagging = (): number =>
+      parts.replication.master.countLagging((offset ??= parts.replication.offset));
+    const inFlight = parts.keysInFlight;
     const isReady = (): boolean => nowMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
     if (request.now || isReady()) return this.#saveAndExit(request, callbacks);
     const awaited = inFlight.isEmpty ? "replicas" : "in-flight MIGRATE transfers";
-    node.log.write("notice", `Waiting for ${awaited} before shutting down.`);
-    node.pauses.begin("shutdown", "write", untilMs);
+    parts.log.write("notice", `Waiting for ${awaited} before shutting down.`);
+    parts.pauses.begin("shutdown", "write", untilMs);
     this.#await({ untilMs, callbacks }, isReady, () => {
       if (!inFlight.isEmpty)
-        node.log.write(
-          "warning",
+        parts.log.warn(
           "MIGRATE transfers did not finish within shutdown-timeout: their keys may exist on both this node and the target.",
         );
       const count = lagging();
       if (count > 0)
-        node.log.write(
-          "warning",
-          `Lagging replicas after shutdown-timeout: ${count}. They may miss the latest writes.`,
-        );
+        parts.log.warn(`Lagging replicas after shutdown-timeout: ${count}. They may miss the latest writes.`);
       this.#saveAndExit(request, callbacks);
     });
   }
 
-  /** Many keys are saved as BGSAVE does it, with everybody held: whoever insists on the end is heard meanwhile. */
+  /** Saves a large data set in the background with all clients paused, so that a second signal is handled. */
   #saveAndExit(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     if (this.#awaitsScript(request, callbacks)) return; // it may have started to write while replicas were awaited
-    const { changes, isLoading, keys, log, pauses, persistence } = this.node;
-    if (!this.#mustSave(request) || isLoading || keys.total() <= MAX_BLOCKING_SAVE_KEYS)
+    const { changes, conditions, keys, log, pauses, persistence } = this.parts;
+    if (!this.#mustSave(request) || conditions.isLoading || keys.total() <= MAX_BLOCKING_SAVE_KEYS)
       return this.#exit(request, callbacks);
     const untilMs = nowMs() + SAVE_PAUSE_MS;
     pauses.begin("shutdown", "all", untilMs);
@@ -139,61 +157,60 @@ export class Shutdown {
   }
 
   #mustSave({ save }: ShutdownRequest): boolean {
-    return save ?? this.node.persistence.hasSavePoints;
+    return save ?? this.parts.persistence.hasSavePoints;
   }
 
-  /** The node is about to end: it waits for others, or saves. */
   get isInProgress(): boolean {
     return this.#wait !== undefined;
   }
 
-  /** How long others are waited for at the most; undefined = no end is under way. */
+  /** Undefined if no shutdown is in progress. */
   get remainingMs(): number | undefined {
     return this.#wait === undefined ? undefined : Math.max(0, this.#wait.untilMs - nowMs());
   }
 
-  /** Whether there was an end to call off. */
+  /** Returns false if no shutdown was in progress. */
   abort(): boolean {
     if (this.#wait === undefined) return false;
-    this.node.log.write("warning", "Shutdown manually aborted.");
+    this.parts.log.warn("Shutdown manually aborted.");
     this.#cancel(SHUTDOWN_ERROR, this.#wait.callbacks);
     return true;
   }
 
   /**
-   * Makes the node ready for its end at once: from here on no request runs, so that all that was answered is in the file.
-   * @returns why the node must not end, for whoever asked; undefined = it may.
+   * Saves the data synchronously and pauses all requests, so that the files contain every acknowledged write.
+   * @returns the error reply if the node must keep running
    */
   prepare(request: ShutdownRequest): string | undefined {
-    const { node } = this;
-    node.frame.run(() => node.slotDeletions.finish());
-    node.frame.flushLog();
-    node.persistence.abandon();
-    const isSaved = node.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
+    const { parts } = this;
+    parts.frame.run(() => parts.slotDeletions.finish());
+    parts.frame.flushLog();
+    parts.persistence.abandon();
+    const isSaved = parts.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;
-    node.pauses.begin("shutdown", "all", nowMs() + FINAL_PAUSE_MS);
-    node.log.write("warning", "slotmesh is now ready to exit, bye bye...");
+    parts.pauses.begin("shutdown", "all", nowMs() + FINAL_PAUSE_MS);
+    parts.log.warn("slotmesh is now ready to exit, bye bye...");
     return undefined;
   }
 
   /** Returns false if the AOF or the final snapshot could not be written. */
   #save(request: ShutdownRequest): boolean {
-    const { aof, isLoading, log, persistence } = this.node;
+    const { aof, conditions, log, persistence } = this.parts;
     if (!aof.finish() && !request.force) return false;
-    // What is half loaded would replace what is whole.
-    if (!this.#mustSave(request) || isLoading) return true;
+    // A partly loaded data set must not replace the complete file.
+    if (!this.#mustSave(request) || conditions.isLoading) return true;
     log.write("notice", SAVING);
     if (persistence.save(false)) return true;
-    log.write("warning", `Error trying to save the DB${request.force ? ". Exit anyway" : ", can't exit"}.`);
+    log.warn(`Error trying to save the DB${request.force ? ". Exit anyway" : ", can't exit"}.`);
     return false;
   }
 
-  /** As `#save`, but writes no snapshot: it would contain a part of the script's writes. */
+  /** Like `#save`, but writes no snapshot, which would contain a part of the script's writes. */
   #saveDuringScript(request: ShutdownRequest): boolean {
-    const { aof, log } = this.node;
+    const { aof, log } = this.parts;
     if (aof.state === "on") return aof.finish();
     if (aof.state === "off" && !this.#mustSave(request)) return true;
-    log.write("warning", "Cannot save a snapshot: a script has written and is still running.");
+    log.warn("Cannot save a snapshot: a script has written and is still running.");
     return false;
   }
 
@@ -204,16 +221,16 @@ export class Shutdown {
   }
 
   #exit(request: ShutdownRequest, callbacks: readonly ShutdownCallback[]): void {
-    const refusal = this.prepare(request);
-    if (refusal !== undefined) return this.#cancel(refusal, callbacks);
+    const error = this.prepare(request);
+    if (error !== undefined) return this.#cancel(error, callbacks);
     this.stop();
     for (const callback of callbacks) callback(undefined);
-    soon(() => this.node.onShutdown());
+    soon(() => this.finished.emit());
   }
 
-  #cancel(refusal: string, callbacks: readonly ShutdownCallback[]): void {
+  #cancel(error: string, callbacks: readonly ShutdownCallback[]): void {
     this.stop();
-    this.node.pauses.end("shutdown");
-    for (const callback of callbacks) callback(refusal);
+    this.parts.pauses.end("shutdown");
+    for (const callback of callbacks) callback(error);
   }
 }

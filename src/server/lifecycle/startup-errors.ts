@@ -1,5 +1,5 @@
-// Writes startup errors to `logfile`. The caller also reports them, on standard error or as a rejected promise, but an
-// operator of a daemon or a service often sees only the log.
+// Writes startup errors to `logfile`. The entry points (main.ts, embed/) also report them on standard error
+// or as a rejected promise, but the operator of a daemon or service often sees only the log.
 import { nowMs } from "../../io/clock.ts";
 import { absolute, append, exists, isFile, pathAndReasonOf, problemOf } from "../../io/disk.ts";
 import type { Config } from "../../config/config.ts";
@@ -7,17 +7,13 @@ import { FatalConfigError } from "../../config/lines.ts";
 import { configure, type Mode, type Sources } from "../../config/start.ts";
 import { Log } from "../../io/serving/log.ts";
 
-/** An error passes through several layers on its way to the caller, and is logged only by the first. */
-const loggedErrors = new WeakSet<Error>();
-
 /**
- * Appends a startup error to `logfile`, and ignores disk errors. Does nothing if the log is not a regular file: standard
- * output and `/dev/stdout` usually share a terminal with standard error, which would show the message twice.
+ * Appends a startup error to `logfile`, and ignores disk errors. Does nothing if the log is not a regular
+ * file: `/dev/stdout` usually shares a terminal with standard error, which would show the message twice.
  */
 export function logStartupError(config: Config, error: unknown): void {
   const logfile = config.path("logfile");
-  if (logfile === "" || !(error instanceof Error) || loggedErrors.has(error)) return;
-  loggedErrors.add(error);
+  if (logfile === "" || !(error instanceof Error)) return;
   problemOf(() => {
     const path = absolute(logfile, absolute(config.path("dir")));
     if (exists(path) && !isFile(path)) return;
@@ -37,8 +33,8 @@ export const logAndRethrow =
   };
 
 /**
- * Like `configure`, but logs the first error before throwing it. The lines after that error are still read, because they
- * may set `logfile`, `dir` or `log-format`.
+ * Like `configure`, but logs the first error before throwing it. The lines after that error are still read,
+ * because they may set `logfile`, `dir` or `log-format`.
  */
 export function configureOrLogError(
   args: readonly string[],
@@ -54,7 +50,7 @@ export function configureOrLogError(
   } catch (error) {
     if (!(error instanceof FatalConfigError)) throw error;
     errors.push(error);
-    // The file cannot be read, but the command line may name a log. If the command line is malformed, this throws too.
+    // The file is unreadable, but the command line may name a log. A malformed command line throws again.
     config = configure(args, { ...sources, read: () => "" }, mode, reader, program);
   }
   return errors.length === 0 ? config : logAndRethrow(config)(errors[0]);

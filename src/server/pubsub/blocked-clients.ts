@@ -1,40 +1,38 @@
-// Clients whose request waits for something: for what others write, for replicas, for the end of the node. Their reply
-// comes when it comes, or when their time is over, or when somebody ends their wait (CLIENT UNBLOCK); until then what
-// they sent after it waits too.
+// Clients that are blocked on keys, replicas or a shutdown. A client gets its reply when the event occurs, on
+// timeout, or from CLIENT UNBLOCK. Its later requests wait until then.
 import type { ReplyArena } from "../../engine/arena.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import { ReplyError, ROLE_CHANGED, UNBLOCKED } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { BlockedOn } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
-import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Pushes } from "./pushes.ts";
 import type { Stats } from "../base/stats.ts";
 
 export interface BlockHandlers {
   readonly on?: BlockedOn;
-  /** Writes what the client is answered when its time is over; undefined = only what it waits for ends the wait. */
+  /** Writes the timeout reply. Without it, neither a timeout nor CLIENT UNBLOCK ends the wait. */
   readonly timedOut?: (reply: Reply) => void;
-  /** The wait is over, however it ended. */
+  /** Called when the client is unblocked or closed. */
   readonly ended?: () => void;
 }
 
 interface BlockedEntry {
   readonly handlers: BlockHandlers;
-  /** CLIENT REPLY mutes the reply. */
+  /** Set by CLIENT REPLY. */
   readonly isReplySuppressed: boolean;
   readonly timer: Timer | undefined;
 }
 
-export interface BlockedClientsParts {
+interface BlockedClientsParts {
   readonly replies: ReplyArena;
   readonly reply: Reply;
   readonly pushes: Pushes;
   readonly stats: Stats;
-  readonly slotStats: NodeSlotStats;
 }
 
 export class BlockedClients {
+  slotStats: { answered(client: ClientConnection, bytesOut: number): void } | undefined;
   readonly #entries = new Map<ClientConnection, BlockedEntry>();
 
   constructor(private readonly parts: BlockedClientsParts) {}
@@ -43,14 +41,13 @@ export class BlockedClients {
     return this.#entries.has(client);
   }
 
-  /** Clients that wait no longer than they said. */
   get withTimeoutCount(): number {
     let count = 0;
     for (const { timer } of this.#entries.values()) if (timer !== undefined) count++;
     return count;
   }
 
-  /** The request at hand is answered later. @param timeoutMs 0 = it waits for ever */
+  /** Defers the current request's reply. @param timeoutMs 0 means no timeout */
   block(client: ClientConnection, timeoutMs: number, handlers: BlockHandlers): void {
     const { timedOut } = handlers;
     const timer =
@@ -62,9 +59,9 @@ export class BlockedClients {
   }
 
   /**
-   * Ends a wait with a reply; what the client sent meanwhile runs soon.
-   * @param write may throw a ReplyError, which is the reply then
-   * @param resume what happens soon
+   * Unblocks a client with a reply.
+   * @param write may throw a ReplyError, which becomes the reply
+   * @param resume called asynchronously; by default it runs the client's later requests
    */
   unblockWithReply(
     client: ClientConnection,
@@ -73,18 +70,18 @@ export class BlockedClients {
   ): void {
     const entry = this.#remove(client);
     if (entry === undefined) return;
-    const { replies, pushes, slotStats } = this.parts;
+    const { replies, pushes } = this.parts;
     const from = replies.length;
     this.#write(client, write, from);
     const bytes = replies.written().slice(from);
     replies.truncate(from);
     if (!entry.isReplySuppressed) pushes.send(client, bytes);
-    slotStats.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
+    this.slotStats?.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
     client.unblock();
     soon(resume);
   }
 
-  /** Ends a wait for what it cannot end by itself; false = there is none that could. */
+  /** Implements CLIENT UNBLOCK. Returns false if the client is not blocked or cannot time out. */
   unblock(client: ClientConnection, how: "timeout" | "error"): boolean {
     const timedOut = this.#entries.get(client)?.handlers.timedOut;
     if (timedOut === undefined) return false;
@@ -97,19 +94,18 @@ export class BlockedClients {
     this.unblockWithReply(client, throwing(error));
   }
 
-  /** The node has become a replica: nothing that could end their waits is to happen here any more. */
+  /** Call when the node becomes a replica, where the awaited events no longer occur. */
   disconnectAll(): void {
     for (const [client, { handlers }] of this.#entries) {
       if (handlers.timedOut !== undefined) this.unblockForRoleChange(client);
     }
   }
 
-  /** The node is a replica now, and what the client waits for was a master's to do. */
+  /** Replies with an error and closes the client, which waits for an action of a master. */
   unblockForRoleChange(client: ClientConnection): void {
     this.unblockWithReply(client, throwing(ROLE_CHANGED), () => client.end());
   }
 
-  /** A client is gone. */
   onClientClosed(client: ClientConnection): void {
     this.#remove(client);
   }
@@ -125,7 +121,7 @@ export class BlockedClients {
 
   #write(client: ClientConnection, write: (reply: Reply) => void, from: number): void {
     const { reply, replies, stats } = this.parts;
-    const { protocol } = reply; // another request may be about to go on with its own
+    const { protocol } = reply; // restored for a request that may be running
     reply.protocol = client.protocol;
     try {
       write(reply);

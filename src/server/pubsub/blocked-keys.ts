@@ -1,6 +1,5 @@
-// Clients that wait for keys: who waits for which, and who is served when one comes to hold something. Keys are served
-// in the order in which they came to be, clients of a key in the order in which they began to wait; and never before the
-// request, or the whole transaction, that made the key has run.
+// Clients that are blocked on keys. Keys are served in the order in which they became ready, and the clients
+// of a key in the order in which they blocked. Serving starts after the request or transaction has finished.
 import {
   CLASS_READY,
   EVENT_READY,
@@ -11,20 +10,17 @@ import {
 } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import type { BlockedRequest } from "../../cluster/route.ts";
 import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
-import type { Client } from "../../commands/context.ts";
+import type { Client, Context } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { type ClientConnection, connectionOf, type Logs } from "../connections/client.ts";
-import type { Cluster } from "../cluster/cluster.ts";
-import type { NodeMigration } from "../migration/migrate/migration.ts";
-import type { Snapshots } from "../persistence/snapshots.ts";
-import type { CommandObserver } from "../execution/observer.ts";
-import type { RequestContext } from "../execution/request-context.ts";
 import type { BlockedClients } from "./blocked-clients.ts";
 
 interface BlockedClient {
@@ -34,37 +30,43 @@ interface BlockedClient {
   readonly want: WaitCondition;
 }
 
-/** A key that clients wait for. */
 interface BlockingKey {
   readonly database: number;
   readonly key: Uint8Array;
-  /** In the order they began to wait. */
+  /** In the order in which they blocked. */
   readonly clients: Set<BlockedClient>;
 }
 
-export interface BlockedKeysParts extends Logs {
+interface BlockedKeysParts {
   readonly memory: Memory;
   readonly keys: Keys;
   readonly table: CommandTable;
   readonly blockedClients: BlockedClients;
-  readonly context: RequestContext;
-  readonly migration: NodeMigration;
-  readonly snapshots: Snapshots;
-  readonly cluster: Cluster | undefined;
-  readonly observer: CommandObserver;
+}
+
+/** What serving a blocked client needs from higher layers. */
+interface BlockedKeysHooks extends Logs {
+  readonly context: Context & {
+    begin(client: ClientConnection): void;
+    end(database: number, from: number, to: number): void;
+  };
+  readonly observer: { recordUnblocked(client: ClientConnection, extraUs: number): void };
+  readonly keysInFlight: { has(key: Uint8Array): boolean };
+  readonly snapshots: { prepare(key: Uint8Array): boolean };
+  readonly cluster: { errorForBlockedClient(request: BlockedRequest): ReplyError | undefined } | undefined;
 }
 
 const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
 
 export class BlockedKeys implements Blocking {
-  /** A key has come to be that somebody waits for. */
+  /** Must be assigned before the first client blocks. */
+  hooks!: BlockedKeysHooks;
   hasReady = false;
-  /** By database and key. */
   readonly #blockingKeys = new Map<string, BlockingKey>();
   #ready = new Set<BlockingKey>();
-  /** Keys whose clients would have been served, had they not wanted to write one that may not be written yet. */
+  /** Ready keys whose clients must write a key that is locked. See `#mayWrite`. */
   #postponed = new Set<BlockingKey>();
-  /** How many wait for a value of each type. */
+  /** Number of blocked clients by value type. */
   readonly #count = new Uint32Array(TYPE_STREAM + 1);
 
   constructor(private readonly parts: BlockedKeysParts) {}
@@ -83,9 +85,9 @@ export class BlockedKeys implements Blocking {
   }
 
   /**
-   * A value that can be waited for has come to be, or has more to give, or a stream has gone. All who wait for its key are looked
-   * at, whatever they wait for: by now it may hold something else. But as Redis has it, nobody is while nobody waits for a value
-   * of that type, under whatever key.
+   * Called when a value was created or has grown, or a stream was deleted. All clients of the key are
+   * checked, because its type may change again. As in Redis, the signal is ignored if no client waits for
+   * that type.
    */
   signalReady({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
     if (this.#count[kind - EVENT_READY] === 0) return;
@@ -93,26 +95,25 @@ export class BlockedKeys implements Blocking {
     if (blockingKey !== undefined) this.#markReady(blockingKey);
   }
 
-  /** All keys of a database are gone; undefined = of all databases. */
+  /** @param database undefined for all databases */
   onFlushed(database?: number): void {
     for (const blockingKey of this.#blockingKeys.values())
       if (database === undefined || blockingKey.database === database) this.#markReady(blockingKey);
   }
 
-  /** Two databases have changed places. */
   onSwapped(a: number, b: number): void {
     for (const blockingKey of this.#blockingKeys.values())
       if (blockingKey.database === a || blockingKey.database === b) this.#markReady(blockingKey);
   }
 
-  /** Slots have arrived as a whole. At a replica clients may wait for their keys already, as it heard of their owner before. */
+  /** On a replica, clients may block on imported keys early, because gossip can precede the data. */
   onSlotsImported(slots: SlotBitmap): void {
     for (const blockingKey of this.#blockingKeys.values())
       if (blockingKey.database === 0 && hasSlot(slots, this.parts.keys.slotOf(blockingKey.key)))
         this.#markReady(blockingKey);
   }
 
-  /** Serves whoever can be served. What that brings about, as BLMOVE feeds another list, is served in the next round. */
+  /** Repeats until no key is ready, because serving a client (BLMOVE) can make another key ready. */
   serve(): void {
     while (this.#ready.size > 0) {
       const ready = this.#ready;
@@ -122,16 +123,16 @@ export class BlockedKeys implements Blocking {
     this.hasReady = false;
   }
 
-  /** Keys that could not be written may be written now. */
+  /** Call when locked keys may have become writable. */
   retryPostponed(): void {
     const postponed = this.#postponed;
     this.#postponed = new Set();
     for (const blockingKey of postponed) this.#markReady(blockingKey);
   }
 
-  /** Slots may have gone to another node: whoever waits for their keys is told. */
+  /** Redirects the clients that are blocked on keys of slots that this node no longer serves. */
   redirectMovedKeys(): void {
-    const { cluster, keys, table, blockedClients } = this.parts;
+    const { keys, table, blockedClients } = this.parts;
     for (const { key, clients } of Array.from(this.#blockingKeys.values())) {
       const slot = keys.slotOf(key);
       for (const { client, keys: all, want } of Array.from(clients)) {
@@ -139,8 +140,8 @@ export class BlockedKeys implements Blocking {
         const mayRead = client.readsReplica && !isWrite;
         const allKeys = want.target === undefined ? all : [...all, want.target];
         const crossSlot = allKeys.some((other) => keys.slotOf(other) !== slot);
-        const refusal = cluster?.errorForBlockedClient({ slot, crossSlot, mayRead });
-        if (refusal !== undefined) blockedClients.unblockWithError(client, refusal);
+        const error = this.hooks.cluster?.errorForBlockedClient({ slot, crossSlot, mayRead });
+        if (error !== undefined) blockedClients.unblockWithError(client, error);
       }
     }
   }
@@ -174,7 +175,7 @@ export class BlockedKeys implements Blocking {
     const { database, key, clients } = blockingKey;
     for (const blocked of Array.from(clients)) {
       const { target } = blocked.want;
-      // The key itself may have set out while its clients waited for the target of one of them.
+      // Check the key too: MIGRATE may have started on it while a client waited for its target.
       if (!this.#mayWrite(key) || (target !== undefined && !this.#mayWrite(target))) {
         this.#postponed.add(blockingKey);
         return;
@@ -185,20 +186,21 @@ export class BlockedKeys implements Blocking {
       if (type !== blocked.want.type) {
         if (errorIfDeleted !== undefined)
           this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
-      } else if (has?.(this.parts.context, key) ?? true) {
+      } else if (has?.(this.hooks.context, key) ?? true) {
         this.#serveClient(blocked, key);
       }
     }
   }
 
-  /** False while a key is on its way to another server, or being written out: `retryPostponed` is called then. */
+  /** False while MIGRATE or a snapshot is transferring the key. They call `retryPostponed` afterwards. */
   #mayWrite(key: Uint8Array): boolean {
-    const { migration, snapshots } = this.parts;
-    return !migration.inFlight.has(key) && snapshots.prepare(key);
+    const { keysInFlight, snapshots } = this.hooks;
+    return !keysInFlight.has(key) && snapshots.prepare(key);
   }
 
   #serveClient({ client, want }: BlockedClient, key: Uint8Array): void {
-    const { context, memory, blockedClients } = this.parts;
+    const { memory, blockedClients } = this.parts;
+    const { context, observer } = this.hooks;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);
     memory.setU32(STATE_NO_TOUCH, client.isNoTouch ? 1 : 0);
@@ -206,11 +208,11 @@ export class BlockedKeys implements Blocking {
     context.begin(client);
     const startUs = monotonicUs();
     const resume = (): void => {
-      client.recordLogOffsets(this.parts); // what it was given is a write of its own
+      client.recordLogOffsets(this.hooks); // the pop counts as this client's write
       client.resume();
     };
     blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), resume);
     context.end(client.database, 0, 0);
-    this.parts.observer.recordUnblocked(client, monotonicUs() - startUs);
+    observer.recordUnblocked(client, monotonicUs() - startUs);
   }
 }

@@ -1,9 +1,9 @@
-// Changed keys by prefix, for clients that are told of all keys with a prefix, whether they read them or not. Changes
-// are gathered and told together when the requests at hand have been answered.
+// Collects changed keys by prefix for CLIENT TRACKING BCAST. The invalidations are sent together after the
+// current batch of requests.
 
 interface Prefix {
   readonly clients: Set<number>;
-  /** Changed keys and who changed each last; 0 = no client did. */
+  /** The ID of the client that last changed each key; 0 for none. */
   readonly changed: Map<string, number>;
 }
 
@@ -29,13 +29,11 @@ export class Broadcasts {
     if (entry?.clients.delete(id) === true && entry.clients.size === 0) this.#prefixes.delete(prefix);
   }
 
-  /** Whether anybody is told of this key. */
   matches(key: string): boolean {
     for (const prefix of this.#prefixes.keys()) if (key.startsWith(prefix)) return true;
     return false;
   }
 
-  /** @param changedBy id of the client that changed the key; 0 = none */
   changed(key: string, changedBy: number): void {
     for (const [prefix, entry] of this.#prefixes) {
       if (!key.startsWith(prefix)) continue;
@@ -44,7 +42,7 @@ export class Broadcasts {
     }
   }
 
-  /** Hands out what has changed, prefix by prefix, and forgets it. Keys are in the order of their bytes. */
+  /** Visits and clears the changes, prefix by prefix. Keys are sorted by their bytes. */
   take(visit: (id: number, keys: readonly string[], changedBy: ReadonlyMap<string, number>) => void): void {
     if (!this.#hasChanges) return;
     this.#hasChanges = false;

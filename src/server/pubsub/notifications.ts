@@ -1,5 +1,5 @@
-// Keyspace notifications: what happens to keys, published to whoever subscribed to the key's channel or the event's.
-// notify-keyspace-events says which; the engine tells only the kinds that are wanted.
+// Publishes keyspace notifications. The engine reports only the event classes that `notify-keyspace-events`
+// enables.
 import { EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW } from "../../../assembly/abi.ts";
 import { EVENT_CLASSES, EVENT_NAMES } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
@@ -9,22 +9,23 @@ import type { Config } from "../../config/config.ts";
 import type { NodePubSub } from "./pubsub.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
-/** The bits of an event that are its class. */
 const CLASS_MASK = 0xff00;
 
-/** Told by the engine the moment a key is looked for or made; a command tells the rest when it has made its change. */
+/**
+ * The engine reports these when a key is looked up or created. A command reports the others after its change.
+ */
 const LOOKUP_EVENTS: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW]);
 
 export class Notifications {
-  /** The classes wanted, and `K` or `E` or both for the kinds of channels; empty = none. */
+  /** The value of `notify-keyspace-events`; empty if it has neither `K` nor `E`. */
   #classes = "";
-  /** The same as CLASS_ constants. */
+  /** The enabled classes as CLASS_ constants. */
   readonly #wanted = new Set<number>();
-  /** Where notifications stand for the client whose request runs: where its command made the change. */
+  /** Position of notifications relative to the reply, for the client that caused them. */
   position: PushPosition = "here";
-  /** A transaction runs: its own client is told in the order of its changes, behind the replies to all of it. */
+  /** During EXEC, the caller's notifications follow the whole reply, in the order of the changes. */
   isInTransaction = false;
-  /** A script runs: its own client is told before its reply. */
+  /** During a script, the caller's notifications precede the reply. */
   isBeforeReply = false;
 
   constructor(
@@ -51,11 +52,11 @@ export class Notifications {
     }
   }
 
-  #positionOf(kind: number, answeredBytes: number | undefined): PushPosition {
+  #positionOf(kind: number, replyOffset: number | undefined): PushPosition {
     if (this.isInTransaction) return "after";
     if (this.isBeforeReply) return "before";
-    if (answeredBytes === undefined || !LOOKUP_EVENTS.has(kind)) return this.position;
-    return this.pushes.positionAt(answeredBytes);
+    if (replyOffset === undefined || !LOOKUP_EVENTS.has(kind)) return this.position;
+    return this.pushes.positionAt(replyOffset);
   }
 
   #setClasses(classes: string): void {

@@ -1,8 +1,8 @@
-// Who is subscribed to what on this node, and how messages reach them. A message takes one form for each version of the
-// protocol and each pattern it is sent for; the form is written once and handed to all clients it is for.
+// This node's subscriptions, and the delivery of messages. A message is encoded once per protocol version and
+// matching pattern, and all recipients share the encoding.
 //
-// Sharded channels belong to hash slots. When a slot leaves this node, its subscriptions end: clients are told, and
-// subscribe again where the slot is served now. A replica that takes over from its master keeps them.
+// When a slot leaves this node, the subscribers of its sharded channels are unsubscribed, so that they
+// subscribe at the new owner. A promoted replica keeps its subscriptions.
 import {
   type Interest,
   buildInterest,
@@ -15,15 +15,12 @@ import { Glob } from "../../commands/glob.ts";
 import type { PubSub, SubscriptionKind } from "../../commands/subscriptions.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Keys } from "../../engine/keys.ts";
-import type { Cluster } from "../cluster/cluster.ts";
-import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
 import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
 type Subscribers = Set<ClientConnection>;
 
-/** What the confirmations are called. */
 const VERBS = {
   channel: ["subscribe", "unsubscribe"],
   pattern: ["psubscribe", "punsubscribe"],
@@ -32,32 +29,37 @@ const VERBS = {
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const typeByte = (protocol: 2 | 3): string => (protocol === 3 ? ">" : "*");
-/** How messages begin, behind their type byte. */
+/** The start of a message, after the type byte. */
 const HEADS = { channel: `3\r\n${bulk("message")}`, shard: `3\r\n${bulk("smessage")}` } as const;
 const NO_PATTERNS: readonly Pattern[] = [];
 
 interface Pattern {
   readonly glob: Glob;
-  /** How a message begins that is sent for it, behind its type byte. */
+  /** The start of a `pmessage`, after the type byte. */
   readonly head: string;
   readonly subscribers: Subscribers;
 }
 
-/** Who owns a slot, as one node sees it; nobody does where there is no cluster. */
+/** A slot's owner as seen by this node. Always `unassigned` without cluster mode. */
 export type SlotOwnership = "unassigned" | "self" | "master" | "other";
 
-/** Of a sharded channel: its slot, and who owned that when it was looked at last. */
+/** A sharded channel's slot, and its owner at the last check. */
 interface ShardChannelSlot {
   readonly slot: number;
   ownership: SlotOwnership;
 }
 
-export interface PubSubParts {
+interface PubSubParts {
   readonly pushes: Pushes;
   readonly replyBarrier: ReplyBarrier;
   readonly keys: Keys;
-  readonly cluster: Cluster | undefined;
-  readonly slotStats: NodeSlotStats;
+}
+
+interface PubSubCluster {
+  /** Sequence numbers of this node's last subscription, and of the last one that all publishers know. */
+  readonly state: { readonly lastSubscription: number; readonly knownSubscription: number };
+  ownershipOf(slot: number): SlotOwnership;
+  subscribed(key: SubscriptionKey): void;
 }
 
 function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
@@ -76,22 +78,24 @@ function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
 }
 
 export class NodePubSub implements PubSub {
+  cluster: PubSubCluster | undefined;
+  slotStats: { published(slot: number, bytes: number): void } | undefined;
   readonly #subscribers: Readonly<Record<"channel" | "shard", Map<string, Subscribers>>> = {
     channel: new Map(),
     shard: new Map(),
   };
   readonly #patterns = new Map<string, Pattern>();
   readonly #shardChannelSlots = new Map<string, ShardChannelSlot>();
-  /** Undefined since it has changed. */
+  /** Cached until the subscriptions change. */
   #interest: Interest | undefined;
-  /** Channel and payload of the message at hand in the block of `pushes`; -1 = not written yet. */
+  /** Range of the current message's channel and payload in the block of `pushes`; -1 until it is written. */
   #bodyFrom = -1;
   #bodyTo = -1;
 
   constructor(private readonly parts: PubSubParts) {}
 
   #ownershipOf(slot: number): SlotOwnership {
-    return this.parts.cluster?.ownershipOf(slot) ?? "unassigned";
+    return this.cluster?.ownershipOf(slot) ?? "unassigned";
   }
 
   get channelCount(): number {
@@ -141,7 +145,7 @@ export class NodePubSub implements PubSub {
       for (const name of connection.subscriptions?.[kind] ?? []) this.#remove(connection, kind, name);
   }
 
-  /** @param position where the message stands for the client whose request runs, should it be subscribed itself */
+  /** @param position applies if the client whose request is running is a subscriber */
   publish(
     kind: "channel" | "shard",
     channel: Uint8Array,
@@ -150,7 +154,7 @@ export class NodePubSub implements PubSub {
   ): number {
     const named = this.#subscribers[kind];
     if (named.size === 0 && this.#patterns.size === 0) return 0;
-    // Both look at the bytes of the channel, which may lie in linear memory and move once anything is sent.
+    // Read the channel first: it may be in engine memory, which can move once anything is sent.
     const name = byteText(channel);
     const subscribers = named.get(name);
     const patterns = kind === "channel" ? this.#matching(channel) : NO_PATTERNS;
@@ -165,29 +169,29 @@ export class NodePubSub implements PubSub {
     return count;
   }
 
-  /** Those who publish on other nodes may not know yet what this client has subscribed to. */
+  /** Delays the client's output until all nodes that publish know its subscriptions. */
   #bufferUntilConfirmed(client: ClientConnection): void {
-    const state = this.parts.cluster?.state;
+    const state = this.cluster?.state;
     if (state === undefined || state.knownSubscription === state.lastSubscription) return;
     this.parts.replyBarrier.awaitSubscription(client.output, state.lastSubscription);
   }
 
   onSubscriptionsConfirmed(): void {
-    this.parts.replyBarrier.confirmSubscriptions(this.parts.cluster?.state.knownSubscription ?? 0);
+    this.parts.replyBarrier.confirmSubscriptions(this.cluster?.state.knownSubscription ?? 0);
   }
 
-  /** What clients are subscribed to, for nodes that publish; undefined = too much to tell. */
+  /** A summary of the subscriptions for other nodes. Undefined if there are too many. */
   get interest(): Interest | undefined {
-    this.#interest ??= buildInterest(this.channelCount + this.shardChannelCount, this.#marks());
+    this.#interest ??= buildInterest(this.channelCount + this.shardChannelCount, this.#subscriptionKeys());
     return this.#interest;
   }
 
-  *#marks(): Generator<SubscriptionKey> {
+  *#subscriptionKeys(): Generator<SubscriptionKey> {
     for (const kind of ["channel", "shard", "pattern"] as const)
-      for (const name of this.names(kind)) yield markOf(kind, name);
+      for (const name of this.names(kind)) yield subscriptionKey(kind, name);
   }
 
-  /** Slots may have changed hands. */
+  /** Call when slot ownership may have changed. */
   routesChanged(): void {
     for (const [name, channelSlot] of this.#shardChannelSlots) {
       const before = channelSlot.ownership;
@@ -198,21 +202,20 @@ export class NodePubSub implements PubSub {
     }
   }
 
-  /** The message at hand has gone out so often; it is as long in either protocol. */
+  /** Counts `count` deliveries of the current message. Its length is the same in both protocols. */
   #countForSlot(channel: string, count: number): void {
     const { slot } = this.#shardChannelSlots.get(channel)!;
     const length = 1 + HEADS.shard.length + this.#bodyTo - this.#bodyFrom;
-    this.parts.slotStats.published(slot, length * count);
+    this.slotStats?.published(slot, length * count);
   }
 
   #subscribersOf(kind: SubscriptionKind, name: string): Subscribers | undefined {
     return kind === "pattern" ? this.#patterns.get(name)?.subscribers : this.#subscribers[kind].get(name);
   }
 
-  /** Its first subscriber comes. */
   #addFirstSubscriber(kind: SubscriptionKind, name: string): Subscribers {
     this.#interest = undefined;
-    this.parts.cluster?.subscribed(markOf(kind, name));
+    this.cluster?.subscribed(subscriptionKey(kind, name));
     const subscribers: Subscribers = new Set();
     if (kind === "pattern") {
       const glob = new Glob(bytesOf(name));
@@ -247,7 +250,7 @@ export class NodePubSub implements PubSub {
     return found ?? NO_PATTERNS;
   }
 
-  /** Hands a message to all of them, in the form of the protocol each speaks. */
+  /** Enqueues a message for each subscriber, in its protocol version. */
   #deliver(
     subscribers: Subscribers,
     head: string,
@@ -259,7 +262,7 @@ export class NodePubSub implements PubSub {
     let protocol: 2 | 3 | undefined;
     let from = 0;
     let to = 0;
-    /** The same for the other protocol, once somebody needs it. */
+    /** Range of the encoding for the other protocol version, written on demand. */
     let otherFrom = -1;
     let otherTo = -1;
     for (const client of subscribers) {
@@ -282,7 +285,7 @@ export class NodePubSub implements PubSub {
     return subscribers.size;
   }
 
-  /** One form of the message at hand. @returns where it begins */
+  /** Writes one encoding of the current message. Returns its offset. */
   #write(head: string, name: string, payload: Uint8Array): number {
     const { pushes } = this.parts;
     if (this.#bodyFrom >= 0) {
@@ -299,10 +302,10 @@ export class NodePubSub implements PubSub {
   }
 }
 
-const markOf = (kind: SubscriptionKind, name: string): SubscriptionKey =>
+const subscriptionKey = (kind: SubscriptionKind, name: string): SubscriptionKey =>
   kind === "pattern" ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), kind === "shard");
 
-/** Sharded channels are counted by themselves. */
+/** Sharded channels are counted separately. */
 function confirmation(
   { subscriptions: all, protocol }: ClientConnection,
   kind: SubscriptionKind,

@@ -1,19 +1,18 @@
-// What clients are sent that answers no request of theirs: messages of channels, notifications, invalid keys, what
-// MONITOR shows. Whoever has such a thing hands it over here, and need not know whose request runs.
+// Sends pushes: Pub/Sub messages, notifications, invalidations and MONITOR output.
 //
-// - For the client whose request runs it goes before or after that request's reply, never into the middle of it, and
-//   CLIENT REPLY does not mute it.
-// - For anybody else it waits until the requests at hand have run, and goes out with all that waits for that client in
-//   one write. Outside of requests it goes out at once.
+// - A push for the client whose request is running goes before or after the reply, never inside it. CLIENT
+//   REPLY does not suppress it.
+// - Pushes for other clients are buffered until the batch ends, and sent with one write per client. Outside
+//   of a batch they are sent immediately.
 //
-// A push is written once, into a block that all who get it share; each client notes only which runs of its bytes are
-// meant for it. So ten thousand clients of one channel cost neither an object nor a copy each.
+// A push is written once into a shared block, and each recipient records only byte ranges (runs) of that
+// block. A channel with 10 000 subscribers therefore needs no object or copy per subscriber.
 import { Buffer } from "node:buffer";
 import type { ReplyArena } from "../../engine/arena.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { ClientConnection } from "../connections/client.ts";
 
-/** Where a push stands for the client whose request runs; `here` = behind its reply if any of that is written. */
+/** Position relative to the running request's reply. `here` means after it if any part of it is written. */
 export type PushPosition = "before" | "here" | "after";
 
 /** Runs of bytes of the block: where each begins and where it ends. */
@@ -21,58 +20,56 @@ export type Runs = number[];
 
 const NO_BYTES = new Uint8Array(0);
 const INITIAL_BLOCK_BYTES = 16_384;
-/** A block that has grown beyond this is given back once it is empty. */
+/** A larger block is freed when it becomes empty. */
 const MAX_RETAINED_BYTES = 1_048_576;
-/** With more than this in the block, its pushes do not wait for the end of the batch. */
+/** Above this size, the block is flushed before the batch ends. */
 const FLUSH_BYTES = 1_048_576;
 
 export class Pushes {
   #block = Buffer.alloc(INITIAL_BLOCK_BYTES);
   #length = 0;
-  /** Requests are being run. */
   #isBatching = false;
-  /** Who has pushes waiting. */
   readonly #pendingClients: ClientConnection[] = [];
-  /** Whose request runs, where its reply begins in bytes from the start of the arena, and what belongs around it. */
+  /**
+   * The client whose request is running, its reply's offset in the arena, and the pushes around that reply.
+   */
   #running: ClientConnection | undefined;
   #replyAt = 0;
   readonly #before: Runs = [];
   readonly #after: Runs = [];
-  /** The view sent last: most clients of a channel get the same one. */
+  /** The last view is cached, because most subscribers of a channel get the same bytes. */
   #view: Uint8Array = NO_BYTES;
   #viewFrom = 0;
 
   constructor(private readonly replies: ReplyArena) {}
 
-  /** Requests are about to be run. */
   beginBatch(): void {
     this.#isBatching = true;
   }
 
-  /** They have been run: what has gathered goes out. */
   endBatch(): void {
     this.#isBatching = false;
     this.#flush();
   }
 
-  /** A client's request runs whose reply begins at `replyAt`. One that it runs inside of is taken to be answered. */
+  /** Starts a request whose reply begins at `replyAt`. An enclosing request counts as finished. */
   begin(client: ClientConnection, replyAt: number): void {
     this.end();
     this.#running = client;
     this.#replyAt = replyAt;
   }
 
-  /** Where a push stands that arose when the arena reached so far, in bytes from its start. */
+  /** Returns the position of a push that arose when the arena had `replyBytes` bytes. */
   positionAt(replyBytes: number): PushPosition {
     return replyBytes > this.#replyAt ? "after" : "before";
   }
 
-  /** Its reply has begun to go out: what comes for it stands behind what is written now. */
+  /** Call when a part of the reply was sent. Further pushes must follow the bytes written so far. */
   onReplyPartlySent(): void {
     this.#replyAt = this.replies.length;
   }
 
-  /** Its reply stands: what was meant for its own client takes its place around it. */
+  /** Call when the reply is complete. Places the client's own pushes around it. */
   end(): void {
     const client = this.#running;
     if (client === undefined) return;
@@ -82,39 +79,38 @@ export class Pushes {
     this.flushIfNeeded();
   }
 
-  /** To be called before a push is written for many: the block must not be emptied while they are handed it. */
+  /** Call before writing a shared push, because the block must not be flushed while that push is enqueued. */
   flushIfNeeded(): void {
     const hasPushesForCaller = this.#before.length > 0 || this.#after.length > 0;
     if (!hasPushesForCaller && (!this.#isBatching || this.#length > FLUSH_BYTES)) this.#flush();
   }
 
-  /** Sends a push to one client. */
   send(target: ClientConnection, bytes: Uint8Array, position: PushPosition = "here"): void {
     this.flushIfNeeded();
     const from = this.write(bytes);
     this.enqueue(target, position, from, this.#length);
   }
 
-  /** Where what is written next will stand. */
+  /** Offset of the next write in the block. */
   get length(): number {
     return this.#length;
   }
 
-  /** Writes a push for many, or a part of one, for `enqueue`. @returns where it begins */
+  /** Writes a shared push, or a part of one, for `enqueue`. Returns its offset. */
   write(bytes: Uint8Array): number {
     const from = this.#allocate(bytes.length);
     this.#block.set(bytes, from);
     return from;
   }
 
-  /** As `write`; one byte per character. */
+  /** Like `write`, with one byte per character. */
   writeText(text: string): number {
     const from = this.#allocate(text.length);
     this.#block.write(text, from, "latin1");
     return from;
   }
 
-  /** Writes what stands between two places of the block once more. */
+  /** Appends a copy of a range of the block. */
   repeat(from: number, to: number): void {
     const at = this.#allocate(to - from);
     this.#block.copyWithin(at, from, to);
@@ -127,7 +123,7 @@ export class Pushes {
     return from;
   }
 
-  /** A client is to have what stands between two places of the block. */
+  /** Queues a range of the block for a client. */
   enqueue(target: ClientConnection, position: PushPosition, from: number, to: number): void {
     if (target === this.#running) {
       const isBefore = position === "before" || (position === "here" && this.replies.length <= this.#replyAt);
@@ -142,7 +138,6 @@ export class Pushes {
     }
   }
 
-  /** Sends all that waits and empties the block. */
   #flush(): void {
     for (const client of this.#pendingClients) {
       const runs = client.pushes;
@@ -157,7 +152,7 @@ export class Pushes {
     this.#view = NO_BYTES;
   }
 
-  /** Behind what the client has been answered so far. */
+  /** Appends pushes to the client's replies. */
   #append(client: ClientConnection, runs: Runs): void {
     const { replies } = this;
     const bytes = this.#joined(runs);
@@ -171,7 +166,7 @@ export class Pushes {
     replies.end += bytes.length;
   }
 
-  /** Before the reply of the request that has run. */
+  /** Inserts pushes before the reply of the last request. */
   #insert(client: ClientConnection, runs: Runs): void {
     const { replies } = this;
     const bytes = this.#joined(runs);
@@ -191,7 +186,7 @@ export class Pushes {
     replies.end += bytes.length;
   }
 
-  /** Room in the arena; false = there is no memory for it. */
+  /** Returns false if the arena cannot grow. */
   #reserve(length: number): boolean {
     try {
       this.replies.reserve(length);
@@ -212,7 +207,7 @@ export class Pushes {
     return this.#view;
   }
 
-  /** Several runs as one, put together behind the end of the block. */
+  /** Concatenates runs in the unused space at the end of the block. */
   #joined(runs: Runs): Uint8Array {
     if (runs.length === 2) return this.#bytes(runs[0]!, runs[1]!);
     const from = this.#length;
@@ -235,7 +230,7 @@ export class Pushes {
   }
 }
 
-/** Notes a run; one that goes on where the last one ended makes that one longer. */
+/** Adds a run, or extends the last one if they are adjacent. */
 function addRun(runs: Runs, from: number, to: number): void {
   if (runs.length > 0 && runs.at(-1) === from) runs[runs.length - 1] = to;
   else runs.push(from, to);

@@ -1,10 +1,10 @@
-// Which clients may have cached which keys. A key nobody has changed stays until it is, or until there are too many;
-// a client that is gone leaves its id behind, which means nothing any more: ids are not used twice.
+// Records which clients may have cached which keys. A key stays until it changes or the table is too large.
+// IDs of closed clients remain, which is harmless because IDs are not reused.
 
 export class TrackingTable {
-  /** By key, one character per byte: one client's id, or several. */
+  /** Client IDs by key (one character per byte). */
   readonly #ids = new Map<string, number | Set<number>>();
-  /** Ids in all entries. */
+  /** Total number of client IDs. */
   itemCount = 0;
 
   get keyCount(): number {
@@ -25,7 +25,7 @@ export class TrackingTable {
     this.itemCount++;
   }
 
-  /** The clients that may have the key, which is forgotten: to be told again they must read it again. */
+  /** Removes the key and returns its clients. They must read it again to get another invalidation. */
   take(key: string): readonly number[] {
     const found = this.#ids.get(key);
     if (found === undefined) return [];
@@ -39,7 +39,6 @@ export class TrackingTable {
     return this.#ids.keys();
   }
 
-  /** The key that has been here longest. */
   get oldest(): string | undefined {
     for (const key of this.#ids.keys()) return key;
     return undefined;

@@ -1,8 +1,8 @@
-// Tells clients that cache what they read which of it has changed (CLIENT TRACKING). While no connected client has
-// asked for it nothing here runs: the dispatcher looks at `isActive`. Which keys changed is the key feed's to find out.
+// Client-side caching (CLIENT TRACKING): sends invalidations for the keys that the key feed reports. The
+// dispatcher calls this module only while `isActive`.
 //
-// A request's changes are gathered while it runs and told when its reply stands. Who changed a key that it had cached is
-// told after the reply; a connection that is told on behalf of another, and changed the key itself, before it.
+// A request's changes are collected and sent when its reply is complete. The caller's own invalidations
+// follow the reply. Invalidations that are redirected to the caller usually precede it.
 import type { Client } from "../../commands/context.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
@@ -20,14 +20,14 @@ import type { KeyFeed, KeyListener } from "../writes/key-feed.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 import { TrackingTable } from "./tracking-table.ts";
 
-/** Keys forgotten at one request while the table is too large; each further request in a row does that much more. */
+/** Keys evicted from an oversized table per call, multiplied by the number of consecutive calls. */
 const EVICTIONS_PER_CALL = 100;
 
-/** In place of a key: all keys. */
+/** Stands for all keys. */
 const ALL = Symbol("all");
 
 const HEAD = ">2\r\n$10\r\ninvalidate\r\n";
-/** What a client of RESP2 is told that is subscribed to anything, as if to a channel of this name. */
+/** A subscribed RESP2 client receives invalidations as messages of this channel. */
 const MESSAGE_HEAD = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n";
 const nullFor = (protocol: 2 | 3): string => (protocol === 3 ? "_\r\n" : "$-1\r\n");
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
@@ -36,11 +36,11 @@ const brokenRedirectPush = (id: number): string => `>2\r\n$21\r\ntracking-redir-
 
 interface Change {
   readonly key: string | typeof ALL;
-  /** Id of the client that made it; 0 = none, the key expired. */
+  /** Client ID; 0 for expiry and eviction. */
   readonly changedBy: number;
 }
 
-export interface TrackingParts {
+interface TrackingParts {
   readonly table: CommandTable;
   readonly args: Args;
   readonly config: Config;
@@ -51,23 +51,21 @@ export interface TrackingParts {
 }
 
 export class KeyTracking implements Tracking, KeyListener {
-  /** Whether requests are looked at. */
   isActive = false;
-  /** Clients that have tracking on. */
   clientCount = 0;
-  /** tracking-table-max-keys; 0 = no limit. */
+  /** `tracking-table-max-keys`; 0 means no limit. */
   maxKeys = 0;
-  /** Connected clients that have had tracking on: the table may hold their ids. */
+  /** Connected clients that have ever enabled tracking. The table may contain their IDs. */
   readonly #members = new Set<number>();
   readonly #table = new TrackingTable();
   readonly #broadcasts = new Broadcasts();
   readonly #keyPositions = new KeyPositions();
-  /** By row id: 1 = CLIENT CACHING outlives it. */
+  /** By row ID: 1 if the command does not reset the CLIENT CACHING flag. */
   readonly #preservesCachingFlag: Uint8Array;
   #changes: Change[] = [];
-  /** Requests in a row that found the table too large. */
+  /** Consecutive calls that found the table too large. */
   #overLimitCount = 0;
-  /** While changes are told: whose they are, what it is told itself, and where it is told what others are to know. */
+  /** While invalidations are sent: the caller, its own invalidations, and the position of pushes to it. */
   #current: ClientConnection | undefined;
   #callerInvalidations: string[] = [];
   #position: PushPosition = "here";
@@ -80,7 +78,7 @@ export class KeyTracking implements Tracking, KeyListener {
     parts.config.watch("tracking-table-max-keys", (count) => (this.maxKeys = count));
   }
 
-  /** Those that clients have read, the one read first before the others. */
+  /** Returns the tracked keys, oldest first. */
   cachedKeys(): Iterator<string> {
     return this.#table.keys();
   }
@@ -120,7 +118,7 @@ export class KeyTracking implements Tracking, KeyListener {
     if (this.#members.delete(client.id)) this.#updateActive();
   }
 
-  /** All keys are gone, or all of a database. */
+  /** Call after FLUSHALL or FLUSHDB. */
   onFlushed(): void {
     if (this.isActive) this.#changes.push({ key: ALL, changedBy: 0 });
   }
@@ -129,7 +127,7 @@ export class KeyTracking implements Tracking, KeyListener {
     if (this.#table.has(key) || this.#broadcasts.matches(key)) this.#changes.push({ key, changedBy });
   }
 
-  /** A request has run, and its reply stands or, if it is one of a transaction, its part of one. */
+  /** Call when a command's reply is complete, also inside a transaction. */
   afterCommand(client: ClientConnection, id: number): void {
     if (this.#changes.length > 0)
       this.#invalidateForCaller(client, this.#repliesBeforeWrite(id) ? "after" : "before", "after");
@@ -142,25 +140,27 @@ export class KeyTracking implements Tracking, KeyListener {
       client.tracking.hasCaching = false;
   }
 
-  /** A request did not run. @param id undefined = there is no such command */
+  /** @param id undefined for an unknown command */
   onRejected({ tracking, transaction }: ClientConnection, id: number | undefined): void {
     if (tracking === undefined || transaction !== undefined) return;
     if (id === undefined || this.#preservesCachingFlag[id] === 0) tracking.hasCaching = false;
   }
 
-  /** Tells what changed outside of requests; what a running request does waits for its reply. */
+  /**
+   * Sends invalidations for changes made outside of requests. A running request's changes wait for its reply.
+   */
   flush(): void {
     if (!this.isActive || this.parts.feed.currentClient !== undefined) return;
     this.#invalidateChanged();
     this.broadcast();
   }
 
-  /** Keys may have been evicted for a client's request, which is about to run: that is told before its reply. */
+  /** Sends invalidations for keys that were evicted before the client's request, ahead of its reply. */
   onEvicted(client: ClientConnection): void {
     if (this.#changes.length > 0) this.#invalidateForCaller(client, "here", "here");
   }
 
-  /** Tells changed keys to those who are told by prefix. To be called between batches of requests. */
+  /** Sends the BCAST invalidations. Call it between batches of requests. */
   broadcast(): void {
     this.#broadcasts.take((id, keys, changedBy) => {
       const client = this.parts.clients.get(id);
@@ -170,7 +170,6 @@ export class KeyTracking implements Tracking, KeyListener {
     });
   }
 
-  /** Whether anybody could be told of any key. */
   get hasWatchedKeys(): boolean {
     return this.#table.keyCount > 0 || this.#broadcasts.prefixCount > 0;
   }
@@ -187,7 +186,7 @@ export class KeyTracking implements Tracking, KeyListener {
   #remember({ id: client, tracking, scriptKeys }: ClientConnection, row: number): void {
     const { table, args } = this.parts;
     if (tracking === undefined || (table.flags[row]! & flagBit.readonly) === 0) return;
-    if (table.rows[row]!.command.runs !== undefined) return; // what it read has been remembered
+    if (table.rows[row]!.command.runs !== undefined) return; // its inner commands have recorded their keys
     const { scope, hasCaching } = tracking;
     if (scope === "broadcast" || (scope === "optin" && !hasCaching) || (scope === "optout" && hasCaching))
       return;
@@ -200,7 +199,7 @@ export class KeyTracking implements Tracking, KeyListener {
       this.#table.remember(args.latin1(this.#keyPositions.position(n)), client);
   }
 
-  /** @param redirectPosition where the client is told what it is to hear on behalf of others, `callerPosition` where its own */
+  /** @param redirectPosition position of invalidations that other clients redirect to `client` */
   #invalidateForCaller(
     client: ClientConnection,
     redirectPosition: PushPosition,
@@ -218,7 +217,7 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#position = "here";
   }
 
-  /** Whether the request at hand answers before it changes what it reads; SET reads only for its GET. */
+  /** True if the current command replies before it changes the key that it reads. SET reads only with GET. */
   #repliesBeforeWrite(id: number): boolean {
     const { table, args } = this.parts;
     if (table.rows[id]!.command.repliesFirst !== true) return false;
@@ -247,7 +246,6 @@ export class KeyTracking implements Tracking, KeyListener {
     }
   }
 
-  /** No key is what it was. */
   #invalidateAll(): void {
     for (const client of this.parts.clients.all()) {
       if (client.tracking === undefined) continue;
@@ -262,7 +260,9 @@ export class KeyTracking implements Tracking, KeyListener {
     if (this.isActive) this.enforceKeyLimit();
   }
 
-  /** What has no room in the table is told as if it had changed. To be called before a request runs, and now and then. */
+  /**
+   * Evicts and invalidates keys above `tracking-table-max-keys`. Called before each request and by the cron.
+   */
   enforceKeyLimit(): void {
     if (this.maxKeys === 0 || this.clientCount === 0 || this.#table.keyCount <= this.maxKeys) {
       this.#overLimitCount = 0;
@@ -279,7 +279,7 @@ export class KeyTracking implements Tracking, KeyListener {
     }
   }
 
-  /** @param body what is invalid, as RESP */
+  /** @param body the invalidated keys, as RESP */
   #sendInvalidation(owner: ClientConnection, tracked: TrackingState, body: string): void {
     const { redirect } = tracked;
     const target = redirect === 0 ? owner : this.parts.clients.get(redirect);

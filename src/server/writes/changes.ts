@@ -1,8 +1,8 @@
-// What requests change: how many changes, and their records in the mutation log. A record is the request itself unless
-// its handler said something else; deletions of keys that had expired stand before it.
+// Counts the changes that requests make and propagates them to the mutation log. A record is the request
+// itself, unless its handler rewrites it. Deletions of expired keys precede the record.
 //
-// Requests of one batch lie behind one another in memory. Those that are logged as they are, are noted as one run and
-// copied together, so a pipeline of writes costs the log one copy.
+// The requests of a batch are adjacent in memory. Adjacent requests that are logged verbatim form a run,
+// which is copied at once, so a pipeline of writes costs one copy.
 import {
   EVENT_EVICTED,
   EVENT_EXPIRED,
@@ -21,34 +21,32 @@ import { LogUnit } from "./log-unit.ts";
 const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const SLOT = STATE_SLOT >> 2;
 
-/** A part of a request that was copied before the request runs, for its record: copying it takes long. */
+/** A large argument that was copied for the log before its request runs, because copying takes long. */
 export interface CopiedArgument extends Slice {
-  /** Nobody changes them: whoever reads the log may keep them. */
+  /** Immutable, so readers of the log may keep them. */
   readonly blocks: readonly Uint8Array[];
 }
 
 export class Changes {
   /** Changes since the last snapshot on disk. */
   sinceSave = 0;
-  /** Keys that expired since the counters were reset. */
+  /** Counters since the last CONFIG RESETSTAT. */
   expiredKeys = 0;
-  /** Keys that were evicted since then. */
   evictedKeys = 0;
-  /** Grows whenever a write is logged: not with messages, remarks, or keys that go by themselves. */
+  /** Increases with each logged write. Messages, control records, expiry and eviction do not count. */
   loggedWrites = 0;
-  /** Told what happens to keys. */
   listener: (event: EngineEvent) => void = () => {};
-  /** Of the request that is about to run; undefined = nothing, or it is logged. */
+  /** Belongs to the next request. Cleared when it has been logged. */
   copiedArgument: CopiedArgument | undefined;
-  /** What the handler at hand has changed so far. */
+  /** Changes made by the current handler. */
   #count = 0;
   #isRewritten = false;
-  /** Addresses of the run of requests that is to be logged; empty = none. */
+  /** Address range of the run that is not logged yet. Equal if there is none. */
   #runFrom = 0;
   #runTo = 0;
   #runDatabase = 0;
   #runSlot = 0;
-  /** How many requests the run is made of. */
+  /** Number of requests in the run. */
   #runCount = 0;
   #unit: LogUnit;
   /** The unit of a suspended script. */
@@ -62,7 +60,7 @@ export class Changes {
     this.#unit = new LogUnit(log);
   }
 
-  /** A handler is about to run. */
+  /** Call before a handler runs. */
   begin(): void {
     this.flush();
     this.#count = 0;
@@ -82,7 +80,7 @@ export class Changes {
     this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
   }
 
-  /** The handler has run; `from` and `to` say where its request lies, as in `propagateVerbatim`. */
+  /** Call after a handler has run. For `from` and `to`, see `propagateVerbatim`. */
   commit(database: number, from: number, to: number): void {
     if (this.#count === 0) return;
     if (this.#isRewritten) this.sinceSave += this.#count;
@@ -90,8 +88,8 @@ export class Changes {
   }
 
   /**
-   * A request has made `count` changes and is logged as it is.
-   * @param from address of its first byte; equal to `to` when its bytes are not RESP (an inline request)
+   * Logs a request unchanged.
+   * @param from address of the request's first byte; equal to `to` for an inline request, which is not RESP
    */
   propagateVerbatim(count: number, database: number, from: number, to: number): void {
     this.sinceSave += count;
@@ -110,29 +108,29 @@ export class Changes {
     this.#runCount++;
   }
 
-  /** A request the engine ran has made `count` changes, and replicas are told what stands in the record block. */
+  /** Logs the records that an engine command has left in the record block. */
   propagateRewritten(count: number, database: number): void {
     this.sinceSave += count;
     this.handleEvents();
-    if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return; // XREADGROUP may have nothing to tell
+    if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return; // XREADGROUP may have no record
     this.flush();
     const isSeveral = this.#unit.isEmpty && this.#hasSeveralRecords();
     this.loggedWrites++;
     this.#unit.append(database, this.memory.slot, recordBytes(this.memory), isSeveral);
   }
 
-  /** Replicas are told the request at hand, which has published something and changed nothing. */
+  /** Logs the current request, which has published a message and changed no data. */
   propagateMessage(database: number): void {
     if (this.isLogged) this.#logArguments(database, true);
   }
 
-  /** Logs what is no change, for those that know what it means: see migration/control-records.ts. @param slot one it is about */
+  /** Logs a control record (migration/control-records.ts) that concerns `slot`. */
   logControlRecord(text: string, slot: number): void {
     this.flush();
     if (this.isLogged) this.#unit.append(0, slot, encodeRequest(["ECHO", text]), false);
   }
 
-  /** Logs the run noted so far. To be called before its bytes are moved and before the log is read. */
+  /** Logs the pending run. Call it before the run's bytes move and before the log is read. */
   flush(): void {
     if (this.#runFrom === this.#runTo) return;
     this.loggedWrites++;
@@ -168,7 +166,7 @@ export class Changes {
     return { ...around, blocks: copiedArgument.blocks };
   }
 
-  /** Takes what happened to keys in the engine: replicas are told of those gone by themselves, the listener of all. */
+  /** Drains the engine's key events to the listener, and logs a DEL for each expired or evicted key. */
   handleEvents(): void {
     if (this.memory.u32[EVENT_COUNT] === 0) return;
     const events: EngineEvent[] = [];
@@ -179,7 +177,7 @@ export class Changes {
     }
   }
 
-  /** A handler tells what it did to a key. */
+  /** Reports a key event on behalf of a handler. */
   notify(database: number, kind: number, key: Slice | Uint8Array): void {
     if (!this.memory.isEventEnabled(kind)) return;
     this.handleEvents();
@@ -195,20 +193,20 @@ export class Changes {
     this.#unit.append(database, slot, encodeRequest(["DEL", key]), false);
   }
 
-  /** Readers of these kinds are not told of what follows. */
-  excludeReaders(audiences: readonly PropagationTarget[]): void {
+  /** The following records skip these readers. */
+  excludeReaders(readers: readonly PropagationTarget[]): void {
     this.flush();
-    this.log.exclude(audiences);
+    this.log.exclude(readers);
   }
 
-  /** What is logged from here to `endUnit` takes effect at once on whoever reads the log. */
+  /** Readers of the log apply the records from here to `endUnit` atomically. */
   beginUnit(): void {
     this.flush();
     this.#unit.begin();
   }
 
   endUnit(): void {
-    if (this.#runCount === 1 && this.#unit.isEmpty) this.#unit.end(); // its only record: nothing need be held
+    if (this.#runCount === 1 && this.#unit.isEmpty) this.#unit.end(); // a single record needs no buffering
     this.flush();
     this.#unit.end();
   }
@@ -231,7 +229,7 @@ export class Changes {
     this.#suspended = undefined;
   }
 
-  /** A transaction or script has changed something and has not ended. */
+  /** True if an unfinished transaction or script has changed data. */
   get isInsideUnit(): boolean {
     this.flush();
     return this.#unit.hasRecords || this.#suspended?.hasRecords === true;
@@ -243,12 +241,11 @@ export class Changes {
     return count > 1;
   }
 
-  /** Bytes logged so far, of records alone and counted from some moment on. */
+  /** A running total of record bytes. Only differences are meaningful. */
   get loggedBytes(): number {
     return this.log.loggedBytes + this.#runTo - this.#runFrom;
   }
 
-  /** Whether what is changed is logged. */
   get isLogged(): boolean {
     return this.log.wanted;
   }

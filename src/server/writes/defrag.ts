@@ -1,15 +1,14 @@
-// activedefrag: when much memory lies in pages of few blocks, the blocks are moved together and the pages given back. It
-// begins by itself and works between requests, for a share of the time that grows with what there is to gain.
+// Active defragmentation (`activedefrag`). Moves blocks out of sparsely used pages, so that these can be
+// released. It runs as a background task, and its share of the time grows with the fragmentation.
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import type { Config } from "../../config/config.ts";
 
-/** Keys and elements looked at in one step: some tens of microseconds. */
+/** Keys and elements scanned per step. A step takes some tens of microseconds. */
 const STEP = 256;
-/** Between two looks at how much there is to gain. */
 const CHECK_INTERVAL_MS = 1000;
-/** After a pass that gained less than this share of what it could have: it is not tried again for a while. */
+/** A pass that frees less than this fraction of the sparse bytes delays the next one by `BACKOFF_MS`. */
 const MIN_GAIN_FRACTION = 0.2;
 const BACKOFF_MS = 60_000;
 
@@ -20,13 +19,13 @@ interface DefragParts {
 }
 
 export class Defrag {
-  /** Blocks moved, and time spent, since the counters were reset. */
+  /** Counters since the last CONFIG RESETSTAT. */
   movedBlocks = 0;
   totalMs = 0;
-  /** The share of the time given to it, percent; 0 = no pass is under way. */
+  /** Percentage of the time that the current pass may use; 0 if no pass is running. */
   percent = 0;
   #nextCheckAtMs = 0;
-  /** What there was to gain when the pass began, bytes. */
+  /** Reclaimable bytes at the start of the pass. */
   #sparseBytes = 0;
   #dueUs = 0;
 
@@ -48,7 +47,6 @@ export class Defrag {
     this.#dueUs = (1e6 / config.number("hz")) * (this.percent / 100);
   }
 
-  /** A little of what is due in this round; whether more is. */
   step(): boolean {
     if (this.#dueUs <= 0 || this.percent === 0) return false;
     const { memory } = this.parts;
@@ -66,7 +64,7 @@ export class Defrag {
     this.totalMs = 0;
   }
 
-  /** Begins a pass when there is enough to gain. What is still to be given back would only be moved in vain. */
+  /** Waits until lazy freeing has finished, because blocks that are about to be freed need not move. */
   #startIfNeeded(): void {
     const { config, memory, keys } = this.parts;
     this.#nextCheckAtMs = memory.nowMs + CHECK_INTERVAL_MS;
@@ -80,7 +78,7 @@ export class Defrag {
     this.percent = this.#effort(percent, lower);
   }
 
-  /** From active-defrag-cycle-min at the lower threshold to -max at the upper. */
+  /** Interpolates from `active-defrag-cycle-min` at the lower threshold to `-max` at the upper one. */
   #effort(percent: number, lower: number): number {
     const { config } = this.parts;
     const min = config.number("active-defrag-cycle-min");

@@ -1,4 +1,4 @@
-// How large the small encodings of collections and HyperLogLogs may grow: directives the engine reads from its state block.
+// Copies the size limits of strings and compact encodings from the configuration to the engine's state block.
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Config } from "../../config/config.ts";
@@ -19,6 +19,9 @@ const STATE_OFFSETS = [
 const INT_MAX = 0x7fffffff;
 
 export function watchEncodingLimits(config: Config, memory: Memory): void {
+  config.watch("proto-max-bulk-len", (bytes) =>
+    memory.setU32(abi.STATE_STRING_MAX, Math.min(bytes, abi.LARGEST_STRING)),
+  );
   for (const [name, offset] of STATE_OFFSETS)
     config.watch(name, (limit) => memory.setU32(offset, Math.min(limit, INT_MAX)));
 }

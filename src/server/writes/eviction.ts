@@ -1,5 +1,5 @@
-// maxmemory: before a command that may take memory runs, keys are evicted until there is room, as far as the policy
-// allows. What takes longer than a request may wait goes on between requests, and the request runs all the same.
+// Enforces `maxmemory`. Keys are evicted before a command that may allocate memory. If that exceeds the time
+// limit, the command runs anyway and eviction continues as a background task.
 import {
   EVICT_LFU,
   EVICT_LRU,
@@ -18,12 +18,13 @@ import { monotonicUs } from "../../io/clock.ts";
 import type { BackgroundTask } from "../base/background-tasks.ts";
 import type { LatencyMonitor } from "../base/latency-monitor.ts";
 import type { Pauses } from "./pauses.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Cron } from "../base/cron.ts";
 import type { Changes } from "./changes.ts";
 import type { Config } from "../../config/config.ts";
 
-/** Keys evicted between two looks at the clock. */
+/** Keys evicted between two clock reads. */
 const KEYS_PER_STEP = 16;
 const RULES: Readonly<Record<string, number>> = {
   lru: EVICT_LRU,
@@ -31,7 +32,6 @@ const RULES: Readonly<Record<string, number>> = {
   ttl: EVICT_TTL,
   random: EVICT_RANDOM,
 };
-/** The largest word the engine takes. */
 const MAX_U32 = 2 ** 32 - 1;
 
 interface EvictionParts {
@@ -43,10 +43,10 @@ interface EvictionParts {
   readonly pauses: Pauses;
   readonly latencyMonitor: LatencyMonitor;
   readonly cron: Cron;
-  readonly conditions: { readonly isLoading: boolean };
+  readonly conditions: Conditions;
 }
 
-/** Microseconds a request may wait for eviction, by maxmemory-eviction-tenacity (Redis's curve). */
+/** Returns how long a request may wait for eviction, by Redis's formula for `maxmemory-eviction-tenacity`. */
 export function evictionTimeLimitUs(tenacity: number): number {
   if (tenacity <= 10) return 50 * tenacity;
   return tenacity < 100 ? 500 * 1.15 ** (tenacity - 10) : Infinity;
@@ -55,12 +55,12 @@ export function evictionTimeLimitUs(tenacity: number): number {
 export class Eviction {
   /** Tasks that delete keys which the node does not serve. They run before any key is evicted. */
   readonly reclaimers: BackgroundTask[] = [];
-  /** Milliseconds memory was above its ceiling for longer than a request waits, but for the time that lasts still. */
+  /** Total time that requests ran above `maxmemory`, without `currentExceededMs`. */
   exceededMs = 0;
   #maxMemoryBytes = 0;
   #timeLimitUs = 0;
   #overSinceUs: number | undefined;
-  /** Memory in use without any key: neither eviction nor lazy freeing gets below it. */
+  /** Memory used by an empty keyspace. Neither eviction nor lazy freeing can get below it. */
   readonly #emptyBytes: number;
 
   constructor(private readonly parts: EvictionParts) {
@@ -82,7 +82,7 @@ export class Eviction {
     config.watch("maxmemory-samples", () => this.#applyPolicy());
   }
 
-  /** Keeps the access clock, which entries are stamped with. */
+  /** Updates the LRU or LFU clock, with which the engine stamps accessed keys. */
   tick(): void {
     const { memory, keys } = this.parts;
     const seconds = Math.floor(memory.nowMs / 1000);
@@ -90,7 +90,7 @@ export class Eviction {
     memory.setU32(STATE_ACCESS_CLOCK, clock);
   }
 
-  /** Evicts what a command that takes memory must wait for; false = there is no room, and none can be made. */
+  /** Evicts keys before a command. Returns false if the command must be rejected with -OOM. */
   freeMemory(): boolean {
     if (!this.isOverLimit || !this.#isAllowed) return true;
     const startUs = monotonicUs();
@@ -99,11 +99,11 @@ export class Eviction {
     if (isWithinLimit !== undefined) return isWithinLimit;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();
-    // The request runs before there is room, provided that there can ever be room.
+    // Let the request run, unless the limit can never be reached.
     return this.#maxMemoryBytes >= this.#emptyBytes;
   }
 
-  /** Whether there is room now; undefined = not yet, and more could be evicted. */
+  /** Returns whether memory is within the limit, or undefined if the time ran out first. */
   #evictUntil(endUs: number): boolean | undefined {
     do {
       const hasMore = this.#evict();
@@ -113,7 +113,6 @@ export class Eviction {
     return undefined;
   }
 
-  /** Evicts a little of what makes memory exceed its ceiling; whether there is more to do. */
   step(): boolean {
     const hasMore = this.isOverLimit && this.#isAllowed && this.#evict() && this.isOverLimit;
     if (!hasMore) {
@@ -123,19 +122,18 @@ export class Eviction {
     return hasMore;
   }
 
-  /** Milliseconds since requests had to run with memory above its ceiling; 0 = it is not. */
+  /** Time since requests began to run above `maxmemory`; 0 if they do not. */
   get currentExceededMs(): number {
     return this.#overSinceUs === undefined ? 0 : (monotonicUs() - this.#overSinceUs) / 1000;
   }
 
-  /** A replica leaves it to its master; while writes are held nothing may reach the log. */
+  /** By default a replica leaves eviction to its master. Nothing may be logged during a pause. */
   get #isAllowed(): boolean {
     const { config, pauses, role, conditions } = this.parts;
     if (conditions.isLoading || pauses.areWritesPaused) return false;
     return !role.isReplica || !config.flag("replica-ignore-maxmemory");
   }
 
-  /** Memory exceeds its ceiling. */
   get isOverLimit(): boolean {
     return this.#maxMemoryBytes > 0 && this.parts.memory.usedBytes > this.#maxMemoryBytes;
   }
@@ -148,10 +146,10 @@ export class Eviction {
     return hasMore;
   }
 
-  /** Keys of slots that have left, or will not arrive, go first; whether there are more. */
+  /** Deletes keys of exported slots and of cancelled imports. Returns true if more remain. */
   #deleteUnserved(): boolean {
     const { memory } = this.parts;
-    const { database, slot } = memory; // of the request that waits for room
+    const { database, slot } = memory; // restored for the waiting request
     const hasMore = this.reclaimers.some((task) => task.step());
     memory.database = database;
     memory.slot = slot;

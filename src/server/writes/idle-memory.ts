@@ -1,19 +1,19 @@
-// Returns the pages of deleted values to the operating system. Not at once: a keyspace whose values are deleted and written
-// again would return and request the same pages over and over. Each cron round returns a part of the idle pages, so half
-// of them are gone after some seconds.
+// Returns the pages of deleted values to the operating system. Each cron run releases only a fraction of the
+// idle pages, so that a workload that deletes and rewrites values does not release and request them
+// repeatedly.
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { releasePages } from "../../io/pages.ts";
 import type { BackgroundTask } from "../base/background-tasks.ts";
 
-/** The part given back each second. */
+/** Fraction of the idle pages released per second. */
 const RELEASE_FRACTION = 0.2;
-/** The least a round gives back, so that the last of it goes too. */
+/** Minimum per cron run, so that the remainder is released too. */
 const MIN_RELEASE_BYTES = 2 ** 20;
-/** What stays, as a part of what is in use. */
+/** Idle memory that is kept, as a fraction of the memory in use. */
 const RETAINED_FRACTION = 1 / 32;
-/** Given back at a time: some hundred microseconds. */
+/** A step takes some hundred microseconds. */
 const STEP_BYTES = 4 * 2 ** 20;
 
 /** Blocks freed per step: tens of microseconds, or hundreds if they are not in the CPU cache (a long stream). */
@@ -23,7 +23,7 @@ const LAZY_FREE_BLOCKS = 128;
 export const lazyFree = (keys: Keys): BackgroundTask => ({ step: () => keys.release(LAZY_FREE_BLOCKS) });
 
 export class IdleMemory {
-  /** False once the system has shown that it takes nothing back. */
+  /** False once the operating system has refused to release pages. */
   isSupported = true;
   #dueBytes = 0;
 
@@ -43,7 +43,6 @@ export class IdleMemory {
     return this.isSupported && this.#dueBytes > 0;
   }
 
-  /** Gives back a little of what is due; whether more is. */
   step(): boolean {
     if (this.#dueBytes <= 0) return false;
     const released = this.#release(Math.min(STEP_BYTES, Math.max(this.#dueBytes, 65536)));
@@ -51,7 +50,7 @@ export class IdleMemory {
     return this.#dueBytes > 0;
   }
 
-  /** Gives back all that lies idle; returns how many bytes that were. */
+  /** Releases all idle pages. Returns the number of bytes. */
   purge(): number {
     let all = 0;
     for (let released = this.#release(2 ** 30); released > 0; released = this.#release(2 ** 30))

@@ -1,27 +1,24 @@
-// Those who wait for changes of keys: clients that cache them, and clients that WATCH them. Every change of a key is an
-// event (assembly/keyspace/events.ts); while somebody waits, all of them are wanted, and each is told from here.
+// Distributes key changes to client tracking, WATCH and other listeners. The engine reports every change
+// (assembly/keyspace/events.ts) only while a listener is active.
 import { CLASS_MODIFIED, EVENT_EVICTED, EVENT_EXPIRED } from "../../../assembly/abi.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../connections/client.ts";
 
-/** Somebody who is told of keys. */
 export interface KeyChangeSink {
-  /** Whether there is any key it waits for. */
   readonly hasWatchedKeys: boolean;
-  /** @param key one character per byte @param changedBy id of the client that changed it; 0 = none, it expired */
+  /** @param key one character per byte @param changedBy client ID; 0 for expiry and eviction */
   changed(database: number, key: string, changedBy: number): void;
 }
 
-/** Somebody who waits for changes of keys. */
 export interface KeyListener extends KeyChangeSink {
-  /** Whether requests are to be looked at for its sake. */
+  /** True if the listener needs key events. */
   readonly isActive: boolean;
 }
 
 export class KeyFeed implements KeyChangeSink {
   isActive = false;
-  /** Whose request runs; kept up to date only while `isActive`. */
+  /** The client whose request is running. Maintained only while `isActive`. */
   currentClient: ClientConnection | undefined;
   readonly #listeners: KeyListener[] = [];
 
@@ -31,7 +28,7 @@ export class KeyFeed implements KeyChangeSink {
     this.#listeners.push(listener);
   }
 
-  /** To be called when a listener begins or ceases to listen. */
+  /** Call when a listener's `isActive` has changed. */
   refresh(): void {
     this.isActive = this.#listeners.some((listener) => listener.isActive);
     this.memory.enableEvents(CLASS_MODIFIED, this.isActive);
@@ -42,7 +39,6 @@ export class KeyFeed implements KeyChangeSink {
     return this.#listeners.some((listener) => listener.hasWatchedKeys);
   }
 
-  /** The engine tells of a change. */
   onEngineEvent({ kind, database, key }: EngineEvent): void {
     if (!this.hasWatchedKeys) return;
     const isExpiryOrEviction = kind === EVENT_EXPIRED || kind === EVENT_EVICTED;

@@ -1,6 +1,6 @@
-// The records of one request, transaction or script. A single record is logged as it is. Several records are logged between
-// `beginUnit` and `endUnit`, so that readers of the log apply all of them or none. The first record is therefore buffered
-// until a second one follows or the unit ends.
+// The records of one request, transaction or script. Several records are logged between `beginUnit` and
+// `endUnit`, so that readers apply all or none. A single record is logged without them. The first record is
+// therefore buffered until a second one follows or the unit ends.
 import type { LogRecord, MutationLog } from "../../log/mutation-log.ts";
 import { PendingRecords } from "./pending-records.ts";
 
@@ -39,7 +39,7 @@ export class LogUnit {
 
   /**
    * @param isSeveral whether `record` is more than one record; matters only while the unit is empty
-   * @param isMessage it is a Pub/Sub message and changes nothing
+   * @param isMessage true for a Pub/Sub message
    */
   append(database: number, slot: number, record: LogRecord, isSeveral: boolean, isMessage = false): void {
     if (this.#state === "deferred" || (this.isEmpty && !isSeveral))

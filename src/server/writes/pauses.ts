@@ -1,9 +1,10 @@
-// Pauses of clients' requests: those an operator asks for (CLIENT PAUSE), and the one a manual failover needs. Each
-// purpose has its own; requests wait while any lasts, and what waits hardest counts.
+// Pauses client requests, for CLIENT PAUSE and for internal purposes such as a manual failover. Each purpose
+// has its own pause, and the strictest active mode applies.
 import { EXPIRED_DELETED, EXPIRED_HIDDEN, STATE_KEEP_EXPIRED } from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { after, nowMs, soon, type Timer } from "../../io/clock.ts";
 import type { Clients } from "../connections/clients.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
@@ -21,7 +22,7 @@ interface PausesParts {
   readonly clients: Clients;
   readonly memory: Memory;
   readonly role: NodeRole;
-  readonly conditions: { readonly isLoading: boolean };
+  readonly conditions: Conditions;
 }
 
 export class Pauses {
@@ -29,20 +30,19 @@ export class Pauses {
 
   constructor(private readonly parts: PausesParts) {}
 
-  /** Whether no client's write can run now. */
   get areWritesPaused(): boolean {
     return this.#active.size > 0;
   }
 
   /**
-   * Whether the node may delete keys by itself, because they expired or their slot was lost. A replica leaves that to its
-   * master, while writes are held nothing may reach the log, and what is being loaded is whole first.
+   * True if the node may delete keys that have expired or whose slot it has lost. A replica leaves that to
+   * its master, nothing may be logged during a pause, and loading must finish first.
    */
   get allowsLocalDeletions(): boolean {
     return !this.areWritesPaused && !this.parts.conditions.isLoading && !this.parts.role.isReplica;
   }
 
-  /** Holds requests until then; a pause never makes one of its purpose that lasts already shorter or weaker. */
+  /** Never shortens or weakens an active pause of the same purpose. */
   begin(purpose: PausePurpose, mode: PauseMode, untilMs: number): void {
     const before = this.#active.get(purpose);
     before?.timer.stop();
@@ -61,8 +61,8 @@ export class Pauses {
     pause.timer.stop();
     this.#active.delete(purpose);
     this.#setGates();
-    // Not within the request that ends the pause: the requests released share its arenas. Those that another pause
-    // holds are held anew.
+    // Retry after the current request, because the postponed requests use the same arenas. Another active
+    // pause postpones them again.
     soon(() => this.parts.clients.retryPostponed());
   }
 
@@ -76,7 +76,7 @@ export class Pauses {
     const { gates, memory, role } = this.parts;
     gates.set(NEEDS_UNPAUSED, modes.has("all"));
     gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write"));
-    // Nothing may reach the log, the death of keys included: they are hidden until then. A replica hides them anyway.
+    // Nothing may be logged during a pause, so expired keys are only hidden. A replica always hides them.
     if (!role.isReplica)
       memory.setU32(STATE_KEEP_EXPIRED, this.areWritesPaused ? EXPIRED_HIDDEN : EXPIRED_DELETED);
   }

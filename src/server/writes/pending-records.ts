@@ -1,5 +1,5 @@
-// Records that are not in the mutation log yet, in order. The bytes are copied into shared blocks, and neighbouring records
-// with the same properties form one entry, so a script with millions of writes needs few JavaScript objects.
+// Buffers records that are not in the mutation log yet. The bytes are copied into shared blocks, and adjacent
+// records with the same properties form one entry, so a script with millions of writes needs few objects.
 import type { PropagationTarget, LogRecord, MutationLog } from "../../log/mutation-log.ts";
 import type { LongRequest } from "../../resp/encode.ts";
 
@@ -12,7 +12,7 @@ interface Entry {
   readonly isMessage: boolean;
   /** Readers that `redis.set_repl` excluded when the records were added. */
   readonly excludedReaders: readonly PropagationTarget[];
-  /** A block, of which the entry is the range `from` to `to`; or a long request, which is kept without a copy. */
+  /** A block, in which the entry spans `from` to `to`; or a long request, which is not copied. */
   readonly source: Uint8Array | LongRequest;
   readonly from: number;
   to: number;

@@ -1,5 +1,5 @@
-// Keys that clients of a writable replica gave an expiry. Its master knows nothing of them, and so never says that their time has
-// come: this node deletes them by itself.
+// Expires the keys that clients have written on a writable replica. The master does not know these keys, so
+// it never propagates their deletion.
 import { EXPIRED_ALIVE, EXPIRED_DELETED } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -9,7 +9,7 @@ import type { Config } from "../../config/config.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { KeyFeed, KeyListener } from "./key-feed.ts";
 
-/** Keys looked at in a round of the cron. */
+/** Keys checked per cron run. */
 const KEYS_PER_CYCLE = 256;
 
 interface ReplicaExpiriesParts {
@@ -23,7 +23,7 @@ interface ReplicaExpiriesParts {
 
 export class ReplicaExpiries implements KeyListener {
   isActive = false;
-  /** By place: a key's database and its name. */
+  /** Indexed by database and key. */
   readonly #changed = new Map<string, readonly [database: number, key: string]>();
 
   constructor(private readonly parts: ReplicaExpiriesParts) {
@@ -35,7 +35,7 @@ export class ReplicaExpiries implements KeyListener {
     return this.isActive;
   }
 
-  /** The node may follow a master now, or none any more. */
+  /** Call when the role has changed. */
   refresh(): void {
     const { config, feed, role } = this.parts;
     const isOn = role.isReplica && !config.flag("replica-read-only");
@@ -50,10 +50,10 @@ export class ReplicaExpiries implements KeyListener {
       this.#changed.set(`${database} ${key}`, [database, key]);
   }
 
-  /** To be called now and then: deletes some whose time has come, and forgets those that never expire. */
+  /** Deletes some expired keys, and forgets keys without an expiry. */
   expireCycle(): void {
     const { keys, memory } = this.parts;
-    // One that lives on goes behind the others: each is looked at once a round at most.
+    // A live key moves to the end of the map. The limit ensures that it is checked only once per cycle.
     let remaining = Math.min(KEYS_PER_CYCLE, this.#changed.size);
     for (const [qualifiedKey, [database, name]] of this.#changed) {
       if (remaining-- === 0) return;

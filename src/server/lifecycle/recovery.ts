@@ -1,0 +1,45 @@
+// Loads the data of the previous run from disk, and recovers the slot migrations that were in progress.
+import type { Config } from "../../config/config.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
+import type { ImportStaging } from "../migration/atomic/import-staging.ts";
+import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
+import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { NodePersistence } from "../persistence/persistence.ts";
+import type { NodeReplication } from "../replication/replication.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+
+interface RecoveryParts {
+  readonly config: Config;
+  readonly frame: ExecutionFrame;
+  readonly persistence: NodePersistence;
+  readonly aof: NodeAof;
+  readonly replication: NodeReplication;
+  readonly importStaging: ImportStaging;
+  readonly exportTracker: ExportTracker;
+  readonly slotMigrations: NodeSlotMigrations;
+  readonly slotDeletions: SlotDeletions;
+  readonly cluster: Cluster | undefined;
+  readonly admin: { resetStatistics(): void };
+}
+
+/** Loads a part of the data. Returns true once all data is in memory. */
+export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
+  const { cluster, config, persistence, replication } = parts;
+  const isMaster = cluster?.isMaster ?? config.value("replicaof") === undefined;
+  if (!persistence.isLoading)
+    persistence.beginLoading(isMaster, (history) => replication.resume(history, isMaster));
+  if (!persistence.continueLoading(budgetUs)) return false;
+  if (config.flag("appendonly")) {
+    parts.aof.begin();
+    parts.admin.resetStatistics(); // replayed commands do not count
+  }
+  if (!isMaster) return true;
+  // Delete the keys that this node must not have before the cluster sees them.
+  parts.importStaging.recover();
+  const transferred = parts.exportTracker.recover();
+  if (cluster !== undefined) parts.slotMigrations.recover(transferred);
+  parts.frame.run(() => parts.slotDeletions.finish());
+  return true;
+}
