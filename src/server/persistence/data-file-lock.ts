@@ -1,4 +1,4 @@
-// Keeps other nodes from a file that this node writes over and over: by a lock on a file beside it, `<path>.lock`.
+// Keeps other nodes from writing this node's data file, with a lock on `<path>.lock`.
 import { DiskError } from "../../io/disk.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
 import { type FileLock, lockFile } from "../../io/lock.ts";
@@ -15,7 +15,7 @@ export class DataFileLock {
     this.#inUse = `the file is in use by another node: give each node its own dir or its own ${directive}`;
   }
 
-  /** Makes sure that no other node writes this file; one held before is let go. Throws DiskError. */
+  /** Locks the file and releases the previous lock. Throws DiskError. */
   acquire(path: string): void {
     if (!this.directory.isDurable || this.#lock?.path === path) return;
     const lock = lockBeside(path);
@@ -24,7 +24,7 @@ export class DataFileLock {
     this.#lock = { path, release: lock.release };
   }
 
-  /** As `acquire`, but only another node is an obstacle: what else is wrong shows when the file is written. */
+  /** Throws only if another node holds the lock. Other errors surface when the file is written. */
   acquireForReading(path: string): void {
     try {
       this.acquire(path);
@@ -39,7 +39,7 @@ export class DataFileLock {
   }
 }
 
-/** What is wrong with the lock is told with its name; that the directory is gone, as of the file itself. Throws DiskError. */
+/** Throws a DiskError that names the lock file, or only the data file if the directory is missing. */
 function lockBeside(path: string): FileLock | undefined {
   const name = `${path}.lock`;
   try {

@@ -1,7 +1,7 @@
-// Gives cluster nodes that share a directory separate data files. A node is identified by its `cluster-config-file`.
-//
-// The first node that writes `dump.rdb` owns that name, and records its config file in the first line of `dump.rdb.lock`. Every other
-// node uses a name derived from its config file, such as `dump-nodes-7001.rdb`. The same applies to `appendonly.aof`.
+// Gives cluster nodes that share a directory separate data files. A node is identified by its
+// `cluster-config-file`. The first node that writes `dump.rdb` owns that name and records its config file in
+// the first line of `dump.rdb.lock`. Every other node derives a name from its config file, such as
+// `dump-nodes-7001.rdb`. The same applies to `appendonly.aof`.
 import { basename, extname, isAbsolute, relative } from "node:path";
 import {
   absolute,
@@ -35,7 +35,8 @@ export class DataFileName {
   ) {}
 
   /**
-   * Changes the directive to the derived name if another node owns the configured one. Disk errors are left to the code that opens the file.
+   * Switches the directive to the derived name if another node owns the configured one. Disk errors are left
+   * to the code that opens the file.
    * @param willWrite true also takes ownership of a name that has no owner
    */
   resolve(willWrite: boolean): void {
@@ -78,7 +79,7 @@ export class DataFileName {
     return version !== "" && version === versionOf(`${this.#configFile}.lock`);
   }
 
-  /** True if the owner's config file was renamed or deleted. A node that is starting for the first time has only locked it yet. */
+  /** True if the owner's config file was renamed or deleted. A node on its first start has only locked it. */
   #isGone(configFile: string, name: string): boolean {
     if (exists(configFile)) return false;
     if (!exists(`${configFile}.lock`)) return true;

@@ -1,5 +1,5 @@
-// Changes of whole databases: emptied, swapped, or replaced by another server's data. Whoever depends on any of their keys is
-// told: clients that cache, WATCH or wait for one, and snapshots that have yet to write it.
+// Flushes, swaps and replaces whole databases, and notifies everything that depends on their keys: tracking,
+// watching and blocked clients, running snapshots and the AOF.
 import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import type { Databases, ReloadRequest } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -40,7 +40,7 @@ export class NodeDatabases implements Databases {
     if (database === undefined) persistence.abandonSave();
     transactions.beforeFlush(database);
     snapshots.beforeFlush(database);
-    // Replicas are told even when nothing was there: they may hold keys that have expired here.
+    // Propagate even if the database was empty: replicas may still have keys that expired here.
     const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
     if (includesDatabaseZero)
       for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
@@ -59,9 +59,9 @@ export class NodeDatabases implements Databases {
   }
 
   /**
-   * Empties all databases, and forgets all functions, for a reason that no record tells of: whatever snapshots have yet to write is worth nothing now,
-   * and the append-only file stays as it is until `finishLoad`.
-   * @param isReplaced another server's data takes its place
+   * Deletes all keys and functions without a log record. Aborts running snapshots, and leaves the AOF
+   * unchanged until `finishLoad`.
+   * @param isReplaced true if another dataset is loaded next
    */
   discard(isReplaced: boolean): void {
     const { aof, functions, keys, persistence, snapshots, tracking, transactions } = this.parts;
@@ -77,7 +77,7 @@ export class NodeDatabases implements Databases {
     tracking.onFlushed();
   }
 
-  /** What is in memory after `discard` are the data from here on. */
+  /** Declares the dataset complete after `discard`. */
   finishLoad(): void {
     this.parts.aof.resume();
   }

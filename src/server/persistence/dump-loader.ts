@@ -1,5 +1,4 @@
-// Reads the file a node keeps its data in, when the node starts. What is damaged, or holds what this server cannot, stops
-// the start: data must not be lost by going on without it.
+// Loads the RDB file. Corrupt or unsupported data stops the startup, because continuing would lose data.
 import type { Rdb } from "../../engine/rdb.ts";
 import { nowMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
@@ -18,29 +17,27 @@ import type { Config } from "../../config/config.ts";
 import { cannotLoad, isDataError } from "./load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
 
-/** Milliseconds between two lines of the log about a long load. */
+/** Interval between progress lines in the log. */
 const PROGRESS_INTERVAL_MS = 2000;
 
 export interface LoadOptions {
-  /** Keys that have expired are left out. */
+  /** A master skips expired keys. */
   readonly isMaster: boolean;
   readonly verifiesChecksum: boolean;
-  /** Whether a key is kept; each is that has not expired, unless told. */
+  /** Filters the keys. Default: keep all that have not expired. */
   keeps?(entry: RdbKey): boolean;
-  /** The history the file says its data is part of, before the first key. */
+  /** Receives the file's replication history before the first key. */
   onHistory(history: NonNullable<RdbOrigin["replication"]>): void;
-  /** Takes the text of a library of functions. Throws an RdbError. */
+  /** Receives the source of a function library. Throws RdbError. */
   library?(code: Uint8Array): void;
-  /** A key was left out; its bytes are the reader's. */
+  /** Called for a skipped key. `key` is valid only during the call. */
   expired(database: number, key: Uint8Array): void;
   notice(text: string): void;
 }
 
-/** `rdbchecksum`, unless DEBUG has checksums skipped. */
 export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
   config.flag("rdbchecksum") && !rdb.skipsChecksums;
 
-/** The load of one file. */
 export class DumpLoad implements DataLoad {
   readonly #startedAtMs = nowMs();
   readonly #listener: DumpLoadListener;
@@ -56,7 +53,7 @@ export class DumpLoad implements DataLoad {
   ) {
     this.#listener = new DumpLoadListener(parts, options, this.#startedAtMs);
     this.#sink = new KeyspaceSink(parts, this.#listener);
-    // A backup that `redis-cli --rdb -` wrote has the mark of the replication stream after its end.
+    // A backup from `redis-cli --rdb -` ends with the replication EOF mark, so ignore trailing bytes.
     const reader = new RdbReader(this.#sink, codecOf(parts.rdb), options.verifiesChecksum, () => {});
     this.#load = new SteppedLoad([{ source: new InputFile(path), reader }]);
   }
@@ -70,7 +67,6 @@ export class DumpLoad implements DataLoad {
     return { keys: this.#sink.keys, expired: this.#listener.expired };
   }
 
-  /** Goes on for a while; true = all is loaded. Throws StartError when it cannot be. */
   step(budgetUs?: number): boolean {
     try {
       if (!this.#load.step(budgetUs)) {
@@ -87,7 +83,6 @@ export class DumpLoad implements DataLoad {
     return true;
   }
 
-  /** Gives up what is not loaded yet. */
   close(): void {
     this.#load.close();
   }
@@ -100,7 +95,7 @@ export class DumpLoad implements DataLoad {
   }
 }
 
-/** @returns undefined when there is no file. Throws StartError when it cannot be read. */
+/** Returns undefined if the file does not exist. Throws StartError if it cannot be opened. */
 export function openDump(path: string, parts: KeyspaceParts, options: LoadOptions): DumpLoad | undefined {
   try {
     return exists(path) ? new DumpLoad(path, parts, options) : undefined;
@@ -110,10 +105,10 @@ export function openDump(path: string, parts: KeyspaceParts, options: LoadOption
   }
 }
 
-/** More than the head of a file takes, bytes. */
+/** Large enough for the RDB's aux fields. */
 const HEAD_BYTES = 4096;
 
-/** The mark of the append-only file that a dump says it is newer than; undefined = none, or it cannot be read. */
+/** Returns the fingerprint of the AOF that this RDB file supersedes, if it is present and readable. */
 export function readAofFingerprint(path: string): string | undefined {
   let mark: string | undefined;
   const stop = (): never => {
@@ -148,7 +143,7 @@ class DumpLoadListener implements KeyspaceSinkOptions {
     private readonly startedAtMs: number,
   ) {}
 
-  /** A replica keeps them all. */
+  /** A replica keeps expired keys. */
   get keepsFromMs(): number | undefined {
     if (this.options.keeps !== undefined) return undefined;
     return this.options.isMaster ? this.startedAtMs : 0;
@@ -164,7 +159,6 @@ class DumpLoadListener implements KeyspaceSinkOptions {
     this.options.library?.(code);
   }
 
-  /** One that has expired meanwhile is left out, which is told. */
   shouldKeep(entry: RdbKey): boolean {
     const { expireAtMs, database, key } = entry;
     if (this.options.keeps?.(entry) === false) return false;
@@ -174,7 +168,7 @@ class DumpLoadListener implements KeyspaceSinkOptions {
     return false;
   }
 
-  /** As soon as all of it is known: the history. */
+  /** Reports the replication history as soon as all its fields were read. */
   #reportHistory(): void {
     const replId = this.#auxFields.get("repl-id");
     const offset = Number(this.#auxFields.get("repl-offset") ?? NaN);

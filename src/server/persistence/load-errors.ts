@@ -1,17 +1,16 @@
-// Data on disk that cannot be loaded: how that is known, and told.
+// Classifies and formats the errors of loading a data file.
 import { DiskError } from "../../io/disk.ts";
 import { RdbError } from "../../rdb/reader.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { onOneLine } from "../../resp/words.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 
-/** Whether an RDB is refused: by what it holds, for memory, or by the disk. Anything else is a fault of ours. */
+/** True for bad content, lack of memory and disk errors. Any other error is a bug. */
 export function isDataError(error: unknown): error is RdbError | ReplyError | DiskError {
   return error instanceof RdbError || error instanceof ReplyError || error instanceof DiskError;
 }
 
 /**
- * Returns the error for a data file that cannot be loaded.
  * @param location the file's path, and the position in the file if it is known
  * @param headline the phrase that Redis logs for this kind of failure
  */

@@ -1,5 +1,4 @@
-// The data on disk: dump.rdb, written at once (SAVE, the end of the node), or little by little between requests
-// (BGSAVE, save points), and read at the start. A file is complete before it takes the old one's place.
+// RDB persistence: SAVE, BGSAVE, save points and the final save, and loading the RDB file or AOF at startup.
 import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
@@ -23,7 +22,7 @@ import { cannotLoad } from "./load-errors.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
 import { dataErrorText, SnapshotFile, type SnapshotFileParts } from "./snapshot-file.ts";
 
-/** After a background save failed, save points wait this long before the next. */
+/** Save points wait this long after a failed background save. */
 const RETRY_MS = 5000;
 
 interface PersistenceParts {
@@ -39,25 +38,24 @@ interface PersistenceParts {
 }
 
 export class NodePersistence implements Persistence {
-  /** The last time everything was on disk; the start counts as one. */
+  /** Time of the last successful save, or of startup. */
   savedAtMs = nowMs();
-  /** The same by a clock that nobody sets back: save points count from it. */
+  /** The same on the monotonic clock, which save points use. */
   savedAtClockMs = monotonicMs();
-  /** How long it took; -1 = there was none. */
+  /** Duration of the last background save; -1 before the first. */
   lastSeconds = -1;
-  /** How often SAVE, BGSAVE or a save point has begun one. DEBUG RELOAD and the end of the node do not count. */
+  /** Saves started by SAVE, BGSAVE or a save point. DEBUG RELOAD and shutdown do not count. */
   saves = 0;
-  /** How many files were begun, whatever for. */
+  /** RDB files started for any reason. */
   filesStarted = 0;
   #loaded: Loaded = { keys: 0, expired: 0 };
-  /** The file on its way into memory. */
   #load: DataLoad | undefined;
   #triedAtMs = -Infinity;
   #isScheduled = false;
   #running: SnapshotFile | undefined;
-  /** What a master's copy holds, on its way to disk. Nobody asked for it: whatever else saves goes before it. */
+  /** Saves the dataset of a full sync. Any other save preempts it. */
   #fullSyncSave: SnapshotFile | undefined;
-  /** A database was flushed that it had not written yet: it begins again. */
+  /** A flush aborted that save, so it must restart. */
   #isFullSyncSaveDue = false;
 
   readonly #fileLock: DataFileLock;
@@ -80,7 +78,7 @@ export class NodePersistence implements Persistence {
     return this.parts.dataDirectory.path;
   }
 
-  /** Absolute path of the file; empty where `dbfilename` is: then there is none, and none can be written. */
+  /** Absolute path of the RDB file. Empty if `dbfilename` is empty, which disables loading and saving. */
   get path(): string {
     const name = this.parts.config.path("dbfilename");
     return name && absolute(name, this.directory);
@@ -90,7 +88,6 @@ export class NodePersistence implements Persistence {
     return Math.floor(this.savedAtMs / 1000);
   }
 
-  /** Whether there are save points: without them nothing is written unless somebody asks. */
   get hasSavePoints(): boolean {
     return this.parts.config.value("save").length > 0;
   }
@@ -103,17 +100,14 @@ export class NodePersistence implements Persistence {
     return !this.parts.conditions.hasSaveFailed.value;
   }
 
-  /** Of the save under way, if one is. */
   get progress(): SnapshotFile["progress"] | undefined {
     return this.#running?.progress;
   }
 
-  /** What the start found in the file, so far. */
   get loaded(): Loaded {
     return this.#load?.loaded ?? this.#loaded;
   }
 
-  /** The file on its way into memory; undefined = it is there, or there is none. */
   get loading(): LoadProgress | undefined {
     return this.#load?.progress;
   }
@@ -122,7 +116,6 @@ export class NodePersistence implements Persistence {
     return this.#load !== undefined;
   }
 
-  /** Writes the file while everything waits; false = it could not be, and the log says why. */
   save(isRequested = true): boolean {
     if (isRequested) this.saves++;
     return this.#saveBlocking();
@@ -141,7 +134,9 @@ export class NodePersistence implements Persistence {
     return true;
   }
 
-  /** @param isFinal for the end of the node, uncounted. As with `save`, a failure leaves writes alone if the node goes on */
+  /**
+   * @param isFinal true for the save at shutdown. It is not counted, and its failure does not stop writes.
+   */
   saveInBackground(isFinal = false): boolean {
     if (this.#running !== undefined) return false;
     this.#triedAtMs = monotonicMs();
@@ -163,16 +158,16 @@ export class NodePersistence implements Persistence {
   }
 
   /**
-   * A master's copy has taken the place of the data. As with Redis the file is left that such a copy is loaded from, so that a
-   * replica which is killed comes back with data, save points or not; and a node that writes nothing else to disk is rid of it
-   * where `rdb-del-sync-files` says so, which costs it an older file too.
-   * @param wasEmpty there were no data before
+   * Call after a full sync. Like Redis, keeps an RDB file even without save points, so that a killed replica
+   * restarts with data. With `rdb-del-sync-files`, a node without persistence deletes its RDB file instead,
+   * even an older one.
+   * @param wasEmpty true if the dataset was empty before the sync
    */
   persistFullSync(wasEmpty: boolean): void {
     const { config, log } = this.parts;
     const how = config.value("repl-diskless-load");
     const keepsFile = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
-    // The append-only file begins anew with the copy, and is what a start reads; nobody starts again with what need not last.
+    // With the AOF on, startup loads its new base instead. A temporary directory is never loaded again.
     if (!keepsFile || config.flag("appendonly") || !this.parts.dataDirectory.isDurable || this.path === "")
       return;
     if (this.hasSavePoints || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
@@ -205,13 +200,12 @@ export class NodePersistence implements Persistence {
     }
   }
 
-  /** Gives up what is being written: its data is about to be replaced, or is written anew. */
+  /** Aborts all saves, because the dataset is about to be replaced or saved again. */
   abandon(): void {
     this.#abandonFullSyncSave();
     this.abandonSave();
   }
 
-  /** Gives up the save under way, if one is. */
   abandonSave(): void {
     if (this.#running === undefined) return;
     this.parts.log.warn("Background saving aborted");
@@ -226,15 +220,15 @@ export class NodePersistence implements Persistence {
   }
 
   /**
-   * FLUSHALL has run: where there are save points the empty data set is saved before the client is answered, as in Redis. A
-   * crash must not bring back what was deleted.
-   * @param changes of FLUSHALL, which are counted when it has been answered
+   * Saves the empty dataset before FLUSHALL replies, if save points exist. As in Redis, a crash must not
+   * bring the keys back.
+   * @param changes those of FLUSHALL, which are added to `sinceSave` after this call
    */
   saveFlushed(changes: number): void {
     if (this.hasSavePoints && this.#saveBlocking()) this.parts.changes.sinceSave -= changes;
   }
 
-  /** Saves when a save point says so, but no half of what a script changes. To be called now and then. */
+  /** Starts a save that is due, but never with part of a script's writes. */
   tick(): void {
     const { config, changes, conditions, scripting } = this.parts;
     if (this.#running !== undefined || conditions.isLoading || scripting.hasPartialWrites) return;
@@ -252,17 +246,17 @@ export class NodePersistence implements Persistence {
   }
 
   /**
-   * Begins to load the append-only file where it is on, or the dump, if there is one: `continueLoading` does it. A dump that was
-   * saved after the append-only file was turned off goes before it. Throws StartError when it cannot be read.
-   * @param isMaster keys that have expired are left out, where nobody else decides when they do
-   * @param onHistory told of the history the data is part of, before the first key
+   * Opens the AOF if it is enabled, or else the RDB file, for `continueLoading`. An RDB file that was saved
+   * after the AOF was turned off takes precedence. Throws StartError.
+   * @param isMaster a master skips expired keys
+   * @param onHistory receives the file's replication history before the first key
    */
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config, snapshotFile } = this.parts;
     this.#name.resolve(this.hasSavePoints);
     aof.files.resolveName(false);
     if (this.hasSavePoints && this.path !== "") this.#lockAtStartup();
-    // Without an append-only file yet, the data of a dump begin one.
+    // If no AOF exists yet, the RDB file supplies its first dataset.
     this.#load =
       (config.flag("appendonly") ? aof.openLoad(readAofFingerprint(this.path)) : undefined) ??
       openDump(this.path, snapshotFile.keyspace, { ...this.#loadOptions(isMaster), onHistory });
@@ -282,7 +276,7 @@ export class NodePersistence implements Persistence {
     }
   }
 
-  /** A step of the load; true = it is over. Throws StartError when the file cannot be loaded. */
+  /** Runs one step and returns true when loading is complete. Throws StartError. */
   continueLoading(budgetUs?: number): boolean {
     const load = this.#load;
     if (load === undefined) return true;
@@ -296,7 +290,6 @@ export class NodePersistence implements Persistence {
     return true;
   }
 
-  /** The node ends, maybe before its data is in memory. */
   stop(): void {
     this.#load?.close();
     this.#abandonFullSyncSave();
@@ -335,7 +328,7 @@ export class NodePersistence implements Persistence {
     this.#loaded = this.#loadBlocking({ library }) ?? this.#loaded;
   }
 
-  /** @param how differs from a load at the start. @returns undefined when there is no file. Throws StartError */
+  /** Returns undefined if the file does not exist. Throws StartError. */
   #loadBlocking(how: Partial<LoadOptions>): Loaded | undefined {
     const options = this.#loadOptions(!this.parts.role.isReplica);
     const load = openDump(this.path, this.parts.snapshotFile.keyspace, {
@@ -359,7 +352,7 @@ export class NodePersistence implements Persistence {
     };
   }
 
-  /** Begins a file with the data as it is now. Throws what the disk or memory refuses. */
+  /** Throws disk and memory errors. */
   #startSnapshot(): SnapshotFile {
     this.filesStarted++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
@@ -376,7 +369,6 @@ export class NodePersistence implements Persistence {
   #onSaveEnded(running: SnapshotFile, problem: unknown, isFinal: boolean): void {
     this.#running = undefined;
     if (problem === SNAPSHOT_ABORTED) {
-      // A database was flushed that it had not written yet.
       this.parts.log.warn(
         "Background saving aborted because its snapshot is outdated: a new save is scheduled",
       );

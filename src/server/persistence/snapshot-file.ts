@@ -1,5 +1,5 @@
-// A file with all data as they are at one moment: dump.rdb, or the base of an append-only file. It is written at once, or
-// little by little between requests, and complete before it takes the place of one that is there.
+// Writes a point-in-time snapshot to an RDB file or an AOF base, synchronously or in steps between requests.
+// The file replaces an existing one only when it is complete.
 import { monotonicUs, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { NewFile } from "../../io/new-file.ts";
@@ -18,9 +18,9 @@ import type { Changes } from "../writes/changes.ts";
 import type { Snapshots } from "./snapshots.ts";
 import { StepPacer } from "../base/step-pacer.ts";
 
-/** Microseconds the background may take of the event loop at a time. */
+/** Time limit of one background step. */
 const BUDGET_US = 500;
-/** How long it works between two rests of 4 ms: clients get most of the time, as nobody waits for the end of a save. */
+/** Work time between two 4 ms rests. Clients get most of the time, because none waits for a save. */
 const WORK_US = 2000;
 
 export interface SnapshotFileParts {
@@ -35,25 +35,25 @@ export interface SnapshotFileParts {
 
 interface SnapshotFileOptions {
   readonly isAofBase: boolean;
-  /** Instead of an RDB the file is to hold requests. */
+  /** Writes commands instead of an RDB. */
   readonly asRequests?: boolean;
-  /** Which history the data are part of, where the file is to say so; asked once all that was changed is logged. */
+  /** Returns the replication history to record. Called after all pending changes were logged. */
   history?(): RdbOrigin["replication"];
   readonly newerThan?: string | undefined;
-  /** The disk begins with the file while it is being written. */
+  /** Starts syncing while the file is being written. */
   readonly syncsIncrementally: boolean;
 }
 
 export class SnapshotFile {
   readonly startedAtMs = nowMs();
-  /** Changes since the former save, as of this moment. */
+  /** Changes since the previous save that this snapshot includes. */
   readonly changes: number;
   readonly #keysTotal: number;
   readonly #file: NewFile;
   readonly #snapshot: Snapshot;
   #isFinished = false;
 
-  /** Begins with the data as they are now. Throws what the disk or memory refuses. */
+  /** Takes the snapshot. Throws disk and memory errors. */
   constructor(
     private readonly parts: SnapshotFileParts,
     path: string,
@@ -93,12 +93,11 @@ export class SnapshotFile {
     return { seconds: this.seconds, keysDone: this.#snapshot.keysDone, keysTotal: this.#keysTotal };
   }
 
-  /** How long it has taken so far. */
   get seconds(): number {
     return Math.floor((nowMs() - this.startedAtMs) / 1000);
   }
 
-  /** Writes all of it while everything waits. Throws what the disk or memory refuses, and nothing is left of it then. */
+  /** Throws disk and memory errors, and then removes the partial file. */
   writeBlocking(): void {
     try {
       this.#snapshot.complete();
@@ -110,7 +109,7 @@ export class SnapshotFile {
     }
   }
 
-  /** Writes it in the background. `ended` is told what was wrong, if anything, unless it is abandoned before. */
+  /** Writes in the background. Calls `ended` with the error or undefined, unless it is abandoned first. */
   write(ended: (problem: unknown) => void): void {
     const fail = (problem: unknown): void => {
       if (this.#isFinished) return;
@@ -119,7 +118,7 @@ export class SnapshotFile {
     };
     this.parts.snapshots.add(this.#snapshot, {
       onFailed: fail,
-      isWaitedFor: () => {}, // it goes on by itself
+      isWaitedFor: () => {}, // the steps continue anyway
     });
     const pacer = new StepPacer(this.parts.stats, WORK_US);
     const step = (): void => {
@@ -144,13 +143,13 @@ export class SnapshotFile {
     soon(step);
   }
 
-  /** `rdb-key-save-delay`: tests have a save take longer, key by key. */
+  /** `rdb-key-save-delay` slows down a save for tests. */
   get #isDelayed(): boolean {
     const delayMs = this.parts.config.number("rdb-key-save-delay") / 1000;
     return delayMs > 0 && nowMs() < this.startedAtMs + this.#snapshot.keysDone * delayMs;
   }
 
-  /** Gives it up: what it was to replace stays, and nothing of this. */
+  /** Removes the partial file and keeps the existing one. */
   abandon(): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
@@ -158,7 +157,7 @@ export class SnapshotFile {
     this.#file.abandon();
   }
 
-  /** Takes an RDB, and writes requests. */
+  /** Returns a function that converts RDB bytes to commands and writes them. */
   #requestWriter(): (bytes: Uint8Array) => void {
     const { config, keyspace } = this.parts;
     const checker = new KeyspaceSink(keyspace, { aux: () => {}, shouldKeep: () => false });
@@ -172,12 +171,12 @@ export class SnapshotFile {
       for (const bytes of [request.head, ...request.blocks, request.tail]) this.#file.write(bytes);
     });
     const reader = new RdbReader(requests, codecOf(keyspace.rdb), false);
-    // A snapshot's bytes lie in the engine's memory, which may grow, and they be gone, as the engine looks through the value.
+    // Copy the bytes: they are in engine memory, which may grow and detach while the value is parsed.
     return (bytes) => reader.feed(bytes.slice());
   }
 }
 
-/** What the disk or memory refused; anything else is a fault of ours and thrown on. */
+/** Returns the message of a disk or memory error. Rethrows any other error, which is a bug. */
 export function dataErrorText(error: unknown): string {
   if (error instanceof DiskError || error instanceof ReplyError) return error.message;
   throw error;

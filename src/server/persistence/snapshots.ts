@@ -1,6 +1,5 @@
-// The snapshots under way, for BGSAVE and for replicas. Before a write changes a key that a snapshot has yet to write, the
-// snapshot writes it. While there is a snapshot, writes pass a gate that sees to this; a write to a value too long to be
-// written in one step waits there.
+// The running snapshots. Before a write changes a key, each snapshot that still needs the key writes it. A
+// gate enforces this while any snapshot runs, and postpones writes to values that take several steps.
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -28,21 +27,19 @@ export interface SnapshotsParts {
   readonly blocking: BlockedKeys;
 }
 
-/** Whoever takes a snapshot. */
 export interface SnapshotOwner {
-  /** It could not be brought up to date: it is not looked after any more, and of no use. */
+  /** The snapshot could not write a key in time and was removed. */
   onFailed(error: unknown): void;
-  /** Somebody waits for it to go on. */
+  /** A postponed write is waiting for the snapshot's next step. */
   isWaitedFor(): void;
 }
 
 export class Snapshots {
   /**
-   * How long FLUSHALL and FLUSHDB may take to have snapshots write what they delete, microseconds. It doubles with each
-   * snapshot given up, until one is completed: a database flushed over and over must not keep all of them from their end.
+   * How long FLUSHALL and FLUSHDB may wait for snapshots to write the keys. It doubles with each aborted
+   * snapshot until one completes, so that repeated flushes cannot starve all snapshots.
    */
   flushBudgetUs = FLUSH_BUDGET_US;
-  /** The keyspace, as snapshots read it. */
   readonly source: SnapshotSource;
   readonly #active = new Map<Snapshot, SnapshotOwner>();
   readonly #postponed = new PostponedClients();
@@ -58,7 +55,6 @@ export class Snapshots {
     };
   }
 
-  /** None is being taken. */
   get isEmpty(): boolean {
     return this.#active.size === 0;
   }
@@ -69,7 +65,6 @@ export class Snapshots {
     this.#updateGate();
   }
 
-  /** It is done, or given up. */
   remove(snapshot: Snapshot): void {
     const { isDone } = snapshot;
     snapshot.close();
@@ -79,10 +74,7 @@ export class Snapshots {
     this.#release();
   }
 
-  /**
-   * Whether the request at hand, or the transaction that EXEC is to run, has to wait before it writes; its client is held
-   * then.
-   */
+  /** Postpones the client and returns true if its request, or the transaction of its EXEC, must wait. */
   postpones(id: number, client: ClientConnection): boolean {
     let mayRun = true;
     this.parts.router.eachWrittenKey(id, client.transaction, (key) => {
@@ -92,14 +84,14 @@ export class Snapshots {
     return !mayRun;
   }
 
-  /** As `postpones` for a request that cannot wait: one of our master's stream. */
+  /** Like `postpones`, but synchronous: the master's stream cannot wait. */
   beforeWrite(id: number): void {
     this.parts.router.eachWrittenKey(id, undefined, (key) => {
       if (key !== undefined) this.prepare(key, true);
     });
   }
 
-  /** A database is about to lose its keys, or each is: what takes too long to be written before fails. */
+  /** Writes one database, or all, before a flush. Snapshots that exceed the budget fail. */
   beforeFlush(database?: number): void {
     const endUs = monotonicUs() + this.flushBudgetUs;
     this.#each((snapshot) => {
@@ -109,35 +101,36 @@ export class Snapshots {
     });
   }
 
-  /** Two databases have changed places. */
   swapped(a: number, b: number): void {
     this.#each((snapshot) => snapshot.onSwapped(a, b));
   }
 
-  /** Nothing is left of slots that are to be filled anew: see Snapshot. */
+  /** Call before emptied slots are filled again: see Snapshot. */
   emptied(slots: readonly number[]): void {
     for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.onSlotEmptied(slot);
   }
 
-  /** The keys of slots are about to pass from one database into another, which has none of them. */
+  /** Call before slots move to a database that has none of their keys. */
   moving(slots: readonly number[], from: number, to: number): void {
     for (const snapshot of this.#active.keys())
       for (const slot of slots) snapshot.onSlotMoving(slot, from, to);
   }
 
-  /** What they have yet to write is worth nothing any more. */
+  /** Fails all snapshots, because the dataset is being discarded. */
   abandon(): void {
     this.#each(() => {
       throw SNAPSHOT_ABORTED;
     });
   }
 
-  /** A key is about to change; false = it must not yet, and blocked clients are served when that may have changed. */
+  /**
+   * Call before changing a key. False means that it must not change yet; blocked clients are retried later.
+   */
   prepare(key: Slice | Uint8Array, isBlocking = false): boolean {
     if (this.isEmpty) return true;
     const slot = this.parts.keys.slotOf(key);
     let mayChange = true;
-    // Each write passes here: it makes nothing that is garbage afterwards.
+    // Every write runs this loop, so it must not allocate.
     for (const [snapshot, owner] of this.#active) {
       if (snapshot.isComplete(slot)) continue;
       try {
@@ -170,7 +163,7 @@ export class Snapshots {
 
   #release(): void {
     this.#postponed.retryAll();
-    // Not within the step of the snapshot that called: who is served now writes keys.
+    // Deferred until after the snapshot's step, because serving blocked clients writes keys.
     soon(() => this.parts.frame.run(() => this.parts.blocking.retryPostponed()));
   }
 

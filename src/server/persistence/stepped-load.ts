@@ -1,33 +1,31 @@
-// Loads data a few milliseconds at a time, whoever has its bytes and whoever makes keys of them. Between two steps
-// everybody else gets their turn, so that a server says that it is loading instead of looking dead.
+// Loads data in short steps, so that the server can reply -LOADING between them instead of looking dead.
 import { monotonicUs, nowMs } from "../../io/clock.ts";
 
-/** How long a step takes, but for the piece it ends with, microseconds. */
+/** Time limit of a step, not counting its last chunk. */
 const STEP_US = 250;
 /**
- * How long it works between two rests of 4 ms. So clients that ask all the time whether it is over make it take twice as long at
- * most, and one that asks each second costs it a few thousandths.
+ * Work time between two 4 ms rests. Clients that poll continuously at most double the load time, and one poll
+ * per second adds a few thousandths.
  */
 export const WORK_US = 5000;
-/** Bytes read at a time: they are loaded in a quarter of a millisecond or so. */
+/** One chunk loads in about 0.25 ms. */
 const CHUNK_BYTES = 16_384;
 
-/** Where the bytes are. Throws DiskErrors. */
+/** Throws DiskError. */
 export interface DataSource {
   readonly sizeBytes: number;
-  /** Up to `length` of the next bytes, whose memory may be used again; undefined = all were read. */
+  /** Returns up to `length` bytes in a reused buffer, or undefined at the end. */
   read(length: number): Uint8Array | undefined;
   close(): void;
 }
 
-/** Makes keys of the bytes. `feed` and `finish` throw what is wrong with them: see load-errors.ts. */
+/** Loads bytes into the keyspace. `feed` and `finish` throw data errors (load-errors.ts). */
 export interface DataReader {
-  /** So many bytes will come, unless it is given up. */
+  /** Announces the size of the input. */
   expect(bytes: number): void;
   feed(bytes: Uint8Array): void;
-  /** No more will come. */
   finish(): void;
-  /** It is given up, or done. */
+  /** Releases resources, after success or failure. */
   abandon(): void;
 }
 
@@ -36,13 +34,12 @@ export interface LoadPart {
   readonly reader: DataReader;
 }
 
-/** Data on its way into memory, as INFO tells of it. */
+/** The loading fields of INFO. */
 export interface LoadProgress {
   readonly sinceMs: number;
   readonly loadedBytes: number;
-  /** Undefined = nobody said. */
   readonly totalBytes: number | undefined;
-  /** Memory the data took where it comes from. */
+  /** Memory usage on the server that wrote the data. */
   readonly usedMemory: number;
 }
 
@@ -51,18 +48,16 @@ export interface Loaded {
   readonly expired: number;
 }
 
-/** The load of all that a node keeps on disk. */
+/** An incremental load of the RDB file or the AOF. */
 export interface DataLoad {
   readonly progress: LoadProgress;
-  /** So far. */
   readonly loaded: Loaded;
-  /** Goes on for a while; true = all is loaded. Throws StartError when it cannot be. */
+  /** Returns true when everything is loaded. Throws StartError. */
   step(budgetUs?: number): boolean;
-  /** Gives up what is not loaded yet. */
   close(): void;
 }
 
-/** As the log tells it: `0.123`. */
+/** Formats a duration for the log: `0.123`. */
 export function secondsSince(ms: number): string {
   return ((nowMs() - ms) / 1000).toFixed(3);
 }
@@ -72,14 +67,14 @@ export class SteppedLoad {
   loadedBytes = 0;
   readonly #parts: LoadPart[];
 
-  /** @param parts loaded one after the other */
+  /** @param parts loaded in order */
   constructor(parts: readonly LoadPart[]) {
     this.#parts = [...parts];
     for (const { reader, source } of parts) reader.expect(source.sizeBytes);
     this.totalBytes = parts.reduce((sum, { source }) => sum + source.sizeBytes, 0);
   }
 
-  /** Goes on for a while; true = all is loaded. Throws what a source or a reader does: `close` it then. */
+  /** Returns true when everything is loaded. After an error from a source or reader, call `close`. */
   step(budgetUs = STEP_US): boolean {
     const endUs = monotonicUs() + budgetUs;
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
@@ -96,7 +91,6 @@ export class SteppedLoad {
     return true;
   }
 
-  /** Gives up what is not loaded. */
   close(): void {
     while (this.#parts.length > 0) this.#closeFirst();
   }

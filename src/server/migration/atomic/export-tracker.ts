@@ -1,9 +1,9 @@
-// Slots that this node hands over as a whole, as those that follow it know them. Should it end before they know how that went, a
-// replica that takes its place, or the node itself when it comes back, finds out: keys of slots that are another's by then are
-// deleted, and whoever may have the others is asked (slot-migrations.ts).
+// Tracks the slots that this node is exporting and propagates them as control records. If the node fails
+// during an ownership transfer, a promoted replica or the restarted node deletes the keys of transferred
+// slots and asks the target about the others (slot-migrations.ts).
 //
-// Keys of slots that have left go out of sight in one step, into a database of their own, and are deleted there: whoever looks at all
-// masters finds each key once.
+// Keys of exported slots move to a staging database in one step and are deleted there, so a client that scans
+// all masters finds each key once.
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import { formatControlRecord, slotsByTarget } from "../../../migration/control-records.ts";
@@ -22,22 +22,22 @@ export class ExportTracker {
   cluster: Pick<ClusterAccess, "ownershipOf"> | undefined;
   /** Deletes the keys of exported slots. */
   readonly deletions: SlotDeletions;
-  /** By slot: who is to have it. */
+  /** The target of each leaving slot. */
   readonly #targets = new Map<number, NodeId>();
 
   constructor(private readonly parts: ExportTrackerParts) {
     this.deletions = new SlotDeletions(parts, EXPORTED_DATABASE, (slots) => this.#propagateLeft(slots));
   }
 
-  /** Another node may have the slots at any moment from here on. */
+  /** From now on, the target may take the slots at any moment. */
   markLeaving(slots: readonly number[], target: NodeId): void {
     for (const slot of slots) this.#targets.set(slot, target);
     this.#propagate(formatControlRecord({ type: "leaving", slots, target }), slots);
   }
 
   /**
-   * It will not, or their keys are deleted. While writes are held nobody is told: a replica may be about to take over, and waits for
-   * the very end of the log. It asks the target then, which has not taken them.
+   * The export was aborted, or its keys are deleted. Propagates nothing while writes are paused, because a
+   * failover candidate may be waiting for the end of the log. After its promotion, it asks the target.
    */
   clearLeaving(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot);
@@ -45,17 +45,17 @@ export class ExportTracker {
       this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
   }
 
-  /** This slot is being imported again. Its keys may be the only copy, so `recover` must not delete them. */
+  /** The slot is imported again. Its keys may be the only copy, so `recover` must not delete them. */
   noteImport(slot: number): void {
     this.#targets.delete(slot);
   }
 
-  /** They are another node's: nobody sees their keys here any more, which are deleted a few at a time. */
+  /** Hides the keys of slots that another node owns now, and deletes them incrementally. */
   onSlotsLost(slots: readonly number[]): void {
     this.parts.frame.run(() => this.deletions.add(this.#moveToStaging(slots)));
   }
 
-  /** Our master says so, or an append-only file: it says as well when which key is deleted. */
+  /** Applies a record from the master or the AOF. That stream also carries the deletions. */
   onLeftRecord(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot); // any later key in these slots was imported
     this.parts.frame.run(() => {
@@ -68,7 +68,7 @@ export class ExportTracker {
     this.#propagate(formatControlRecord({ type: "left", slots }), slots);
   }
 
-  /** @returns those whose keys are still to be deleted */
+  /** Returns the slots that still have keys to delete. */
   #moveToStaging(slots: readonly number[]): readonly number[] {
     const { keys } = this.parts.keyspace;
     const nonEmpty = slots.filter((slot) => keys.countInSlot(slot, 0) > 0);
@@ -83,29 +83,26 @@ export class ExportTracker {
     }
   }
 
-  /** There is not even room for the tables of another database. */
+  /** The fallback if there is no memory for the staging database's hashtables. */
   #deleteAtOnce(slots: readonly number[]): void {
     const deletions = new SlotDeletions(this.parts, 0);
     deletions.add(slots);
     deletions.finish();
   }
 
-  /** Our master's copy takes the place of our data, and says anew which slots are leaving. */
+  /** A full sync replaces the dataset and supplies its own list of leaving slots. */
   reset(): void {
     this.#targets.clear();
   }
 
-  /** What those that follow us from here on have to know, and would have read in the log before. */
+  /** The records that a full sync must include, because the new replica has missed them in the log. */
   get controlRecords(): readonly string[] {
     return [...slotsByTarget(this.#targets)].map(([target, slots]) =>
       formatControlRecord({ type: "leaving", slots, target }),
     );
   }
 
-  /**
-   * This node decides about its keys from here on, after a start or a failover.
-   * @returns slots that are its own, as far as it knows, and that another node may have taken
-   */
+  /** Call after startup or promotion. Returns this node's slots that a target may have taken. */
   recover(): ReadonlyMap<number, NodeId> {
     const { cluster } = this;
     const unresolved = new Map(this.#targets);

@@ -1,13 +1,12 @@
-// Keys that have arrived with their slots, for clients that cache keys: they may have been answered before that there was none, and no
-// request says that there is one now. What they cache is gone through, not the millions that may have come, unless somebody is told of
-// all keys with a prefix.
+// Invalidates imported keys for tracking clients, which may have cached them as missing. An import can have
+// millions of keys, so this scans the tracked keys instead, unless a client tracks a prefix (BCAST).
 import { LOOKUP_PEEK } from "../../../engine/keys.ts";
 import { SlotSet } from "../../../cluster/bus/slot-map.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { SlotKeyInvalidator, type SlotKeyInvalidatorParts } from "../../writes/slot-key-invalidator.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
 
-/** Cached keys looked at in one step: some hundred microseconds. */
+/** Tracked keys checked per step: a few hundred microseconds. */
 const STEP_KEYS = 256;
 
 interface ImportInvalidationsParts extends SlotKeyInvalidatorParts {
@@ -15,12 +14,10 @@ interface ImportInvalidationsParts extends SlotKeyInvalidatorParts {
 }
 
 export class ImportInvalidations {
-  /** Gone through whole, for prefixes. */
   readonly #allKeys: SlotKeyInvalidator;
-  /** Of which cached keys are looked for. */
   readonly #slots = new SlotSet();
   #cached: Iterator<string> | undefined;
-  /** Cached keys still to be looked at. Those behind them have been read since. */
+  /** Tracked keys left to check. Later entries were read after the import. */
   #remaining = 0;
 
   constructor(private readonly parts: ImportInvalidationsParts) {
@@ -36,7 +33,7 @@ export class ImportInvalidations {
     this.#remaining = tracking.keyCount;
   }
 
-  /** Tells of a few; whether there are more. */
+  /** Returns true if work remains. */
   step(): boolean {
     return this.#allKeys.step() || this.#checkCachedKeys();
   }

@@ -1,10 +1,10 @@
-// Slots that another node hands over as a whole, at the end that takes them. Their keys wait in a database of their own, which
-// no client gets into and nothing expires or is evicted from, and pass into database 0 once the slots are this node's.
+// Stages the keys of an atomic slot import. Clients, expiry and eviction do not touch the staging database.
+// The keys move to database 0 once this node owns the slots.
 //
-//   empty -> open: the copy of the keys as they were -> run: what has changed since -> adopt, or discard
+//   empty -> open (the snapshot) -> apply (later changes) -> commit or discard
 //
-// All that is logged, so that replicas and the append-only file have the keys before this node takes the slots. A long collection
-// comes to be as it would by requests, some elements at a time: no step grows with the value, here or at a replica.
+// Everything is logged, so replicas and the AOF have the keys before this node takes the slots. A large
+// collection is built by commands that add a few elements each, which bounds every step, also on replicas.
 import {
   IMPORTING_DATABASE,
   EXPORTED_DATABASE,
@@ -34,7 +34,7 @@ import type { Cron } from "../../base/cron.ts";
 import type { ExportTracker } from "./export-tracker.ts";
 import type { Eviction } from "../../writes/eviction.ts";
 
-/** Everybody else waits for so long while a part of what is left is deleted. */
+/** Time limit of one `clearStep`. */
 const CLEAR_BUDGET_US = 2000;
 
 interface ImportStagingParts extends SlotDeletionsParts {
@@ -48,15 +48,14 @@ interface ImportStagingParts extends SlotDeletionsParts {
   readonly snapshots: Snapshots;
 }
 
-/** The keys of slots as they were at one moment, on their way here: an RDB in pieces of any size. */
+/** Loads the RDB of the imported slots from chunks of any size. */
 export interface ImportSnapshotLoader {
-  /** Throws RdbError, or OUT_OF_MEMORY: it is to be abandoned then, and what came discarded. */
+  /** Throws RdbError or OUT_OF_MEMORY. The caller must then abandon the loader and discard the keys. */
   feed(bytes: Uint8Array): void;
-  /** All of it is here. */
   readonly done: boolean;
   /**
-   * The bytes that come next belong to a long value that a snapshot has yet to write as it is now. To be asked again in each turn
-   * until then; what is fed all the same has it written at once, however long that takes.
+   * True if the next bytes extend a large value that a running snapshot must write first. Poll it in each
+   * event-loop iteration. Feeding anyway writes the value synchronously.
    */
   readonly mustWait: boolean;
   abandon(): void;
@@ -71,9 +70,8 @@ export class ImportStaging {
   }
 
   /**
-   * Deletes a part of what is left here of these slots, which are another node's: millions of keys may have left a moment ago, or have
-   * come for a move that failed.
-   * @returns whether nothing is left
+   * Deletes some leftover keys of another node's slots. A recent export or a failed import can leave
+   * millions. Returns true if none remain.
    */
   clearStep(slots: readonly number[]): boolean {
     const { exportTracker, frame, keyspace, pauses } = this.parts;
@@ -93,8 +91,8 @@ export class ImportStaging {
   }
 
   /**
-   * Whatever is left here of these slots, which are another node's, is gone at once. Slots without keys are dealt with as well, unlike in
-   * `clearStep`: a deletion that is still due for one would take the keys that arrive next.
+   * Deletes all leftover keys of another node's slots. Unlike `clearStep`, it includes empty slots: a pending
+   * deletion would remove the keys that arrive next.
    */
   clearNow(slots: readonly number[]): void {
     const { exportTracker, frame, snapshots } = this.parts;
@@ -109,9 +107,9 @@ export class ImportStaging {
   }
 
   /**
-   * Begins to take the keys of slots that are empty here.
-   * @param stream runs requests in IMPORTING_DATABASE
-   * @param onRest gets what follows the copy, whose memory may be used again; without it nothing may
+   * Starts importing into empty slots.
+   * @param stream runs commands in IMPORTING_DATABASE
+   * @param onRest receives the bytes after the RDB, in a reused buffer. Without it, such bytes are an error.
    */
   open(stream: ClientConnection, onRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
     const run = (request: Uint8Array): void => {
@@ -121,7 +119,7 @@ export class ImportStaging {
     return new SnapshotLoader(this.parts, run, onRest);
   }
 
-  /** Runs requests of the source's stream, in IMPORTING_DATABASE: what has expired there is deleted when the source says so. */
+  /** Suspends expiry during `work`: the source decides when an imported key expires. */
   run<T>(work: () => T): T {
     return this.parts.keyspace.memory.withExpired(EXPIRED_ALIVE, work);
   }
@@ -130,10 +128,7 @@ export class ImportStaging {
     this.run(() => this.parts.dispatcher.receive(stream, requests));
   }
 
-  /**
-   * The slots are this node's, which it has on disk by now: clients are served their keys from here on. Throws OUT_OF_MEMORY,
-   * see Keys.moveSlot.
-   */
+  /** Makes the keys visible, once nodes.conf records the ownership. Throws OUT_OF_MEMORY (Keys.moveSlot). */
   commit(slots: readonly number[]): void {
     if (slots.length === 0) return;
     const { importInvalidations, blocking, changes, cron, frame, keyspace, snapshots } = this.parts;
@@ -147,7 +142,7 @@ export class ImportStaging {
     });
   }
 
-  /** What our master's stream, or an append-only file, says besides its changes. */
+  /** Applies a control record from the master or the AOF. */
   onControlRecord(client: Client, text: string): void {
     const record = parseControlRecord(text);
     switch (record?.type) {
@@ -170,23 +165,24 @@ export class ImportStaging {
     }
   }
 
-  /** The slots stay where they are: what has come of them is deleted, a few keys at a time. */
+  /** Deletes the keys of an aborted import incrementally. */
   discard(slots: readonly number[]): void {
     this.#deletions.add(slots);
     this.parts.cron.wake();
   }
 
-  /** Deletes a few keys that are not wanted any more; whether there are more. */
+  /** Deletes a few discarded keys. Returns true if more remain. */
   step(): boolean {
     return this.#deletions.step();
   }
 
-  /** Deletes at once what is left of some slots that did not arrive. */
   finishDeletions(slotBitmap: SlotBitmap): void {
     this.#deletions.finish(slotBitmap);
   }
 
-  /** This node decides about its keys from here on, after a start or a failover: no slot is on its way any more. */
+  /**
+   * Call after startup or promotion: commits the staged slots that this node owns and discards the others.
+   */
   recover(): void {
     const { keys } = this.parts.keyspace;
     this.parts.exportTracker.deletions.resume();
@@ -201,22 +197,21 @@ export class ImportStaging {
     this.discard(unowned);
   }
 
-  /** This node is to be a replica: its master decides what becomes of the keys. */
   cancelDeletions(): void {
     this.#deletions.cancel();
   }
 }
 
 /**
- * While nobody reads the log, nearly all keys are loaded by the engine alone. Otherwise each is told; a value that comes in
- * several pieces is gathered in any case, for somebody may begin to read meanwhile, unless it is a long collection.
+ * While the log has no reader, the engine loads nearly all keys by itself. Otherwise each key is propagated.
+ * A value that spans chunks is always buffered, because a reader may attach meanwhile, unless it is a large
+ * collection.
  */
 class SnapshotLoader implements ImportSnapshotLoader {
   readonly #keyspace: KeyspaceSink;
   readonly #reader: RdbReader;
-  /** What followed the copy in the piece at hand. */
+  /** The bytes after the RDB in the current chunk. */
   #rest: Uint8Array | undefined;
-  /** The key that elements were added to last. */
   #lastAddedKey: Uint8Array | undefined;
 
   constructor(
@@ -261,7 +256,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
       const before = this.#keyspace.keys;
       changes.flush();
       try {
-        // What arrives cannot be evicted: a move that does not fit would have this node's own keys evicted to the last.
+        // Staged keys cannot be evicted, so an import that does not fit would evict all of this node's keys.
         const isStagingLarger = keys.size(IMPORTING_DATABASE) > keys.size(0);
         if ((isStagingLarger && eviction.isOverLimit) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
         this.#reader.feed(bytes);

@@ -1,11 +1,11 @@
-// When what happened to a move, as operators are told.
+// Timestamps of a slot migration job.
 import { nowMs } from "../../../io/clock.ts";
 
 export class JobTimes {
   readonly createdAtMs = nowMs();
   readonly startedAtMs = this.createdAtMs;
-  /** Of its phase. */
+  /** The last phase change. */
   updatedAtMs = this.createdAtMs;
-  /** When the other end was last heard of. */
+  /** The last data from the peer. */
   ackedAtMs = this.createdAtMs;
 }

@@ -1,6 +1,5 @@
-// Deletes the keys of slots that another node has taken, or that will not arrive here after all. They are in a database that no client
-// gets into, so however many there are, they are deleted a few at a time between requests. Replicas, and clients that cache or WATCH
-// keys that were served here, are told.
+// Deletes the keys of exported slots and aborted imports. The keys are in a staging database, so they can be
+// deleted incrementally. Notifies replicas, and clients that track or WATCH the keys.
 import { IMPORTING_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { hasSlot } from "../../../cluster/bus/slot-bitmap.ts";
@@ -12,7 +11,7 @@ import type { KeyFeed } from "../../writes/key-feed.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 
-/** Keys deleted in one step: some hundred microseconds. */
+/** Keys deleted per step: a few hundred microseconds. */
 const STEP_KEYS = 128;
 
 export interface SlotDeletionsParts {
@@ -24,13 +23,9 @@ export interface SlotDeletionsParts {
 
 export class SlotDeletions {
   readonly #slots = new SlotSet();
-  /** Slots that nobody who follows us has been told of. */
   #unpropagated: readonly number[] = [];
 
-  /**
-   * @param database where the keys are
-   * @param propagate tells those who follow us of slots whose keys are to be deleted, before any is
-   */
+  /** @param propagate announces slots to replicas and the AOF before their first key is deleted */
   constructor(
     private readonly parts: SlotDeletionsParts,
     private readonly database: number,
@@ -43,7 +38,7 @@ export class SlotDeletions {
     if (this.parts.pauses.allowsLocalDeletions) this.#propagatePending();
   }
 
-  /** This node decides about its keys from here on: whatever its master, or its last run, had not deleted is. */
+  /** After startup or promotion, continues the deletions of the last run or the former master. */
   resume(): void {
     const { keys } = this.parts.keyspace;
     if (keys.size(this.database) === 0) return;
@@ -51,28 +46,26 @@ export class SlotDeletions {
       if (keys.countInSlot(slot, this.database) > 0) this.#slots.add(slot);
   }
 
-  /** Deletes a few keys; whether there are more. */
+  /** Deletes a few keys. Returns true if more remain. */
   step(): boolean {
     if (this.#slots.size === 0) return false;
-    if (!this.parts.pauses.allowsLocalDeletions) return false; // each round of the cron asks again
+    if (!this.parts.pauses.allowsLocalDeletions) return false; // the cron retries
     const slot = this.#slots.first;
     if (slot !== undefined) this.#deleteFrom(slot);
     return this.#slots.size > 0;
   }
 
-  /** This node is to be a replica: its master decides what becomes of the keys. */
+  /** Call on becoming a replica: the master decides what happens to the keys. */
   cancel(): void {
     this.#slots.clear();
     this.#unpropagated = [];
   }
 
   /**
-   * Deletes at once what is left of some slots: they are about to be served here again, the keyspace is about to be saved for
-   * the last time, or a request needs it empty. This takes a second per million keys, and is due only within moments of a
-   * slot's loss.
-   * @param slotFilter all slots unless told
-   * @param endUs it may take until then
-   * @returns whether nothing is left of them
+   * Deletes the remaining keys synchronously: before their slots are served again, before the final save, or
+   * for a command that needs an empty keyspace. Takes a second per million keys, but only shortly after a
+   * slot was lost. Returns false if keys remain at `endUs`.
+   * @param slotFilter Default: all slots.
    */
   finish(slotFilter?: SlotBitmap, endUs = Infinity): boolean {
     for (const slot of this.#slots) {
@@ -99,14 +92,14 @@ export class SlotDeletions {
     const hasListeners = feed.hasWatchedKeys && database !== IMPORTING_DATABASE;
     memory.database = database;
     memory.slot = slot;
-    // The log of the next slots that leave has no use for these: their keys need not be looked at.
+    // No export's log and no client needs the key names, so drop the whole slot.
     if (!changes.log.wantsSlot(slot) && !hasListeners) {
       changes.sinceSave += keys.flushSlot(slot);
       return this.#onSlotEmptied(slot);
     }
     const deleted: Uint8Array[] = [];
     keys.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
-    // Whether the time of one has come is its new owner's affair.
+    // Expiring these keys is the new owner's job.
     memory.withExpired(EXPIRED_ALIVE, () => {
       for (const key of deleted) keys.delete(key);
     });
@@ -119,6 +112,6 @@ export class SlotDeletions {
   #onSlotEmptied(slot: number): void {
     const { keys } = this.parts.keyspace;
     this.#slots.delete(slot);
-    if (keys.size(this.database) === 0) keys.flush(this.database); // its tables take memory as long as there are any
+    if (keys.size(this.database) === 0) keys.flush(this.database); // frees the empty hashtables
   }
 }

@@ -1,5 +1,4 @@
-// What happens to keys of some slots from one moment on, as one stream of requests: a reader of the mutation log, kept until
-// the node that is to have these slots has taken it.
+// Reads the mutation log and buffers the commands for the exported slots until they are sent to the target.
 import { NO_SLOT } from "../../../../assembly/abi.ts";
 import type { LogRecord, RecordReader } from "../../../log/mutation-log.ts";
 import { SharedBytes } from "../../../log/shared-bytes.ts";
@@ -10,17 +9,17 @@ const EXEC = encodeRequest(["EXEC"]);
 
 export interface SlotLogListener {
   onWritten(): void;
-  /** All keys have changed at once, as by FLUSHALL: no stream of a few slots can say that. */
+  /** A command such as FLUSHALL changed all slots, which a stream for some slots cannot express. */
   onFlushed(): void;
 }
 
 export class SlotLog extends SharedBytes implements RecordReader {
   readonly wantsRecords = true;
   readonly bySlot = true;
-  /** Of a transaction: whether anything of it is for these slots. */
+  /** "begun" once the current transaction has written to an exported slot. */
   #unit: "none" | "expected" | "begun" = "none";
 
-  /** @param isMigrating by slot: 1 = it is one of them */
+  /** @param isMigrating indexed by slot; 1 for exported slots */
   constructor(
     private readonly isMigrating: Uint8Array,
     private readonly listener: SlotLogListener,

@@ -1,14 +1,14 @@
-// Slots that move as a whole: the moves this node takes part in, at either end, and what operators and other nodes ask about
-// them. One connection from the source to the target carries a move:
+// Manages this node's atomic slot migrations, as source and as target. One connection from the source to the
+// target carries a migration:
 //
-//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK, or why not; empty lines while the target gets ready
-//   the keys, as an RDB; then what happens to them, as requests, and among these:
-//     CLUSTER SYNCSLOTS MARK n                          :n epoch, once all before it is here, and on our replicas
-//     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch; or -EPOCH: another is needed; or why not
+//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK or an error; empty lines while the target prepares
+//   the keys as an RDB, then their changes as commands, and among these:
+//     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up
+//     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch, -EPOCH (needs another one) or an error
 //
-// and on connections of their own:
-//   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the slots are the source's for good
-//   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to begin; +OK, or why not
+// On separate connections:
+//   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the source keeps the slots
+//   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to start; +OK or an error
 import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import {
@@ -47,12 +47,12 @@ import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
 
 const TICK_MS = 100;
-/** A source that is asked for slots has to answer within this: it waits for us itself, half as long. */
+/** Timeout for the reply to EXPORT. The source itself waits half as long for the target. */
 const START_TIMEOUT_MS = 20_000;
 const ID = /^[0-9a-f]{40}$/;
-/** A source waits as long as it hears something. */
+/** Any data resets the source's timeout. */
 const KEEPALIVE_NEWLINE = Uint8Array.of(10);
-/** Between two parts of the keys that are deleted before slots arrive. */
+/** Pause between two steps that delete leftover keys before an import. */
 const CLEAR_INTERVAL_MS = 2;
 
 const EXPORT_PHASES: Readonly<Record<ExportPhase, SlotMigrationPhase>> = {
@@ -85,10 +85,9 @@ interface SlotMigrationsParts {
   readonly target: SlotTargetParts;
 }
 
-/** What a client waits for: that the target of each of these moves agrees. */
+/** A client that is blocked until the targets of all its exports have accepted. */
 interface StartRequest {
   readonly client: ClientConnection;
-  /** Those that have not been heard yet. */
   readonly unconfirmed: Set<SlotSource>;
   writeReply(reply: Reply): void;
 }
@@ -98,9 +97,8 @@ export class NodeSlotMigrations implements SlotMigrations {
   readonly #targets = new Set<SlotTarget>();
   readonly #finishedJobs: SlotMigrationJob[] = [];
   readonly #startRequests = new Set<StartRequest>();
-  /** Slots that others have, and of which there are still keys here. */
+  /** Exported slots that still have keys on this node. */
   readonly #pendingCleanup = new Set<readonly number[]>();
-  /** How often all keys were deleted here. */
   #flushes = 0;
   #timer: Timer | undefined;
   #attached: ClusterAccess | undefined;
@@ -173,7 +171,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     return active.length;
   }
 
-  /** A request of another node: see above. Throws a ReplyError where it is none. */
+  /** Handles CLUSTER SYNCSLOTS. Throws ReplyError. */
   sync(client: Client, words: readonly string[], reply: Reply): void {
     const connection = connectionOf(client);
     const target = [...this.#targets].find((candidate) => candidate.client === connection);
@@ -198,8 +196,8 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   /**
-   * Slots that are to be served here by other ways do not arrive any more. And the bus may have been faster than the target to say who has
-   * slots that are held.
+   * Aborts imports of slots that this node now serves by other means. Also checks frozen exports, because the
+   * bus may report the new owner before the target replies.
    */
   routesChanged(): void {
     for (const target of this.#targets) target.routesChanged();
@@ -209,20 +207,19 @@ export class NodeSlotMigrations implements SlotMigrations {
     });
   }
 
-  /** All keys are about to be deleted here: what is on its way stays with its source. */
+  /** Aborts all imports. Their keys stay on the sources. */
   beforeFlush(): void {
     this.#flushes++;
     for (const target of this.#targets) target.handleEvent({ type: "flushed" });
   }
 
-  /** An epoch that a move waited for can be had, or a failover begins that ends moves. */
+  /** Call when a reserved epoch is available, or when a failover starts, which aborts migrations. */
   wake(): void {
     soon(() => {
       for (const migration of [...this.#sources, ...this.#targets]) migration.tick();
     });
   }
 
-  /** The node ends. */
   stop(): void {
     for (const migration of [...this.#sources, ...this.#targets]) migration.abandon();
     this.#timer?.stop();
@@ -255,7 +252,6 @@ export class NodeSlotMigrations implements SlotMigrations {
     return source;
   }
 
-  /** They go on from here by themselves. */
   #launch(sources: readonly SlotSource[]): void {
     for (const source of sources) this.#sources.add(source);
     this.#ensureTimer();
@@ -267,13 +263,13 @@ export class NodeSlotMigrations implements SlotMigrations {
     const startRequest = { client: connection, unconfirmed: new Set(sources), writeReply };
     this.#startRequests.add(startRequest);
     this.parts.blockedClients.block(connection, 0, {
-      // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
+      // If the request is still pending, the client was refused or has disconnected.
       ended: () => void (this.#startRequests.delete(startRequest) && this.#cancel(sources)),
     });
     this.#launch(sources);
   }
 
-  /** Slots of another node are to come over this client's connection. */
+  /** Takes over the client's connection for an import. */
   #beginImport(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
     const slots = slotsIn(ranges);
     this.parts.blockedClients.block(client, 0, {});
@@ -286,7 +282,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       const refusal = checkCanImport(this.#cluster.state, slots, source);
       if (refusal !== undefined)
         return this.parts.blockedClients.unblockWithError(client, new ReplyError(refusal.error));
-      // They are its source's, which would not begin anew if it had not given up what it began before.
+      // The slots belong to this source, so it has abandoned any earlier export of them.
       this.#abortImports(slots, {
         type: "closed",
         reason: "the source started a new migration of these slots",
@@ -306,10 +302,10 @@ export class NodeSlotMigrations implements SlotMigrations {
       this.#targets.add(target);
       this.#ensureTimer();
     };
-    soon(begin); // behind the batch at hand: the connection has another user from then on
+    soon(begin); // the connection can change its handler only after the current batch
   }
 
-  /** The source does not know whether we have taken them; if not, we never will. Throws where nobody can say. */
+  /** Answers OUTCOME. Slots that were not taken yet never will be. Throws if a third node owns them. */
   #outcome(source: string, slots: readonly number[]): string {
     this.#abortImports(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.#cluster.state, slots, source);
@@ -317,7 +313,6 @@ export class NodeSlotMigrations implements SlotMigrations {
     return outcome;
   }
 
-  /** Ends whatever brings any of these slots here. */
   #abortImports(slots: readonly number[], event: ImportEvent): void {
     const affected = new Set(slots);
     for (const target of this.#targets)
@@ -325,9 +320,9 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   /**
-   * This node decides about its keys from here on, after a start or a failover. Where it, or the master it follows no more, was
-   * handing slots over, nobody is served them until whoever was to have them has said whether it does.
-   * @param pendingTransfers by slot, who was to have it
+   * Call after startup or promotion. Slots whose ownership transfer was interrupted are not served until the
+   * target reports whether it took them.
+   * @param pendingTransfers the target of each slot
    */
   recover(pendingTransfers: ReadonlyMap<number, NodeId>): void {
     soon(() => {
@@ -367,7 +362,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     this.parts.log.write(phase === "failed" ? "warning" : "notice", text);
   }
 
-  /** A client may have what it waits for: all have agreed, or one has not, and then none is begun. */
+  /** Replies once all targets have accepted. One refusal cancels all exports of the request. */
   #resolveStartRequests(source: SlotSource): void {
     const { phase, message } = source.machine;
     if (phase === "connecting" || phase === "starting") return;
@@ -418,7 +413,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     };
   }
 
-  /** Once the keys of slots that were handed over are gone, or a master's of ours, nobody who follows us need see to that. */
+  /** Clears the leaving mark once the exported keys are deleted, or a new master is responsible for them. */
   #checkCleanup(slots: readonly number[]): void {
     const { exportTracker, keys, pauses } = this.parts.source;
     if (pauses.areWritesPaused) return;
@@ -428,7 +423,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     exportTracker.clearLeaving(slots);
   }
 
-  /** Looks after what goes on, for as long as something does. */
+  /** The timer runs only while there is work. */
   #ensureTimer(): void {
     this.#timer ??= every(TICK_MS, () => {
       for (const migration of [...this.#sources, ...this.#targets]) migration.tick();
@@ -440,14 +435,15 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 }
 
-/** Throws a ReplyError. */
 function readNumber(word: string): number {
   const number = parseInteger(word);
   if (number === undefined || number < 0) throw SYNTAX;
   return number;
 }
 
-/** Pairs of first and last slot, no slot twice: whatever a client sends, there are 16384 at most. Throws a ReplyError. */
+/**
+ * Parses start and end pairs. Rejects overlaps, which limits the result to 16384 slots. Throws ReplyError.
+ */
 function readRanges(words: readonly string[]): readonly SlotRange[] {
   const numbers = words.map(parseSlot);
   if (numbers.length === 0 || numbers.length % 2 === 1) throw SYNTAX;

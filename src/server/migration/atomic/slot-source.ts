@@ -1,5 +1,5 @@
-// The node as the source of slots that move whole: carries out what the machine of migration/slot-export.ts wants. The keys go
-// out as a snapshot of these slots, and everything that happens to them from its cut on follows.
+// The source side of an atomic slot migration: executes the effects of migration/slot-export.ts. Sends a
+// snapshot of the slots, followed by all their later changes.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
 import { transferStatusOf, checkCanExport } from "../../../cluster/requests/ownership-transfer.ts";
@@ -28,11 +28,10 @@ import { JobTimes } from "./job-times.ts";
 import { PeerLink } from "../peer-link.ts";
 import { SlotLog } from "./slot-log.ts";
 
-/** Microseconds the snapshot may take of the event loop at a time. */
+/** Time limit of one snapshot step. */
 const BUDGET_US = 1000;
-/** Bytes written ahead of what the socket takes. */
+/** How far the snapshot may run ahead of the socket. */
 const AHEAD_BYTES = 1 << 18;
-/** Bytes handed to the socket before everybody else has a turn. */
 const BYTES_PER_ITERATION = 1 << 20;
 
 const FLUSHED = "the source was flushed";
@@ -64,25 +63,24 @@ export class SlotSource {
   readonly #isMigrating = new Uint8Array(SLOT_COUNT);
   #link: PeerLink | undefined;
   #snapshot: Snapshot | undefined;
-  /** What the snapshot has written, and what has happened since its cut. */
   readonly #rdb = new SharedBytes();
   readonly #rdbReader = this.#rdb.open("target")!;
   readonly #log: SlotLog;
   #logReader: LogReader | undefined;
-  /** Where the log ended when the target was asked last how far it is. */
+  /** The end of the log at the last MARK. */
   #markOffset = 0;
   #isSnapshotSent = false;
-  /** The target has keys that were deleted here. */
+  /** The target has keys that a flush deleted here. */
   #wasFlushed = false;
-  /** Replicas have been told that the slots are leaving. */
+  /** The slots were propagated as leaving. */
   #isAnnounced: boolean;
   #isScheduled = false;
   readonly #events: ExportEvent[] = [];
   #isFeeding = false;
 
   /**
-   * @param onPhaseChanged told whenever the phase may be another
-   * @param phase "unconfirmed" where the target may have the slots already
+   * @param onPhaseChanged called whenever the phase may have changed
+   * @param phase "unconfirmed" if the target may already own the slots
    */
   constructor(
     private readonly parts: SlotSourceParts,
@@ -99,12 +97,12 @@ export class SlotSource {
       onWritten: () => this.#schedule(),
       onFlushed: () => {
         this.#wasFlushed = true;
-        soon(() => this.stop("failed", FLUSHED)); // behind the request that did it
+        soon(() => this.stop("failed", FLUSHED)); // after the flush command has finished
       },
     });
   }
 
-  /** Bytes of changes the target has not been sent. */
+  /** Bytes of changes that were not sent yet. */
   get backlogBytes(): number {
     return this.#logReader === undefined ? 0 : this.#log.end - this.#logReader.position;
   }
@@ -113,7 +111,7 @@ export class SlotSource {
     this.#applyEffects(this.machine.begin());
   }
 
-  /** Calls it off; without effect once the target may have the slots. */
+  /** Has no effect once the target may own the slots. */
   stop(as: "failed" | "cancelled", reason: string): void {
     this.#feed({ type: "stop", as, reason });
   }
@@ -130,18 +128,17 @@ export class SlotSource {
     this.#feed({ type: "tick", fate: transferStatusOf(state, slots, target) });
   }
 
-  /** The cluster machine does not let the slots go. */
   #onRejected({ error }: Refusal): void {
     this.stop("failed", error.replace(/^ERR /, ""));
   }
 
-  /** The node ends: nobody is told. */
+  /** Closes the connection at shutdown, without notifications. */
   abandon(): void {
     this.#freeBuffers();
     this.#link?.close();
   }
 
-  /** An event that arises while another is carried out waits for its turn. */
+  /** Queues events that arise while another one is handled. */
   #feed(event: ExportEvent): void {
     this.#events.push(event);
     if (this.#isFeeding) return;
@@ -222,7 +219,7 @@ export class SlotSource {
     this.#link = link;
   }
 
-  /** Behind all that the target is still to be sent, where there is such a thing. */
+  /** Sends the request after all buffered changes. */
   #send(request: Uint8Array): void {
     if (this.#logReader === undefined || this.machine.phase === "unconfirmed")
       return void this.#link?.send(request);
@@ -236,7 +233,7 @@ export class SlotSource {
     const { changes, keys, snapshots } = this.parts;
     const { source } = snapshots;
     const keyCount = this.spec.slots.reduce((sum, slot) => sum + keys.countInSlot(slot, 0), 0);
-    changes.flush(); // what was written before is in the snapshot
+    changes.flush(); // the snapshot includes all earlier writes
     changes.log.add(this.#log);
     this.#logReader = this.#log.open("target");
     const slotSource: SnapshotSource = {
@@ -279,11 +276,10 @@ export class SlotSource {
   #resumeSlots(isInDoubt: boolean): void {
     const { slots } = this.spec;
     const result = this.cluster.ask({ type: "releaseSlots", slots, isInDoubt });
-    // Otherwise it is tried again.
+    // After an error, the state machine retries.
     if (isInDoubt && !("error" in result)) this.#feed({ type: "released" });
   }
 
-  /** There is something to be written or sent. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -300,7 +296,7 @@ export class SlotSource {
     const endUs = monotonicUs() + BUDGET_US;
     const hasCapacity = (): boolean =>
       snapshot.isWaitedFor || this.#rdb.end - this.#rdbReader.position < AHEAD_BYTES;
-    if (!hasCapacity()) return; // it goes on when the socket has taken some
+    if (!hasCapacity()) return; // `#pump` resumes it when the socket drains
     try {
       snapshot.step(() => monotonicUs() < endUs && hasCapacity());
     } catch (error) {
@@ -312,7 +308,7 @@ export class SlotSource {
     this.parts.snapshots.remove(snapshot);
   }
 
-  /** Sends as much as the socket takes and a turn allows: the copy, then what follows it. */
+  /** Sends the snapshot and then the changes, until the socket is full or the iteration's budget is spent. */
   #pump(): void {
     const link = this.#link;
     if (link === undefined || this.#logReader === undefined || this.machine.phase === "unconfirmed") return;
@@ -332,11 +328,10 @@ export class SlotSource {
       if (isSnapshot || reader.position <= this.#markOffset) this.machine.onProgress(monotonicMs());
       remaining -= run.length;
     }
-    // A socket that takes no more says when it does.
+    // A full socket resumes the snapshot through its `drained` event.
     if (this.#snapshot !== undefined && link.isWritable) this.#schedule();
   }
 
-  /** Lets go of what was kept for the target. */
   #freeBuffers(): void {
     if (this.#snapshot !== undefined) this.parts.snapshots.remove(this.#snapshot);
     this.#snapshot = undefined;

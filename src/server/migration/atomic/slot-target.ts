@@ -1,5 +1,5 @@
-// The node as the target of slots that move whole: carries out what the machine of migration/slot-import.ts wants. What the
-// source sends over its connection is, first, an RDB of the slots, and then requests, which run where no client sees them.
+// The target side of an atomic slot migration: executes the effects of migration/slot-import.ts. The source
+// sends an RDB of the slots and then commands, which run in the staging database.
 import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
 import type { SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
 import { checkCanImport } from "../../../cluster/requests/ownership-transfer.ts";
@@ -35,17 +35,14 @@ export interface ImportSpec {
 
 export class SlotTarget {
   readonly machine: SlotImport;
-  /** Runs what follows the copy, and long collections within it. */
+  /** Runs the commands after the RDB, and those that build large collections. */
   readonly client: ClientConnection;
   readonly #loader: ImportSnapshotLoader;
   readonly times = new JobTimes();
-  /** The slots pass to this node at this moment. */
+  /** True during the ownership transfer. */
   #isTaking = false;
 
-  /**
-   * @param connection the source's, which expects to hear whether we take part
-   * @param onPhaseChanged told whenever the phase may be another
-   */
+  /** @param onPhaseChanged called whenever the phase may have changed */
   constructor(
     private readonly parts: SlotTargetParts,
     private readonly cluster: ClusterAccess,
@@ -54,11 +51,11 @@ export class SlotTarget {
     private readonly onPhaseChanged: () => void,
   ) {
     const { importStaging, clients } = parts;
-    // A source may be heard dead and replaced after half the node timeout at the earliest.
+    // A source can be declared failed and replaced after half the node timeout at the earliest.
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
     importStaging.clearNow(spec.slots);
     this.client = createStreamClient(clients, connection, {
-      failed: () => {}, // as it did at the source
+      failed: () => {}, // the command failed on the source too
       stopped: (cause) => this.handleEvent({ type: "closed", reason: `the source sent ${cause}` }),
     });
     this.client.database = IMPORTING_DATABASE;
@@ -80,7 +77,7 @@ export class SlotTarget {
     if (!this.#isTaking) this.tick();
   }
 
-  /** The node ends: nobody is told. */
+  /** Closes the connection at shutdown, without notifications. */
   abandon(): void {
     this.connection.close();
   }
@@ -89,7 +86,7 @@ export class SlotTarget {
     this.times.ackedAtMs = nowMs();
     this.machine.onData(monotonicMs());
     if (this.machine.isOver) return;
-    // Nothing may reach the log then: a replica that takes over is to have all of it.
+    // The log must not grow during a pause: a failover candidate needs all of it.
     if (this.parts.pauses.areWritesPaused)
       return this.handleEvent({ type: "closed", reason: "writes are paused on the target" });
     if (this.#loader.done) return this.#run(bytes);
@@ -102,7 +99,7 @@ export class SlotTarget {
     }
   }
 
-  /** The source goes on once a snapshot has written what it adds to. */
+  /** Pauses the stream until a running snapshot has written the value that the stream extends. */
   #retryLater(bytes: Uint8Array): void {
     this.connection.pauseInput();
     soon(() => {
@@ -111,7 +108,7 @@ export class SlotTarget {
     });
   }
 
-  /** Requests behind the copy. */
+  /** Runs the commands that follow the RDB. */
   #run(bytes: Uint8Array): void {
     if (this.machine.phase === "snapshot") {
       this.handleEvent({ type: "copied" });
@@ -120,7 +117,7 @@ export class SlotTarget {
       this.cluster.rehearse([{ type: "takeSlots", slots, source, epoch }]);
     }
     this.parts.importStaging.apply(this.client, bytes);
-    // A source never says SELECT: whoever does is none.
+    // A real source never sends SELECT.
     if (this.client.database !== IMPORTING_DATABASE)
       this.handleEvent({ type: "closed", reason: "the source selected another database" });
   }
@@ -170,7 +167,7 @@ export class SlotTarget {
           break;
         case "ended":
           this.client.end();
-          this.client.closed(); // its connection tells this target alone
+          this.client.closed(); // the connection reports its close only to this object
           break;
         default:
           effect satisfies never;

@@ -1,6 +1,5 @@
-// Keys that are on their way to another server: sent, and not yet gone here. Reads of them are served. A write would be
-// lost with the key once the target has it, so a request that writes waits until it is known whether the key stays; the
-// gate it waits at is closed while there are such keys.
+// Keys that MIGRATE has sent but not yet deleted. Reads are served. A write would be lost once the target has
+// the key, so a gate postpones it until the outcome is known.
 import type { Keys } from "../../../engine/keys.ts";
 import type { MovingKeys } from "../../../engine/moving-keys.ts";
 import type { Bytes } from "../../../engine/scratch.ts";
@@ -9,11 +8,10 @@ import { PostponedClients } from "../../connections/postponed-clients.ts";
 import { NEEDS_KEYS_NOT_IN_FLIGHT, type Gates } from "../../base/gates.ts";
 
 export class KeysInFlight {
-  /** A script waits until no key is in flight. New MIGRATE requests wait too, so that they cannot starve it. */
+  /** A script waits until no key is in flight. New MIGRATEs wait too, so that they cannot starve it. */
   isDraining = false;
-  /** Of each request that moves keys, whatever their database. */
+  /** One entry per MIGRATE, in any database. */
   readonly #moving = new Set<MovingKeys>();
-  /** Clients whose request waits for one of them. */
   readonly #postponed = new PostponedClients();
 
   constructor(
@@ -30,7 +28,6 @@ export class KeysInFlight {
     this.gates.set(NEEDS_KEYS_NOT_IN_FLIGHT, true);
   }
 
-  /** They are gone, or stay. */
   remove(keys: MovingKeys): void {
     this.#moving.delete(keys);
     this.gates.set(NEEDS_KEYS_NOT_IN_FLIGHT, !this.isEmpty);
@@ -45,7 +42,7 @@ export class KeysInFlight {
     return false;
   }
 
-  /** The client's request is held until one of those that are in flight is not any more. */
+  /** Postpones the client's request until any MIGRATE finishes. */
   postpone(client: ClientConnection): void {
     this.#postponed.add(client);
   }

@@ -1,6 +1,5 @@
-// The node as a source of keys that move to other servers. A MIGRATE holds its own client until the target has answered;
-// everybody else is served meanwhile, but for writes to the keys on their way (keys-in-flight.ts). Keys the target has
-// acknowledged are deleted then, all at once, as a DEL would.
+// The source side of MIGRATE. It blocks only its own client and writes to its keys (keys-in-flight.ts). When
+// the target has replied, the acknowledged keys are deleted together, as by DEL.
 import type { Client } from "../../../commands/context.ts";
 import type { MigrateRequest, Migration } from "../../../commands/generic/migrate.ts";
 import type { MovingKeys } from "../../../engine/moving-keys.ts";
@@ -22,7 +21,7 @@ import { TargetLinks } from "./target-links.ts";
 import { RestoreEncoder } from "./restore-encoder.ts";
 import { type Outcome, Transfer } from "./transfer.ts";
 
-/** So many are kept for the next requests. */
+/** Idle request writers kept for reuse. */
 const SPARE_WRITERS = 4;
 
 interface MigrationParts {
@@ -51,7 +50,6 @@ export class NodeMigration implements Migration {
   readonly #links = new TargetLinks();
   readonly #deadlines = new Deadlines();
   readonly #jobs = new Set<MigrateJob>();
-  /** Those that nobody uses. */
   readonly #writers: RequestWriter[] = [];
 
   constructor(private readonly parts: MigrationParts) {
@@ -74,7 +72,7 @@ export class NodeMigration implements Migration {
         const writer = this.#writers.pop() ?? new RequestWriter();
         return new RestoreEncoder(this.parts.keyspace, writer, database, request, isSelected);
       },
-      // Looking at a key may find that it has expired, which is told like any change.
+      // Reading a key may expire it, which is a write.
       encodeStep: (encoder: RestoreEncoder) => this.parts.frame.run(() => encoder.step()),
       releaseEncoder: (encoder: RestoreEncoder) => {
         encoder.close();
@@ -91,7 +89,7 @@ export class NodeMigration implements Migration {
     transfer.begin();
   }
 
-  /** The node is to hold what another one holds: what is here is nobody's to give away any more. */
+  /** Call on becoming a replica: the master's dataset replaces the keys in flight. */
   abort(): void {
     const jobs = [...this.#jobs];
     this.#jobs.clear();
@@ -128,7 +126,7 @@ export class NodeMigration implements Migration {
     });
   }
 
-  /** The deletion is the client's own write, as WAIT has it. */
+  /** For WAIT, the deletion counts as the client's own write. */
   #resume(client: ClientConnection): void {
     client.recordLogOffsets(this.parts.logs);
     client.resume();
@@ -137,7 +135,7 @@ export class NodeMigration implements Migration {
   #delete(client: ClientConnection, database: number, keys: MovingKeys, replyCount: number): void {
     const { changes, feed, keyspace, snapshots } = this.parts;
     const { memory } = keyspace;
-    // A snapshot that was begun after the request was let through has yet to write them.
+    // A snapshot that started after this MIGRATE was admitted has not written these keys yet.
     if (!snapshots.isEmpty) for (const key of keys.sent()) snapshots.prepare(key, true);
     memory.database = database;
     const count = keys.drop(replyCount);
@@ -147,20 +145,18 @@ export class NodeMigration implements Migration {
     changes.sinceSave += count;
     if (changes.isLogged) {
       const deleted = keys.deletedKeys();
-      memory.slot = keyspace.keys.slotOf(deleted[0]!); // in a cluster, that of all
+      memory.slot = keyspace.keys.slotOf(deleted[0]!); // in cluster mode all keys share the slot
       changes.propagate(database, ["DEL", ...deleted]);
     }
     feed.currentClient = undefined;
   }
 
-  /** Keys that were in flight no longer are: who waited for them is served, and a failover may have waited as well. */
   #onKeysSettled(): void {
     const { blocking, pauses } = this.parts;
     blocking.retryPostponed();
     if (pauses.areWritesPaused) this.settledWhilePaused.emit();
   }
 
-  /** They are not in flight any more. */
   #removeFromFlight(keys: MovingKeys): void {
     this.inFlight.remove(keys);
     keys.close();

@@ -1,21 +1,19 @@
-// The requests that carry keys to their target, written in steps: a value of a million elements takes many, between which
-// others are served. Nothing changes the keys meanwhile (keys-in-flight.ts), but they may expire or be evicted: those are
-// left out. Short values are written by the engine, many in one call.
+// Encodes the RESTORE commands of a MIGRATE in steps, so that a large value does not block other clients.
+// Keys in flight cannot be written, but those that expire or are evicted meanwhile are skipped. The engine
+// encodes many small values per call.
 import type { MigrateRequest } from "../../../commands/generic/migrate.ts";
 import type { SteppedDump } from "../../../engine/stepped-dump.ts";
 import type { RequestWriter } from "../../../resp/request-writer.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 
-/** Bytes of long values written in one step. */
+/** Bytes of a large value encoded per step. */
 const STEP_BYTES = 131_072;
 
-/** What is sent over a connection, and what has to be answered. */
 export interface EncodedRequests {
-  /** The receiver's to use up. */
+  /** The caller may consume the array. */
   readonly blocks: Uint8Array[];
-  /** Requests before the first RESTORE. */
+  /** Commands before the first RESTORE. */
   readonly setupCount: number;
-  /** RESTOREs: one for each key sent. */
   readonly restoreCount: number;
 }
 
@@ -23,14 +21,14 @@ export class RestoreEncoder {
   readonly #setupCount: number;
   /** Cluster mode sends RESTORE-ASKING instead of RESTORE. */
   readonly #isAsking: boolean;
-  /** The long value at hand, and what is written of it. */
+  /** The large value that is being dumped. */
   #dump: SteppedDump | undefined;
   #pieces: Uint8Array[] = [];
 
   /**
-   * @param writer has nothing to write, and is the packing's until the shipment has been sent
-   * @param database of the keys, here
-   * @param isSelected the database they go to is the one the connection has selected
+   * @param writer empty; reserved for this encoder until its output is sent
+   * @param database the source database
+   * @param isSelected true if the connection has already selected the target database
    */
   constructor(
     private readonly keyspace: KeyspaceParts,
@@ -54,7 +52,7 @@ export class RestoreEncoder {
     this.writer.text(String(request.database));
   }
 
-  /** Writes on for a while. @returns all of it, once it is written. Throws OUT_OF_MEMORY: `close` it then. */
+  /** Returns the commands once all are encoded. Throws OUT_OF_MEMORY; call `close` then. */
   step(): EncodedRequests | undefined {
     const { keys, replace } = this.request;
     this.keyspace.memory.database = this.database;
@@ -67,18 +65,17 @@ export class RestoreEncoder {
     return undefined;
   }
 
-  /** Gives up what is not whole. */
   close(): void {
     this.#dump?.close();
     this.#dump = undefined;
   }
 
-  /** Writes on at a long value; false = it goes on still. */
+  /** Returns true when the value is finished. */
   #continueDump(dump: SteppedDump): boolean {
     for (let remaining = STEP_BYTES; remaining > 0 && dump.state === "open";) {
       const piece = dump.step(remaining);
       if (piece.length > 0) this.#pieces.push(piece);
-      remaining -= Math.max(piece.length, STEP_BYTES >> 2); // compressing takes its time and writes nothing
+      remaining -= Math.max(piece.length, STEP_BYTES >> 2); // compression takes time without output
     }
     if (dump.state === "open") return false;
     if (dump.state === "complete") this.#writeLargeRestore(dump.length);
@@ -88,7 +85,7 @@ export class RestoreEncoder {
     return true;
   }
 
-  /** Writes the request that carries a long value, unless its key has gone in the end. */
+  /** Writes nothing if the key no longer exists. */
   #writeLargeRestore(payloadBytes: number): void {
     const { keys, replace } = this.request;
     const payloadOffset = keys.packWithoutPayload(payloadBytes, this.#isAsking, replace);

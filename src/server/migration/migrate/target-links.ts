@@ -1,21 +1,19 @@
-// Connections to the servers that keys are sent to. One that has served its request is kept a while for the next one:
-// whoever moves a slot moves it in many requests.
+// Caches idle connections to MIGRATE targets, because moving a slot takes many MIGRATE commands.
 import { every, nowMs, type Timer } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";
 
-/** So many are kept, whatever their targets. */
+/** For all targets together. */
 const MAX_IDLE_LINKS = 64;
-/** Milliseconds one is kept unused. */
 const IDLE_TIMEOUT_MS = 10_000;
 const IDLE_CHECK_INTERVAL_MS = 1000;
 
-/** SELECT has to be sent, unless this is what was asked for: redis-server sends none then either. */
+/** No known database is selected. As in Redis, a MIGRATE to database -1 sends no SELECT. */
 export const NO_DATABASE = -1n;
 
 export interface TargetLink {
   readonly target: string;
   readonly connection: Connection;
-  /** The database selected there, or NO_DATABASE. */
+  /** The database selected on the target, or NO_DATABASE. */
   database: bigint;
   idleSinceMs: number;
 }
@@ -23,9 +21,8 @@ export interface TargetLink {
 const ignoreEvents = { received: (): void => {}, closed: (): void => {} };
 
 export class TargetLinks {
-  /** Unused ones, the one used last behind. */
+  /** The most recently used link is last. */
   readonly #idle: TargetLink[] = [];
-  /** In use. */
   readonly #busy = new Set<TargetLink>();
   #timer: Timer | undefined;
 
@@ -33,7 +30,6 @@ export class TargetLinks {
     return this.#idle.length + this.#busy.size;
   }
 
-  /** A kept connection to the target. */
   take(target: string): TargetLink | undefined {
     const at = this.#idle.findLastIndex((link) => link.target === target);
     if (at < 0) return undefined;
@@ -42,19 +38,19 @@ export class TargetLinks {
     return link;
   }
 
-  /** A fresh connection, which its caller uses from now on. */
+  /** Registers a new connection as busy. */
   add(target: string, connection: Connection): TargetLink {
     const link = { target, connection, database: NO_DATABASE, idleSinceMs: 0 };
     this.#busy.add(link);
     return link;
   }
 
-  /** Its request has been answered. */
+  /** Returns a link to the cache after its last reply. */
   release(link: TargetLink): void {
     this.#busy.delete(link);
     if (link.connection.isClosed) return;
     link.idleSinceMs = nowMs();
-    // What comes now answers nothing: the peer is not what we took it for.
+    // Data on an idle link answers no request, so the peer cannot be trusted.
     const discard = (): void => this.#discard(link);
     link.connection.handler = { received: discard, closed: discard };
     this.#idle.push(link);
@@ -62,7 +58,6 @@ export class TargetLinks {
     this.#timer ??= every(IDLE_CHECK_INTERVAL_MS, () => this.#closeExpired());
   }
 
-  /** It is of no more use. */
   close(link: TargetLink): void {
     this.#busy.delete(link);
     link.connection.handler = ignoreEvents;

@@ -1,8 +1,5 @@
-// One MIGRATE on its way: a connection to the target, the requests that carry the keys, the target's answers.
-//
-//   connecting -> packing (SELECT only where need be) -> sending -> answered
-//        ^                                                  '- the connection broke before any key was answered:
-//        '-----------------------------------------------------  once more, over a fresh one
+// The network exchange of one MIGRATE: connect, encode, send, read the replies. If the connection breaks
+// before any key is acknowledged, it retries once on a new connection.
 import type { MigrateRequest } from "../../../commands/generic/migrate.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
 import { contained } from "../../../io/fault-domain.ts";
@@ -18,9 +15,9 @@ import type { Deadline, Deadlines } from "../../../io/deadlines.ts";
 import type { RestoreEncoder, EncodedRequests } from "./restore-encoder.ts";
 import { NO_DATABASE, type TargetLink, type TargetLinks } from "./target-links.ts";
 
-/** Bytes handed to the socket before everybody else has a turn: a target that reads as fast as we send takes all at once. */
+/** Without this limit, a fast target would let one transfer occupy the event loop. */
 export const BYTES_PER_ITERATION = 1 << 20;
-/** Handed over at a time: what the socket does not take of it is copied. */
+/** Bytes per socket write. The part that the socket does not accept is copied. */
 const CHUNK_BYTES = 131_072;
 
 const targetError = (text: string): ReplyError =>
@@ -29,41 +26,35 @@ const targetError = (text: string): ReplyError =>
 export interface TransferHost {
   readonly links: TargetLinks;
   readonly deadlines: Deadlines;
-  /** Begins to write the requests that carry the keys. */
   createEncoder(isSelected: boolean): RestoreEncoder;
-  /** Goes on with that, and returns what it returns. Throws OUT_OF_MEMORY. */
+  /** Runs `encoder.step()`. Throws OUT_OF_MEMORY. */
   encodeStep(encoder: RestoreEncoder): EncodedRequests | undefined;
-  /** It is given up, or all of it is sent. */
   releaseEncoder(encoder: RestoreEncoder): void;
 }
 
-/** How it ended. */
 export interface Outcome {
-  /** For each key sent, in order, whether the target has it now; those behind the last one it has not. */
+  /** Whether the target stored each sent key, in order. Keys beyond the array were not stored. */
   readonly acknowledged: readonly boolean[];
-  /** What the client is told; undefined = OK, all have arrived. */
+  /** The client's reply; undefined for OK. */
   readonly error: ReplyError | undefined;
 }
 
 export class Transfer implements Deadline {
   readonly #target: string;
   #link: TargetLink | undefined;
-  /** What is being written and sent over it. */
   #encoder: RestoreEncoder | undefined;
-  /** What of the requests the socket has not been given yet. */
   #unsent: Uint8Array[] = [];
-  /** Its bytes for this turn are used up: it goes on in the next. */
+  /** True while sending waits for the next event-loop iteration. */
   #isYielding = false;
   #replies = new RestoreReplies();
   #mayRetry = true;
-  /** When it has done nothing for too long, unless it does something before. */
   dueAtMs = Infinity;
-  /** Whether the target has done anything since that was set, and what waited for it then. */
+  /** Whether any I/O happened since the deadline was set. */
   #hasProgress = false;
   #queuedBytes = 0;
   #isFinished = false;
 
-  /** @param ended told once, never while `begin` runs */
+  /** @param ended called once, never from within `begin` */
   constructor(
     private readonly host: TransferHost,
     private readonly request: MigrateRequest,
@@ -78,7 +69,7 @@ export class Transfer implements Deadline {
     else this.#use(cached);
   }
 
-  /** Gives up; nobody is told. */
+  /** Stops without calling `ended`. */
   abort(): void {
     this.#isFinished = true;
     this.#dropLink();
@@ -87,7 +78,7 @@ export class Transfer implements Deadline {
   #connect(): void {
     const { host, port, timeoutMs } = this.request;
     const failed = contained((reason: unknown) => {
-      // redis-server goes on at once and notices when it writes.
+      // Redis connects asynchronously, so it reports a refused connection as a write error.
       const error = isRefused(reason) ? CANNOT_WRITE_TO_TARGET : CANNOT_CONNECT_TO_TARGET;
       this.#end({ acknowledged: [], error });
     });
@@ -112,7 +103,7 @@ export class Transfer implements Deadline {
     this.#encode(this.#encoder, connection);
   }
 
-  /** Goes on until all is packed, while others have their turns. */
+  /** Encodes one step per event-loop iteration, then starts sending. */
   #encode(encoder: RestoreEncoder, connection: Connection): void {
     if (this.#encoder !== encoder) return;
     let encoded: EncodedRequests | undefined;
@@ -128,18 +119,17 @@ export class Transfer implements Deadline {
     this.#send(connection);
     this.#resetDeadline(connection);
     if (!areRepliesValid) this.#defer(connection, () => this.#onConnectionFailed(false));
-    // Every key has expired meanwhile, or the target spoke before it was asked.
+    // All keys have expired, or the target replied before it was asked.
     else if (this.#replies.isComplete) this.#defer(connection, () => this.#onAllReplies());
   }
 
-  /** In the next turn, if it is still this connection that is used. */
+  /** Runs in the next event-loop iteration, unless the connection was replaced. */
   #defer(connection: Connection, run: () => void): void {
     soon(() => {
       if (this.#link?.connection === connection) run();
     });
   }
 
-  /** Sends as much as the socket takes and one turn allows. */
   #send(connection: Connection): void {
     if (this.#isYielding) return;
     this.#hasProgress = true;
@@ -182,7 +172,6 @@ export class Transfer implements Deadline {
     this.#end({ acknowledged, error: error === undefined ? undefined : targetError(error) });
   }
 
-  /** The connection is of no more use, before all was answered. */
   #onConnectionFailed(isWriting: boolean, isTimeout = false): void {
     this.#dropLink();
     const { acknowledged, error } = this.#replies;
@@ -194,7 +183,7 @@ export class Transfer implements Deadline {
     this.#end({ acknowledged, error: error === undefined ? ioError : targetError(error) });
   }
 
-  /** Lets the target do nothing for as long as was asked for, and not longer. */
+  /** MIGRATE's timeout limits idle time, not the total duration. */
   #resetDeadline(connection: Connection): void {
     this.#hasProgress = false;
     this.#queuedBytes = connection.queuedBytes;
@@ -223,7 +212,7 @@ export class Transfer implements Deadline {
     this.host.deadlines.end(this);
     const link = this.#link;
     this.#link = undefined;
-    // Answered before it was all sent: what is left of a request would stand before the next one.
+    // If the replies came before everything was sent, a partial command would precede the next one.
     const isReusable = this.#encoder === undefined && !this.#replies.hasSurplus;
     if (link !== undefined && !isReusable) this.host.links.close(link);
     else if (link !== undefined) this.host.links.release(link);

@@ -1,5 +1,4 @@
-// The files of the append-only file: where they lie, what their manifest says, and the one file that servers before Redis 7
-// had instead.
+// The AOF's directory and manifest, and the migration of a single-file AOF from before Redis 7.
 import {
   absolute,
   attempt,
@@ -38,15 +37,15 @@ import { DataFileName, type DataFileParts } from "../data-file-name.ts";
 import { DataFileLock } from "../data-file-lock.ts";
 import { cannotLoad } from "../load-errors.ts";
 
-/** What follows `appendfilename` in the name of a base that is still being written. */
+/** The suffix after `appendfilename` of an incomplete base file. */
 const TEMPORARY_BASE = /^\.(?:\d+|received)\.base\.(?:aof|rdb)\.tmp-\d+$/;
 
 export class AofFiles {
   #manifest = NO_FILES;
-  /** Where that file lies. */
+  /** The directory from which `#manifest` was read. */
   #manifestDirectory: string | undefined;
 
-  /** The base is the single file of a server before Redis 7, and is still in its old place. */
+  /** The base is a single-file AOF that is still in its old location. */
   #isLegacy = false;
 
   readonly #fileLock: DataFileLock;
@@ -63,17 +62,15 @@ export class AofFiles {
     );
   }
 
-  /** See `DataFileName.resolve`. */
   resolveName(willWrite: boolean): void {
     this.#fileName.resolve(willWrite);
   }
 
-  /** As the file says it. */
   get manifest(): AofManifest {
     return this.#manifest;
   }
 
-  /** `appendfilename`, as text that stands for bytes. */
+  /** `appendfilename`, as byte text. */
   get name(): string {
     return this.parts.config.text("appendfilename");
   }
@@ -92,7 +89,7 @@ export class AofFiles {
       : absolute(toUnicode(name), this.directory);
   }
 
-  /** Reads the manifest, if there is one, unless that was done. Throws DiskError, also when it cannot be understood. */
+  /** Reads the manifest once per directory. Throws DiskError, also for a malformed manifest. */
   loadManifest(): void {
     if (this.#manifestDirectory === this.directory) return;
     this.#isLegacy = false;
@@ -105,7 +102,7 @@ export class AofFiles {
   #read(): AofManifest {
     const path = this.#manifestPath;
     try {
-      refuseSpecialFile(path); // reading a pipe would wait for somebody to write into it
+      refuseSpecialFile(path); // reading a pipe would block
       return exists(path) ? parseManifest(readByteText(path)) : NO_FILES;
     } catch (error) {
       throw error instanceof ManifestError ? new DiskError(path, error.message) : error;
@@ -113,8 +110,8 @@ export class AofFiles {
   }
 
   /**
-   * Tells the files that are there from what they were before and will be later, and from copies of them; undefined = there are
-   * none that can be read.
+   * Distinguishes the current files from earlier and later versions and from copies. Undefined if no files
+   * are readable.
    */
   get fingerprint(): string | undefined {
     try {
@@ -126,7 +123,7 @@ export class AofFiles {
     }
   }
 
-  /** Reads the manifest again, or uses an old single file as the base where that is all there is. Throws StartError. */
+  /** Rereads the manifest, or falls back to a single-file AOF. Throws StartError. */
   open(): void {
     this.#manifestDirectory = undefined;
     try {
@@ -143,9 +140,9 @@ export class AofFiles {
   }
 
   /**
-   * Files may be added from here on. There is a manifest before the first of them, so that after a crash files it does not
-   * name are known for a beginning that came to no end, and not for data whose manifest is lost. Throws DiskError.
-   * @param isOn the files are being written; otherwise somebody may have removed them since they were seen last
+   * Call before adding files. Saves a manifest first, so that after a crash unlisted files are recognized as
+   * an unfinished attempt, not as data with a lost manifest. Throws DiskError.
+   * @param isOn false if the files are not in use, and so may have been deleted since the last read
    */
   prepare(isOn: boolean): void {
     this.#makeDirectory();
@@ -165,7 +162,7 @@ export class AofFiles {
     this.#manifestDirectory = this.directory;
   }
 
-  /** Whether the manifest on disk may list the file. After `save` has failed, the old or the new manifest may be there. */
+  /** Whether the manifest on disk may list the file. After a failed `save`, it may be the old or new one. */
   mayList({ name }: AofPart): boolean {
     try {
       return partsOf(this.#read()).some((part) => part.name === name);
@@ -186,22 +183,21 @@ export class AofFiles {
     }
   }
 
-  /** The data are to be kept elsewhere from now on. */
   get hasDirectoryChanged(): boolean {
     return this.#manifestDirectory !== undefined && this.#manifestDirectory !== this.directory;
   }
 
-  /** Whether somebody has removed the file that is written last. */
+  /** True if the current increment was deleted. */
   get isLastFileMissing(): boolean {
     const last = this.#manifest.increments.at(-1);
     try {
       return last !== undefined && !exists(this.pathOf(last));
     } catch {
-      return false; // it cannot be seen, and may well be there
+      return false; // the file is inaccessible but may exist
     }
   }
 
-  /** Deletes files that count no more, unless `aof-disable-auto-gc` says to keep them. */
+  /** Deletes the files that a rewrite has replaced. */
   removeHistory(): void {
     const { config, log } = this.parts;
     const { history } = this.#manifest;
@@ -214,22 +210,22 @@ export class AofFiles {
       this.save(withoutHistory(this.#manifest));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      log.warn(`Error trying to write the AOF manifest file: ${error.reason}`); // it names files that are not there: no harm
+      log.warn(`Error trying to write the AOF manifest file: ${error.reason}`); // listing deleted files is harmless
     }
   }
 
-  /** The node ends: another may use them. */
+  /** Lets another node use the files. */
   release(): void {
     this.#fileLock.release();
     this.#manifestDirectory = undefined;
   }
 
-  /** Bytes of all files that make up the data. Throws DiskError. */
+  /** Size of the base and all increments. Throws DiskError. */
   sizeBytes(): number {
     return partsOf(this.#manifest).reduce((sum, part) => sum + sizeOf(this.pathOf(part)), 0);
   }
 
-  /** Where servers before Redis 7 kept the one file they had; who holds it, holds ours. */
+  /** The location of a single-file AOF. Its lock also protects the multi-part AOF. */
   get #legacyPath(): string {
     return absolute(toUnicode(this.name), this.parts.dataDirectory.path);
   }
@@ -238,10 +234,7 @@ export class AofFiles {
     return this.pathOf({ name: `${this.name}.manifest` });
   }
 
-  /**
-   * Files without a manifest are somebody's data all the same, and a new beginning would write over them. Throws DiskError
-   * where there are some.
-   */
+  /** Throws DiskError if data files exist without a manifest, because a new AOF would overwrite them. */
   #rejectOrphanedFiles(): void {
     const found = listDirectory(this.directory).find(
       (file) =>
@@ -269,8 +262,9 @@ export class AofFiles {
   }
 
   /**
-   * Moves an old single file into the directory. Called once it has loaded, so that a refused file stays where it was. The manifest is
-   * saved first: after a crash between the two steps the base is missing, and the next start repeats them. Throws DiskError.
+   * Moves a single-file AOF into the directory. Called after loading, so that a rejected file stays in place.
+   * The manifest is saved first: after a crash between the two steps the base is missing, and the next start
+   * repeats them. Throws DiskError.
    */
   migrateLegacyFile(): void {
     if (!this.#isLegacy) return;

@@ -1,6 +1,5 @@
-// Loads the files of the append-only file one after the other. Only the last that holds anything may end in the middle of a
-// request, as a crash leaves it: it is cut there. Whatever else is wrong stops the start: data must not be lost by going on
-// without it.
+// Loads the AOF's files in order. Only the last non-empty file may end inside a command, as after a crash,
+// and is then truncated. Any other error stops the startup, because continuing would lose data.
 import { nowMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
@@ -28,7 +27,7 @@ export class AofLoad implements DataLoad {
   readonly #files: readonly FileReader[];
   readonly #load: SteppedLoad;
 
-  /** Throws StartError when a file cannot be read. */
+  /** Throws StartError if a file cannot be opened. */
   constructor(
     private readonly files: AofFiles,
     private readonly parts: AofReplayParts,
@@ -46,7 +45,7 @@ export class AofLoad implements DataLoad {
       throw diskErrorToStartError(error);
     }
     const last = opened.findLastIndex(({ sizeBytes }) => sizeBytes > 0);
-    const firstTruncatable = Math.min(1, listed.length - 1); // a base with increments behind it was whole
+    const firstTruncatable = Math.min(1, listed.length - 1); // a base with increments was complete
     for (const file of this.#files.slice(Math.max(last, firstTruncatable))) file.isLast = true;
     this.#load = new SteppedLoad(opened.map((source, i) => ({ source, reader: this.#files[i]! })));
   }
@@ -78,10 +77,10 @@ export class AofLoad implements DataLoad {
   }
 }
 
-/** Reads one file; what is wrong with it is told with its name, as a StartError. */
+/** Reads one file and converts its errors to StartErrors that name it. */
 class FileReader implements DataReader {
   readonly replay: AofReplay;
-  /** No file behind it holds anything. */
+  /** All later files are empty. */
   isLast = false;
   #startedAtMs: number | undefined;
 
@@ -138,12 +137,13 @@ class FileReader implements DataReader {
   }
 }
 
-/** What a file did not give; anything else is told already. */
+/** Other errors were already converted by FileReader. */
 const diskErrorToStartError = (error: unknown): unknown =>
   error instanceof DiskError ? toStartError(error.path, error) : error;
 
 function toStartError(path: string, error: unknown): unknown {
-  // No repair is suggested: `redis-check-aof --fix` deletes everything after the offset, also in a format that it merely does not know.
+  // Suggest no repair: `redis-check-aof --fix` deletes everything after the offset, even if it merely does
+  // not know the format.
   if (error instanceof AofError) {
     const headline = error instanceof AofCommandError ? UNRECOVERABLE : BAD_FORMAT;
     return cannotLoad(`${path}, at byte ${error.offset}`, error.message, headline);

@@ -1,5 +1,5 @@
-// Makes keys of the bytes of one file of an append-only file: of an RDB, of requests, or of an RDB with requests behind it,
-// as servers older than Redis 7 wrote it. Requests run as those of a master's stream do.
+// Replays one file of the AOF: an RDB, commands, or an RDB followed by commands (before Redis 7). Commands
+// run like those of a master's stream.
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
 import { unconnected } from "../../../io/sockets.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
@@ -29,7 +29,6 @@ export interface AofReplayParts {
   readonly clients: Clients;
   readonly dispatcher: Pick<Dispatcher, "receive">;
   readonly functions: NodeFunctions;
-  /** Emitted for each control record in the file. */
   readonly controlRecord: Emitter<[client: ClientConnection, text: string]>;
 }
 
@@ -44,21 +43,21 @@ export class AofReplay implements DataReader {
   #rdb: RdbReader | undefined;
   #scanner: AofScanner | undefined;
   #client: ClientConnection | undefined;
-  /** What the requests hold that cannot be run here, and how far before their end. */
+  /** The first command that cannot run here, and its distance from the end of the input. */
   #unsupported: { readonly what: string; readonly bytesBeforeEnd: number } | undefined;
 
-  /** @param onTruncated called with the length of the valid prefix if the file ends inside a command or MULTI */
+  /** @param onTruncated receives the length of the valid prefix if the file ends inside a command or MULTI */
   constructor(
     private readonly parts: AofReplayParts,
     private readonly onTruncated: (validBytes: number) => void,
   ) {}
 
-  /** Memory the data of an RDB took where it was written. */
+  /** The RDB's `used-mem` field. */
   get usedMemory(): number {
     return this.#sink?.usedMemory ?? 0;
   }
 
-  /** Keys that an RDB held, so far. */
+  /** Keys loaded from the RDB so far. */
   get keys(): number {
     return this.#sink?.keys ?? 0;
   }
@@ -77,7 +76,7 @@ export class AofReplay implements DataReader {
     if (all.length >= RDB_SIGNATURE_BYTES) this.#begin(all);
   }
 
-  /** No more will come. Throws as `feed`, and DiskError. */
+  /** Throws like `feed`, and DiskError. */
   finish(): void {
     if (this.#rdb === undefined && this.#scanner === undefined) this.#begin(this.#head);
     this.#rdb?.finish();
@@ -87,7 +86,6 @@ export class AofReplay implements DataReader {
     this.onTruncated(scanner.completeOffset);
   }
 
-  /** It is given up, or done. */
   abandon(): void {
     this.#rdb?.abandon();
     const client = this.#client;
@@ -111,7 +109,7 @@ export class AofReplay implements DataReader {
     this.#rdb.feed(all);
   }
 
-  /** @param bytes the last that were fed */
+  /** @param bytes the tail of the input so far */
   #scan(bytes: Uint8Array): void {
     this.#scanner ??= new AofScanner(
       (requests, endsAt) => this.#run(requests, endsAt),
@@ -124,7 +122,7 @@ export class AofReplay implements DataReader {
     const { changes, dispatcher, keyspace } = this.parts;
     const client = (this.#client ??= this.#createClient());
     changes.log.isMuted = true;
-    // They see what they saw when they ran first: a key that has expired since was there.
+    // Commands must see the keys that they saw originally, including keys that have expired since.
     keyspace.memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
     changes.log.isMuted = false;
     if (this.#unsupported !== undefined)

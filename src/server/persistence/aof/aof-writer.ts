@@ -1,10 +1,10 @@
-// Writes what is logged to the increment at hand, and sees to it that the disk has it when `appendfsync` says so:
+// Writes the log to the current increment and syncs it according to `appendfsync`:
 //
-//   always    one write and one sync for all that clients send at about the same time (group-commit.ts); replies wait for it,
-//             and what comes meanwhile gathers for the next.
-//   everysec  written before the turn's replies go out, synced in the background. While that takes long writes are put
-//             off, since the system would hold them and the event loop with them; after two seconds they are not.
-//   no        written, and left to the system
+//   always    One write and one fsync per batch of concurrent clients (group-commit.ts). Replies wait for the
+//             fsync, and writes that arrive meanwhile form the next batch.
+//   everysec  Writes before replies are sent, and syncs in the background. A write during an fsync would
+//             block the event loop, so it is delayed for up to two seconds.
+//   no        Writes, and leaves syncing to the operating system.
 import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
@@ -17,63 +17,61 @@ export type SyncPolicy = "always" | "everysec" | "no";
 
 const SYNC_EVERY_MS = 1000;
 const MAX_WRITE_DELAY_MS = 2000;
-/** A disk that fails is told of in the log as often as this. */
 const ERROR_LOG_INTERVAL_MS = 30_000;
-/** Where others count on it the event loop waits no longer for a sync. */
+/** How long an fsync may block the event loop while the node has cluster peers. */
 const MAX_BLOCKING_SYNC_MS = 2;
-/** With so much that waits for the disk everybody waits for it, bytes. */
+/** Above this size of buffered replies and log, the event loop blocks until the disk has caught up. */
 const MAX_PENDING_BYTES = 67_108_864;
 
 export interface AofWriterHost {
-  /** What is to be written, while there is a file. */
   readonly mutations: MutationLog;
-  /** Of a clock that never goes back. */
+  /** Monotonic. */
   nowMs(): number;
   readonly replyBarrier: ReplyBarrier;
-  /** Other nodes of the cluster count on signs of life; clients wait for the disk anyway. */
+  /**
+   * Cluster peers expect heartbeats. Without peers, blocking is harmless: clients wait for the disk anyway.
+   */
   readonly hasPeers: boolean;
-  /** Much is being written: a sync may take long, however quick the disk is otherwise. */
+  /** A save or rewrite is running, so an fsync may be slow even on a fast disk. */
   readonly isSaving: boolean;
-  /** So it is, and `no-appendfsync-on-rewrite`. */
+  /** `isSaving` and `no-appendfsync-on-rewrite`. */
   readonly skipsSync: boolean;
   /** Called before replies are released under `always`. False = the node has stopped. */
   beforeCommit?(): boolean;
-  /** A sync begins, of all that the file was given. */
+  /** An fsync starts that covers everything written so far. */
   onSyncStart(): void;
-  /** More of the log is on disk. */
+  /** More of the log is durable. */
   synced(): void;
-  /** Clients may have waited so long for the disk. */
   recordLatency(event: "aof-write" | "aof-fsync-always", ms: number): void;
-  /** The disk may lack some of what it was given, and will not tell again: only a new base is sure to hold it. */
+  /** The kernel reports a failed fsync only once and may have dropped the data. Only a new base is safe. */
   requestRewrite(): void;
   /** Why the disk rejects writes; undefined while it accepts them. The writer assigns it. */
   readonly writeError: { value: string | undefined };
-  /** Nothing can be promised any more: the node ends. */
   exitOnDiskError(reason: string): void;
   notice(text: string): void;
   warn(text: string): void;
 }
 
 export class AofWriter {
-  /** Writes that did not wait for a sync any longer. */
+  /** Writes that stopped waiting for a slow fsync. */
   delayedSyncs = 0;
-  /** DEBUG AOF-FLUSH-SLEEP: each write is held up for so long, and everything with it. */
+  /** DEBUG AOF-FLUSH-SLEEP: blocks the event loop before each write. */
   writeDelayMs = 0;
   #policy: SyncPolicy = "everysec";
   #file: AppendFile | undefined;
-  /** Files before it that may not be on disk yet, and where the log went on in the next one. */
+  /** Earlier increments that may not be durable yet, with the log offset at which each ends. */
   readonly #previousFiles = new Map<AppendFile, number>();
   #isScheduled = false;
-  /** `always`: replies wait for a sync that is under way. */
+  /** Under `always`: replies are waiting for a running fsync. */
   #isCommitting = false;
   readonly #group = new GroupCommit();
-  /** Ends the wait for others who may share the next sync. */
+  /** Ends the wait for more clients to share the next fsync. */
   #batchTimer: Timer | undefined;
-  /** When a write was put off first; undefined = none is. */
+  /** When the pending write was first delayed. */
   #delayedAtMs: number | undefined;
   #syncedAtMs: number;
   #errorLoggedAtMs = -Infinity;
-  /** What failed last was a sync: only one that works puts an end to that. */
+  /** The last error came from an fsync, so only a successful fsync clears it. */
   #isSyncError = false;
   readonly #replies: ReplyQueue;
 
@@ -94,7 +92,7 @@ export class AofWriter {
     return this.#file?.sizeBytes ?? 0;
   }
 
-  /** The log is on disk up to here. */
+  /** Offset up to which the log is durable. */
   get syncedTo(): number {
     const { stream } = this;
     let end = stream.end - stream.length - unsyncedBytes(this.#file);
@@ -104,26 +102,22 @@ export class AofWriter {
 
   set policy(policy: SyncPolicy) {
     if (this.#policy === "always")
-      this.finish(); // replies that wait were made under that promise
+      this.finish(); // buffered replies still need their fsync
     else if (policy === "always" && this.#isPreviousSyncing) this.finish(); // a commit syncs only the current file
     this.#policy = policy;
     this.#registerCondition();
   }
 
-  /** Gives the file all that was logged. Throws DiskError. */
+  /** Writes all pending records. Throws DiskError. */
   drain(): void {
     if (this.#file !== undefined) this.#append(this.#file);
   }
 
-  /** Drops the records that were not written yet. */
   discardPending(): void {
     this.stream.markWritten(this.stream.length);
   }
 
-  /**
-   * What is logged from here on goes to another file. Throws DiskError, and nothing has changed, when the one before does
-   * not take what it is due.
-   */
+  /** Continues in another file. If the previous file cannot be completed, throws DiskError and keeps it. */
   switchTo(next: AppendFile): void {
     if (this.#file === undefined) this.host.mutations.add(this.stream);
     else this.#closePrevious(this.#file);
@@ -139,7 +133,9 @@ export class AofWriter {
     file.close();
   }
 
-  /** The system tells once of what it could not write: the next sync would pass, and replies with it. Throws DiskError. */
+  /**
+   * The kernel reports a failed fsync only once, so a retry would wrongly release replies. Throws DiskError.
+   */
   #syncOrFail(file: AppendFile): void {
     const problem = problemOf(() => file.syncNow());
     if (problem === undefined) return;
@@ -156,13 +152,13 @@ export class AofWriter {
     });
   }
 
-  /** A base on disk holds all that the files before this one do. */
+  /** A durable base now covers all previous files. */
   onRewritten(): void {
     this.#previousFiles.clear();
     this.host.synced();
   }
 
-  /** Nothing is logged any more. What was, is on disk, unless that fails. */
+  /** Syncs the log if possible, and stops logging. */
   stop(): void {
     this.finish();
     this.#file?.close();
@@ -176,7 +172,7 @@ export class AofWriter {
     this.#isSyncError = false;
   }
 
-  /** Holds the caller until all that was logged is on disk, and lets replies go; none where the disk fails. */
+  /** Blocks until the whole log is durable, then releases the buffered replies, unless the disk failed. */
   finish(): void {
     this.#stopBatching();
     try {
@@ -190,7 +186,7 @@ export class AofWriter {
     this.#replies.releaseAll();
   }
 
-  /** Gives the file what was logged, unless that is put off. */
+  /** Writes the pending records, unless the write must be delayed. */
   write(): void {
     const file = this.#file;
     if (
@@ -203,7 +199,7 @@ export class AofWriter {
     this.#tryToWrite(file);
   }
 
-  /** To be called now and then: what was put off or has failed is tried again, and the last writes are synced. */
+  /** Retries delayed and failed writes, and starts the fsync of `everysec`. */
   tick(): void {
     const file = this.#file;
     if (file === undefined) return;
@@ -211,7 +207,7 @@ export class AofWriter {
     else if (this.#policy !== "always") this.write();
     if (this.#policy === "everysec") this.#syncEachSecond(file);
     file.checkJournal();
-    // A sync that was skipped during a rewrite is made up for, also when nothing more is written.
+    // Make up for an fsync that was skipped during a rewrite, even if nothing more is written.
     if (this.#policy === "always" && unsyncedBytes(file) > 0 && !this.host.skipsSync) this.#scheduleFlush();
   }
 
@@ -233,14 +229,14 @@ export class AofWriter {
     try {
       file.append(stream.pieces());
     } finally {
-      stream.markWritten(file.sizeBytes - before); // a failed write that could not be taken back has left some
+      stream.markWritten(file.sizeBytes - before); // a failed write may leave bytes that could not be truncated
       this.host.recordLatency("aof-write", this.host.nowMs() - beganAtMs);
     }
   }
 
   /**
-   * While the disk is at a sync it takes no writes, and would hold us; and what follows in this file must not be on disk before
-   * what the one before it ends with. But not for ever.
+   * A write during an fsync would block. Also, this file's data must not become durable before the end of the
+   * previous file. The delay is limited to MAX_WRITE_DELAY_MS.
    */
   #shouldPostponeWrite(file: AppendFile): boolean {
     if (this.#policy !== "everysec" || !(file.isSyncing || this.#isPreviousSyncing)) {
@@ -275,7 +271,7 @@ export class AofWriter {
     });
   }
 
-  /** @param blocks everybody waits for it, if it does not take long */
+  /** @param blocks true to wait on the event loop, unless the fsync is slow */
   #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, blocks = false): void {
     this.host.onSyncStart();
     const ended = (problem: DiskError | undefined): void => {
@@ -286,7 +282,7 @@ export class AofWriter {
     else file.sync(ended);
   }
 
-  /** Once all that is ready now has been dealt with, and no others are waited for. */
+  /** Flushes after the I/O that is ready now, unless the batch is waiting for more clients. */
   #scheduleFlush(): void {
     if (this.#isScheduled || (this.#batchTimer !== undefined && !this.#group.isComplete(this.#replies.count)))
       return;
@@ -298,7 +294,7 @@ export class AofWriter {
     });
   }
 
-  /** Brings what was logged to the disk, and then the replies that waited for it to their clients. */
+  /** Makes the log durable, then releases the replies that depend on it. */
   #commit(): void {
     if (this.host.beforeCommit?.() === false) return;
     const file = this.#file;
@@ -312,7 +308,7 @@ export class AofWriter {
     if (!this.#beginSync(file)) this.#replies.releaseAll();
   }
 
-  /** Whether the next sync waits for others to share it. */
+  /** Whether the next fsync waits for more clients. */
   #isBatching(file: AppendFile): boolean {
     if ((this.stream.length === 0 && unsyncedBytes(file) === 0) || this.host.skipsSync) return false;
     const leftMs = this.#group.remainingMs(this.#replies.count, this.host.nowMs());
@@ -329,7 +325,7 @@ export class AofWriter {
     this.#batchTimer = undefined;
   }
 
-  /** False = the disk has everything, or need not. */
+  /** Returns false if no fsync is needed. */
   #beginSync(file: AppendFile): boolean {
     try {
       this.#append(file);
@@ -347,7 +343,6 @@ export class AofWriter {
     return true;
   }
 
-  /** The disk has what the replies that were covered tell of. */
   #onCommitted(problem: DiskError | undefined, syncedTo: number, beganAtMs: number): void {
     this.#isCommitting = false;
     if (problem !== undefined) return this.#onError(problem);
@@ -355,7 +350,7 @@ export class AofWriter {
     this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
     this.#group.recordSync(this.#replies.count, beganAtMs, endedAtMs);
     this.#replies.release(syncedTo);
-    if (this.stream.length > 0 || !this.#replies.isEmpty) this.#scheduleFlush(); // for what has come meanwhile
+    if (this.stream.length > 0 || !this.#replies.isEmpty) this.#scheduleFlush(); // the next batch
   }
 
   #registerCondition(): void {
@@ -370,7 +365,7 @@ export class AofWriter {
     this.#isSyncError = isSyncError;
     const { host } = this;
     if (this.#policy === "always") {
-      // Replies that tell of it are made already, and what was done cannot be undone.
+      // The commands have run and cannot be undone, so their replies must never be sent.
       this.#replies.discard();
       return host.exitOnDiskError(
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${error.reason}`,

@@ -1,38 +1,36 @@
-// How `appendfsync always` makes its next sync, and when.
+// Decides when and how `appendfsync always` runs its next fsync.
 //
-// A quick disk is not worth the way to another thread and back: the event loop waits for it, and what clients send meanwhile
-// shares the next sync. One slow sync among quick ones says nothing of the next; after two in a row, or a very slow one, syncs are
-// made in the background for a while, and until one was quick again. So a slow disk holds the event loop twice, one that stalls
-// once, and where other nodes count on that no longer than 2 ms.
+// On a fast disk, the event loop waits for the fsync, which is cheaper than a round trip to another thread.
+// One slow fsync predicts nothing. After two in a row, or one stall, fsyncs run in the background for a while
+// and until one is fast again. So a slow disk blocks the event loop twice and a stalled disk once, and for at
+// most 2 ms if the node has cluster peers.
 //
-// A slow sync should serve many. It takes as long for one reply as for those of fifty clients, and clients that were just
-// answered ask again at once. Were the next one to begin without them, two groups would take turns, and each wait for the other's
-// sync as well as for its own. So those who were answered last are waited for, no longer than a sync takes.
+// A slow fsync costs the same for one client as for fifty, and clients send again right after a reply. If the
+// next fsync started without them, two groups would alternate and each would wait for both fsyncs. So it
+// waits for the clients that were just answered, at most for the duration of one fsync.
 
-/** How much the last sync counts in the average. */
+/** Weight of the last fsync in the moving average. */
 const WEIGHT = 1 / 8;
-/** Nobody is waited for any longer, however slow the disk. */
+/** Upper limit of the wait for more clients. */
 const MAX_WAIT_MS = 10;
-/** A sync that takes longer is a slow one, */
 const SLOW_MS = 2;
-/** and one that takes longer than this is enough to say that the disk is slow. */
+/** A single fsync above this marks the disk as slow. */
 const STALL_MS = 20;
-/** Times as long as a slow one took, others are made in the background: slow ones hold the event loop for a small share of the time. */
+/** Fsyncs run in the background for this multiple of a slow one's duration, which limits blocked time. */
 const BACKGROUND_FACTOR = 10;
 
 export class GroupCommit {
   #averageMs = 0;
   #syncedAtMs = 0;
-  /** Replies that may wait for the next sync: those that the last one let go, and those that came too late for it. */
+  /** Replies expected for the next fsync: those that the last one released, and those that missed it. */
   #expected = 0;
-  /** Whether the event loop may wait for the next sync: the disk has shown that it is quick. */
+  /** True if the event loop may wait for the next fsync. */
   isFastDisk = false;
-  /** Of a disk that nobody knows yet the worst is believed. */
+  /** Assume that the disk is slow until an fsync has been measured. */
   #wasSlow = true;
-  /** A sync that ends before this does not count as quick. */
   #slowUntilMs = -Infinity;
 
-  /** A sync has ended. @param replies how many waited then, for this one or the next */
+  /** @param replies the number that were waiting for this fsync or the next */
   recordSync(replies: number, beganAtMs: number, nowMs: number): void {
     const tookMs = nowMs - beganAtMs;
     this.#averageMs += (Math.min(tookMs, MAX_WAIT_MS) - this.#averageMs) * WEIGHT;
@@ -45,12 +43,12 @@ export class GroupCommit {
     this.isFastDisk = nowMs >= this.#slowUntilMs;
   }
 
-  /** Whether nobody else is waited for. @param replies how many wait for the next sync */
+  /** True if all expected replies are waiting. */
   isComplete(replies: number): boolean {
     return replies >= this.#expected;
   }
 
-  /** For how long the next sync is to be put off; 0 = it is not. @param replies how many wait for it */
+  /** How long to delay the next fsync while `replies` are waiting. */
   remainingMs(replies: number, nowMs: number): number {
     if (this.isComplete(replies) || this.isFastDisk) return 0;
     return Math.max(0, this.#syncedAtMs + this.#averageMs - nowMs);

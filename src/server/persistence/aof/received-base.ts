@@ -1,5 +1,5 @@
-// A replica stores the RDB of a full sync beside its AOF while the bytes arrive. Once the RDB is loaded it becomes the AOF's base,
-// so the files never describe an older data set than the one that the node serves.
+// A replica stores the RDB of a full sync beside its AOF while the bytes arrive. Once loaded, the RDB becomes
+// the AOF's base, so the files never describe an older dataset than the one that the node serves.
 import { type DiskError, problemOf } from "../../../io/disk.ts";
 import { NewFile } from "../../../io/new-file.ts";
 

@@ -1,5 +1,5 @@
-// How soon a rewrite that failed is tried again by itself: at once for the first times, then after one minute, two, four
-// and so on, at most an hour. Each attempt leaves an increment behind, and nobody wants thousands of them.
+// Backoff for automatic retries of a failed rewrite: none at first, then one minute, doubling up to an hour.
+// Each attempt leaves an increment file behind.
 
 const FAILURES_BEFORE_BACKOFF = 3;
 const MINUTE_MS = 60_000;
@@ -17,7 +17,6 @@ export class RetryLimit {
     this.#notBeforeMs = nowMs + this.#minutes * MINUTE_MS;
   }
 
-  /** It has worked, or somebody asks for it. */
   reset(): void {
     this.failures = this.#minutes = this.#notBeforeMs = 0;
   }

@@ -1,5 +1,6 @@
-// With `appendfsync always`, an AOF without its first base cannot reproduce any write. Until the base is on disk, writes are
-// postponed. After an attempt to write the base has failed, they are refused instead, because the next attempt may be minutes away.
+// With `appendfsync always`, an AOF without its first base cannot reproduce any write, so writes are
+// postponed until the base is durable. After a failed attempt they are refused instead, because the next
+// attempt may be minutes away.
 import type { Conditions } from "../../base/conditions.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Changes } from "../../writes/changes.ts";
