@@ -2,7 +2,6 @@
 import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../../assembly/abi.ts";
 import { commandTable } from "../commands/families.ts";
 import type { CommandTable } from "../commands/table.ts";
-import type { Server } from "../commands/context.ts";
 import { ReplyArena } from "../engine/arena.ts";
 import { Args } from "../engine/args.ts";
 import { Keys } from "../engine/keys.ts";
@@ -36,6 +35,14 @@ import { checkClients } from "./connections/client-checks.ts";
 import { ActiveExpiry } from "./writes/active-expiry.ts";
 import { Defrag } from "./writes/defrag.ts";
 import { IdleMemory, lazyFree } from "./writes/idle-memory.ts";
+import { ReplyOutput } from "./connections/reply-output.ts";
+import { CommandRunner } from "./execution/command-runner.ts";
+import { Exec } from "./execution/exec.ts";
+import { RequestErrors } from "./execution/request-errors.ts";
+import { RequestProcessor } from "./execution/request-processor.ts";
+import { ScriptCalls } from "./execution/script-calls.ts";
+import { LongScripts } from "./execution/scripting/long-scripts.ts";
+import { Slowlog } from "./execution/slowlog.ts";
 import { CallTimer } from "./execution/call-timer.ts";
 import { Dispatcher } from "./execution/dispatch.ts";
 import { watchEncodingLimits } from "./writes/encoding-limits.ts";
@@ -89,7 +96,7 @@ import { ReplicaExpiries } from "./writes/replica-expiries.ts";
 import { SteppedRestores } from "./execution/stepped-restores.ts";
 import { BlockedClients } from "./pubsub/blocked-clients.ts";
 
-export class Node implements Server {
+export class Node {
   readonly table: CommandTable;
   readonly memory = new Memory({ seed: randomWords() });
   readonly requests = new RequestArena(this.memory);
@@ -116,8 +123,9 @@ export class Node implements Server {
   readonly eviction: Eviction;
   readonly conditions: Conditions;
   readonly gates: Gates;
-  readonly admission: Admission;
-  readonly faults = new RequestFaults(this);
+  readonly faults: RequestFaults;
+  readonly transactions: NodeTransactions;
+  readonly slowlog = new Slowlog();
   readonly pauses: Pauses;
   readonly feed: KeyFeed;
   readonly replicaExpiries: ReplicaExpiries;
@@ -130,10 +138,8 @@ export class Node implements Server {
   readonly importInvalidations: ImportInvalidations;
   readonly slotStats: NodeSlotStats;
   readonly tracking: KeyTracking;
-  readonly transactions: NodeTransactions;
   readonly scripting: NodeScripting;
   readonly functions: NodeFunctions;
-  readonly declared: DeclaredFlags;
   readonly pubsub: NodePubSub;
   readonly notifications: Notifications;
   readonly blockedClients: BlockedClients;
@@ -146,7 +152,6 @@ export class Node implements Server {
   readonly slotMigrations: NodeSlotMigrations;
   readonly importStaging: ImportStaging;
   readonly exportTracker: ExportTracker;
-  readonly restores: SteppedRestores;
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
   /** Undefined unless the node is a sentinel. */
@@ -156,11 +161,7 @@ export class Node implements Server {
   /** Does not change with CONFIG SET port, because peers know this port. */
   readonly busPort: number;
 
-  readonly router: Router;
-  readonly context: RequestContext;
-  readonly observer: CommandObserver;
-  /** Replaced when slot statistics are switched, so that they cost nothing while they are off. */
-  dispatcher: Dispatcher;
+  readonly dispatcher: Dispatcher;
   readonly admin: Admin;
   readonly shutdown: Shutdown;
   /** Runs all of the node's timer and socket callbacks. */
@@ -227,20 +228,46 @@ export class Node implements Server {
     changes.listener = keyEventRouter(blocking, feed, this.notifications);
 
     // execution
-    this.transactions = new NodeTransactions(this);
-    this.scripting = new NodeScripting(this);
-    this.functions = new NodeFunctions(this.scripting, this.rdb);
-    this.declared = new DeclaredFlags(this);
-    this.restores = new SteppedRestores(this);
+    const { eviction, notifications, rdb, slowlog } = this;
+    const request = { table, requests, args, replies, reply };
+    const logs = { backlog, aof: { loggedTo: 0 } }; // `aof` is attached below
+    const longScripts = new LongScripts({ config, log, memory, role, status, frame, pauses, blockedClients });
+    const scriptHost = { config, log, stats, logs, changes, frame, blockedClients, longScripts };
+    const scripting = (this.scripting = new NodeScripting({ ...request, ...scriptHost }));
+    const functions = (this.functions = new NodeFunctions(scripting, rdb));
+    const declared = new DeclaredFlags({ table, args, scripting, functions });
+    const router = new Router(table, requests, args, declared);
+    const routing = { gates, router, declared };
+    const transactions = new NodeTransactions({ ...routing, table, requests, args, keys, feed, logs });
+    this.transactions = transactions;
+    const restores = new SteppedRestores({ memory, args, keys, rdb, changes });
+    const faults = (this.faults = new RequestFaults({ table, memory, gates, router }));
+    const checks = { conditions, eviction, scripting, router, transactions, faults, restores };
+    const admission = new Admission({ ...checks, table, clients, tracking });
+    const context = new RequestContext({ memory, requests, replies, changes, keys, rdb });
+    const observing = { config, slowlog, latencyMonitor, clients, pushes };
+    const observer = new CommandObserver({ ...observing, table, args, context });
+    const output = new ReplyOutput(memory, replies, reply);
+    const errors = new RequestErrors({ ...request, output, stats, observer, tracking, transactions });
+    const replying = { ...request, output, errors };
+    const effects = { changes, pushes, notifications };
+    const timer = new CallTimer(stats, observer);
+    const runner = new CommandRunner({ ...replying, ...effects, context, observer, feed, tracking }, timer);
+    const exec = new Exec({ ...replying, ...effects, gates, admission, router, stats, transactions });
+    const processor = new RequestProcessor({ ...replying, ...routing, admission, transactions, exec });
+    const batch = { stats, logs, frame, blocking, tracking, transactions, processor };
+    const dispatcher = (this.dispatcher = new Dispatcher({ ...replying, ...batch }, runner));
+    const scriptChecks = { conditions, gates, admission, router, scripting };
+    scripting.calls = new ScriptCalls(
+      { ...request, ...scriptChecks, changes, notifications, stats, dispatcher },
+      runner.withTimer(new CallTimer(stats, observer)),
+    );
+    clients.dispatcher = restores.dispatcher = dispatcher;
 
     // persistence
-    this.snapshots = new Snapshots(this);
-    const { functions, rdb, scripting, snapshots, transactions } = this;
+    const snapshots = (this.snapshots = new Snapshots({ keys, rdb, gates, router, frame, blocking }));
     const clusterEnabled = config.flag("cluster-enabled");
     const keyspace = { memory, keys, rdb, clusterEnabled, loadedDatabases: this.loadedDatabases };
-    const dispatcher: Pick<Dispatcher, "receive"> = {
-      receive: (client, bytes) => this.dispatcher.receive(client, bytes),
-    };
     const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
     const snapshotFile = { config, stats, keyspace, changes, functions, snapshots, isDurable };
     const controlRecord = new Emitter<[ClientConnection, string]>();
@@ -250,25 +277,23 @@ export class Node implements Server {
     const persistence = (this.persistence = new NodePersistence({ ...saving, aof }));
     const keyUsers = { blocking, snapshots, tracking, transactions };
     this.databases = new NodeDatabases({ ...keyUsers, log, keys, frame, functions, aof, persistence });
+    admission.snapshots = snapshots;
+    logs.aof = aof;
 
     // replication
     this.replication = new NodeReplication(this);
 
     persistence.currentHistory = () => this.replication.currentHistory();
     frame.hooks = { pushes, tracking, blocking, scripting, replicas: this.replication.master };
+    longScripts.suspended.on(() => this.replication.replica.pauseInput());
+    longScripts.finished.on(() => this.replication.replica.resumeInput());
     frame.stalled.on(() => this.cluster?.reportReplication());
 
     // migration
-    const { eviction } = this;
     const { master } = this.replication;
     const deleting = { keyspace, changes, feed, pauses, frame, snapshots };
-    this.migration = new NodeMigration({
-      ...deleting,
-      gates,
-      blockedClients,
-      blocking,
-      logs: { backlog, aof },
-    });
+    this.migration = new NodeMigration({ ...deleting, gates, blockedClients, blocking, logs });
+    admission.keysInFlight = this.migration.inFlight;
     const exportTracker = (this.exportTracker = new ExportTracker(deleting));
     this.slotDeletions = exportTracker.deletions;
     const importInvalidations = (this.importInvalidations = new ImportInvalidations({
@@ -291,6 +316,14 @@ export class Node implements Server {
     this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
     pubsub.slotStats = blockedClients.slotStats = this.slotStats;
     pubsub.cluster = this.cluster;
+    router.authority = this.cluster?.routing;
+    const { slotStats } = this;
+    const slotTiming = { memory, backlog, changes, stats, observer, blockedClients, master, slotStats };
+    config.watch("cluster-slot-stats-enabled", (metrics) => {
+      if (!slotStats.enable(metrics)) return;
+      const { counters } = slotStats;
+      dispatcher.setTimer(counters ? new SlotTimer(slotTiming, counters) : new CallTimer(stats, observer));
+    });
     clients.bus = aof.bus = this.cluster?.bus;
     if (this.cluster !== undefined) this.slotMigrations.attach(this.cluster);
     this.sentinel = sentinelRole === undefined ? undefined : new sentinelRole.Sentinel(this);
@@ -308,25 +341,35 @@ export class Node implements Server {
     this.admin = new Admin(this);
     this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
 
-    // execution, until its dependencies on higher layers are removed
-    this.router = new Router(this.table, this.requests, this.args, this.cluster?.routing, this.declared);
-    this.admission = new Admission(this);
-    this.admission.snapshots = this.snapshots;
-    this.admission.keysInFlight = this.migration.inFlight;
-    this.context = new RequestContext(this);
-    this.observer = new CommandObserver(this);
-    this.dispatcher = this.#newDispatcher();
+    const modules = { pubsub, tracking, blocking, transactions, scripting, functions, restores, slotStats };
+    context.server = {
+      table,
+      clusterEnabled,
+      databaseCount: this.databaseCount,
+      get requiresSameSlot() {
+        return router.bindsKeys;
+      },
+      get keepsExpired() {
+        return role.isReplica || memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;
+      },
+      ...modules,
+      replication,
+      cluster,
+      databases: this.databases,
+      migration: this.migration,
+      slotMigrations: this.slotMigrations,
+      admin: this.admin,
+    };
 
     clients.clientClosed.on((client) => {
       this.replication.master.left(client);
       this.tracking.onClientClosed(client);
-      this.transactions.onClientClosed(client);
+      transactions.onClientClosed(client);
       this.pubsub.unsubscribeAll(client);
       this.blockedClients.onClientClosed(client);
-      this.restores.onClientClosed(client);
+      restores.onClientClosed(client);
     });
     this.#watchConfig();
-    const { context, observer } = this;
     blocking.hooks = { context, observer, keysInFlight, snapshots, cluster, backlog, aof };
   }
 
@@ -345,16 +388,6 @@ export class Node implements Server {
     const { config, memory, rdb } = this;
     watchEncodingLimits(config, memory);
     config.watch("rdbcompression", (on) => (rdb.compression = on));
-    config.watch("cluster-slot-stats-enabled", (kept) => {
-      if (this.slotStats.enable(kept)) this.dispatcher = this.#newDispatcher();
-    });
-  }
-
-  #newDispatcher(): Dispatcher {
-    const { observer, slotStats, stats } = this;
-    const { counters } = slotStats;
-    const timer = counters === undefined ? new CallTimer(stats, observer) : new SlotTimer(this, counters);
-    return (this.clients.dispatcher = new Dispatcher(this, timer));
   }
 
   #requireSentinel(): Sentinel {
@@ -428,10 +461,6 @@ export class Node implements Server {
     return this.cluster !== undefined;
   }
 
-  get requiresSameSlot(): boolean {
-    return this.router.bindsKeys;
-  }
-
   get databaseCount(): number {
     return this.config.number("databases");
   }
@@ -448,10 +477,6 @@ export class Node implements Server {
 
   get isLoading(): boolean {
     return this.conditions.isLoading;
-  }
-
-  get keepsExpired(): boolean {
-    return this.replication.isReplicating || this.memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;
   }
 
   /** Role, link or loading changed. */

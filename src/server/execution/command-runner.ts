@@ -56,6 +56,8 @@ export interface RunnerParts {
   readonly args: Args;
   readonly reply: Reply;
   readonly table: CommandTable;
+  readonly output: ReplyOutput;
+  readonly errors: RequestErrors;
   readonly context: RequestContext;
   readonly changes: Changes;
   readonly observer: CommandObserver;
@@ -74,21 +76,25 @@ export class CommandRunner {
 
   constructor(
     private readonly parts: RunnerParts,
-    private readonly timer: CallTimer,
-    private readonly replyOutput: ReplyOutput,
-    private readonly requestErrors: RequestErrors,
+    readonly timer: CallTimer,
+    /** Set if the commands are already registered with the engine. */
+    firstCommand?: number,
   ) {
     const { table, requests } = parts;
     const commands = table.rows.map(({ command: { run, shortcut } }) =>
       run !== undefined && "export" in run ? run : shortcut?.run,
     );
-    this.#firstCommand = registerCommands(requests.memory.wasm, commands);
+    this.#firstCommand = firstCommand ?? registerCommands(requests.memory.wasm, commands);
     this.#engineArgc = Int32Array.from(table.rows, ({ id, command }) =>
       commands[id] === undefined ? -1 : (command.shortcut?.count ?? 0),
     );
     this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
       typeof run === "function" ? run : blockingHandler,
     );
+  }
+
+  withTimer(timer: CallTimer): CommandRunner {
+    return new CommandRunner(this.parts, timer, this.#firstCommand);
   }
 
   /**
@@ -135,10 +141,10 @@ export class CommandRunner {
       }
       if (status < 0) {
         const { args, table } = this.parts;
-        this.requestErrors.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
+        this.parts.errors.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
       }
     }
-    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
+    if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
@@ -212,9 +218,9 @@ export class CommandRunner {
       handler(context, args, reply);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      this.requestErrors.fail(client, id, replyAt, error);
+      this.parts.errors.fail(client, id, replyAt, error);
     }
-    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
+    if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
     const { start, at, multibulk } = source;
     context.end(database, multibulk ? start : at, at);
     if (isUnit) changes.endUnit();

@@ -6,7 +6,6 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ReplyOutput } from "../connections/reply-output.ts";
 import type { Admission } from "./admission.ts";
-import type { CallTimer } from "./call-timer.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CommandRunner } from "./command-runner.ts";
@@ -23,6 +22,8 @@ export interface ExecParts {
   readonly requests: RequestArena;
   readonly replies: ReplyArena;
   readonly reply: Reply;
+  readonly output: ReplyOutput;
+  readonly errors: RequestErrors;
   readonly changes: Changes;
   readonly gates: Gates;
   readonly admission: Admission;
@@ -34,37 +35,36 @@ export interface ExecParts {
 }
 
 export class Exec {
-  constructor(
-    private readonly parts: ExecParts,
-    private readonly runner: CommandRunner,
-    private readonly timer: CallTimer,
-    private readonly replyOutput: ReplyOutput,
-    private readonly requestErrors: RequestErrors,
-  ) {}
+  constructor(private readonly parts: ExecParts) {}
 
   /** EXEC: what was queued runs, and its replies are the elements of one. */
-  run(client: ClientConnection, transaction: Transaction, id: number): void {
+  run(runner: CommandRunner, client: ClientConnection, transaction: Transaction, id: number): void {
     const { pushes, replies, requests, stats, transactions } = this.parts;
     const isReplySuppressed = client.replyMode !== "on";
     const replyAt = replies.length;
-    this.timer.beginExec(transaction);
-    const sinceUs = this.timer.sinceUs;
+    runner.timer.beginExec(transaction);
+    const sinceUs = runner.timer.sinceUs;
     pushes.begin(client, replyAt);
     try {
-      requests.within(() => this.#runAll(client, transaction, isReplySuppressed));
+      requests.within(() => this.#runAll(runner, client, transaction, isReplySuppressed));
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      this.requestErrors.fail(client, id, replyAt, error);
+      this.parts.errors.fail(client, id, replyAt, error);
     }
-    this.timer.stop(client);
-    stats.recordCall(id, this.timer.sinceUs - sinceUs, 1);
+    runner.timer.stop(client);
+    stats.recordCall(id, runner.timer.sinceUs - sinceUs, 1);
     transactions.discard(client);
-    if (isReplySuppressed) this.replyOutput.suppressReply(client, replyAt);
+    if (isReplySuppressed) this.parts.output.suppressReply(client, replyAt);
     else if (client.replyMode === "skip") client.consumeReplySuppression(); // CLIENT REPLY SKIP was about the next request
-    this.runner.afterCommand(client, id, true);
+    runner.afterCommand(client, id, true);
   }
 
-  #runAll(client: ClientConnection, transaction: Transaction, isReplySuppressed: boolean): void {
+  #runAll(
+    runner: CommandRunner,
+    client: ClientConnection,
+    transaction: Transaction,
+    isReplySuppressed: boolean,
+  ): void {
     const { changes, notifications, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) return reply.nullArray();
@@ -73,23 +73,28 @@ export class Exec {
     transaction.isExecuting = true;
     changes.beginUnit();
     notifications.isInTransaction = true;
-    transaction.queue.each((decoder) => this.#runQueued(client, decoder, isReplySuppressed));
+    transaction.queue.each((decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed));
     notifications.isInTransaction = false;
     changes.endUnit();
     if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
   }
 
   /** One request of a transaction that EXEC runs. */
-  #runQueued(client: ClientConnection, decoder: Decoder, isReplySuppressed: boolean): void {
+  #runQueued(
+    runner: CommandRunner,
+    client: ClientConnection,
+    decoder: Decoder,
+    isReplySuppressed: boolean,
+  ): void {
     const { gates, replies, router } = this.parts;
-    const id = this.runner.prepareRequest(client, decoder.argc);
+    const id = runner.prepareRequest(client, decoder.argc);
     if (router.hasKeys[id] === 1) router.locate(id);
     const closedGates = gates.needs[id]! & gates.closed;
     if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const replyAt = replies.length;
-    this.runner.run(client, id, decoder);
+    runner.run(client, id, decoder);
     // CLIENT REPLY OFF among them silences what follows, itself included.
     if (isReplySuppressed || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
-    if (!client.isFinishing) this.replyOutput.ensureCapacity(client);
+    if (!client.isFinishing) this.parts.output.ensureCapacity(client);
   }
 }

@@ -22,7 +22,7 @@ const PER_CALL_TIMING_BELOW_US = 1000;
 const SCRIPT_CALLER = ["?:0", ""] as const;
 
 export interface ObserverParts {
-  readonly admin: { readonly slowlog: Slowlog };
+  readonly slowlog: Slowlog;
   readonly config: Config;
   readonly latencyMonitor: LatencyMonitor;
   readonly clients: Clients;
@@ -37,7 +37,10 @@ export class CommandObserver implements SlowlogArgs {
   isTimingEachCall = false;
 
   constructor(private readonly parts: ObserverParts) {
-    const { config } = parts;
+    const { config, latencyMonitor, slowlog } = parts;
+    config.watch("slowlog-log-slower-than", (us) => (slowlog.thresholdUs = us));
+    config.watch("slowlog-max-len", (count) => (slowlog.limit = count));
+    config.watch("latency-monitor-threshold", (ms) => (latencyMonitor.thresholdMs = ms));
     const updateTiming = (): void => {
       const slowUs = config.number("slowlog-log-slower-than");
       this.isTimingEachCall =
@@ -53,23 +56,22 @@ export class CommandObserver implements SlowlogArgs {
 
   /** A call took so many microseconds; its arguments still lie in the argv table. */
   recordDuration(client: ClientConnection, id: number, us: number): void {
-    const { admin, latencyMonitor, table } = this.parts;
+    const { latencyMonitor, slowlog, table } = this.parts;
     const flags = table.flags[id]!;
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
     if (client.isBlockedOnKeys) {
-      client.pendingSlowlogEntry =
-        admin.slowlog.thresholdUs < 0 ? undefined : { args: truncateArgs(this), us };
+      client.pendingSlowlogEntry = slowlog.thresholdUs < 0 ? undefined : { args: truncateArgs(this), us };
       return;
     }
-    if (!admin.slowlog.isSlow(us) || (flags & flagBit.skip_slowlog) !== 0) return;
+    if (!slowlog.isSlow(us) || (flags & flagBit.skip_slowlog) !== 0) return;
     const [address, name] = client.isInScript ? SCRIPT_CALLER : [client.address, client.name];
-    admin.slowlog.add(this, us, nowMs(), address, name);
+    slowlog.add(this, us, nowMs(), address, name);
   }
 
   /** A client has got what it waited for, which took so many microseconds more; of the time it waited nothing counts. */
   recordUnblocked(client: ClientConnection, extraUs: number): void {
-    const { slowlog } = this.parts.admin;
+    const { slowlog } = this.parts;
     const { args, us } = client.pendingSlowlogEntry ?? { args: [], us: 0 };
     client.pendingSlowlogEntry = undefined;
     if (args.length > 0 && slowlog.isSlow(us + extraUs))

@@ -13,7 +13,7 @@ import type { Slice } from "../../resp/reply.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
 
-export interface ContextParts extends Server {
+export interface ContextParts {
   readonly memory: Memory;
   readonly requests: RequestArena;
   readonly replies: ReplyArena;
@@ -23,27 +23,24 @@ export interface ContextParts extends Server {
 }
 
 export class RequestContext implements Context {
+  /** Attached once all modules exist. */
+  server!: Server;
+  readonly keys: Keys;
+  readonly rdb: Rdb;
   #client: ClientConnection | undefined;
   /** Arguments not to be shown; empty for nearly every request. */
   readonly #redacted = new Set<number>();
-
   readonly #inner: InnerRequests;
 
-  constructor(readonly server: ContextParts) {
-    this.#inner = new InnerRequests(server.requests);
-  }
-
-  get keys(): Keys {
-    return this.server.keys;
-  }
-
-  get rdb(): Rdb {
-    return this.server.rdb;
+  constructor(private readonly parts: ContextParts) {
+    this.keys = parts.keys;
+    this.rdb = parts.rdb;
+    this.#inner = new InnerRequests(parts.requests);
   }
 
   /** A handler is about to run for this client. */
   begin(client: ClientConnection): void {
-    this.server.changes.begin();
+    this.parts.changes.begin();
     this.#client = client;
     if (this.#redacted.size > 0) this.#redacted.clear();
   }
@@ -54,7 +51,7 @@ export class RequestContext implements Context {
    * @param from where its request lies, to `to`; equal = it is logged as its arguments
    */
   end(database: number, from: number, to: number): void {
-    const { changes } = this.server;
+    const { changes } = this.parts;
     changes.commit(database, from, to);
     changes.handleEvents();
   }
@@ -68,7 +65,7 @@ export class RequestContext implements Context {
   }
 
   get nowMs(): number {
-    return this.server.memory.nowMs;
+    return this.parts.memory.nowMs;
   }
 
   get client(): ClientConnection {
@@ -77,15 +74,15 @@ export class RequestContext implements Context {
   }
 
   changed(count = 1): void {
-    this.server.changes.changed(count);
+    this.parts.changes.changed(count);
   }
 
   relay(): void {
-    this.server.changes.propagateMessage(this.server.memory.database);
+    this.parts.changes.propagateMessage(this.parts.memory.database);
   }
 
   run(command: EngineCommand, words: readonly Word[], keyAt = 1, head = 0): boolean {
-    const { memory, changes, replies } = this.server;
+    const { memory, changes, replies } = this.parts;
     const replyAt = replies.length;
     const status = this.#inner.run(command, words, keyAt);
     if (status < 0) throw refusal(status);
@@ -101,11 +98,11 @@ export class RequestContext implements Context {
     if (status < 0) throw refusal(status);
   }
 
-  notify(kind: number, key: Slice | Uint8Array, database = this.server.memory.database): void {
-    this.server.changes.notify(database, kind, key);
+  notify(kind: number, key: Slice | Uint8Array, database = this.parts.memory.database): void {
+    this.parts.changes.notify(database, kind, key);
   }
 
   propagate(...parts: readonly (string | Slice | Uint8Array)[]): void {
-    this.server.changes.propagate(this.server.memory.database, parts);
+    this.parts.changes.propagate(this.parts.memory.database, parts);
   }
 }

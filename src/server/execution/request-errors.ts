@@ -16,6 +16,7 @@ export interface RequestErrorsParts {
   readonly table: CommandTable;
   readonly args: Args;
   readonly replies: ReplyArena;
+  readonly output: ReplyOutput;
   readonly stats: Stats;
   readonly observer: CommandObserver;
   readonly tracking: KeyTracking;
@@ -23,10 +24,7 @@ export interface RequestErrorsParts {
 }
 
 export class RequestErrors {
-  constructor(
-    private readonly parts: RequestErrorsParts,
-    private readonly replyOutput: ReplyOutput,
-  ) {}
+  constructor(private readonly parts: RequestErrorsParts) {}
 
   /** No row has the name of the request at hand. */
   rejectUnknown(client: ClientConnection): void {
@@ -44,8 +42,8 @@ export class RequestErrors {
     client.onError?.(refusal.message);
     stats.recordErrorReply(refusal.message);
     const replyAt = replies.length;
-    this.replyOutput.error(refusal.message);
-    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
+    this.parts.output.error(refusal.message);
+    if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
   }
 
   /** Refused before it ran, and with it the transaction it was to be part of. */
@@ -61,11 +59,11 @@ export class RequestErrors {
     const replyAt = replies.length;
     client.onError?.(refusal.message);
     stats.recordRejection(id, refusal.message);
-    this.replyOutput.error(refusal.message);
+    this.parts.output.error(refusal.message);
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
       client.asking = false;
     if (tracking.isActive) tracking.onRejected(client, id);
-    if (client.replyMode !== "on") this.replyOutput.suppressReply(client, replyAt);
+    if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
   }
 
   /** Ran, and ended in an error: that is its whole reply, which begins at `replyAt`. */
@@ -73,7 +71,7 @@ export class RequestErrors {
     const { replies, stats } = this.parts;
     client.onError?.(error.message);
     replies.truncate(replyAt);
-    this.replyOutput.error(error.message);
+    this.parts.output.error(error.message);
     stats.recordFailure(id, error.message);
   }
 
@@ -81,7 +79,7 @@ export class RequestErrors {
   rejectMalformed(client: ClientConnection): void {
     const text = `ERR ${client.decoder.error}`;
     this.parts.stats.recordErrorReply(text);
-    this.replyOutput.error(text);
+    this.parts.output.error(text);
     client.finish();
   }
 }

@@ -56,8 +56,9 @@ export class Router {
     private readonly table: CommandTable,
     private readonly requests: RequestArena,
     private readonly args: Args,
-    private readonly authority: SlotAuthority | undefined,
     private readonly declared: DeclaredFlags,
+    /** Attached once the cluster exists; undefined outside cluster mode. */
+    public authority?: SlotAuthority,
   ) {
     this.hasKeys = table.hasKeys;
     this.#onlyKey = table.onlyKey;
@@ -65,7 +66,7 @@ export class Router {
 
   /** Returns a router that later changes of the cluster's state do not affect. */
   pinned(): Router {
-    return new Router(this.table, this.requests, this.args, this.authority?.pinned(), this.declared);
+    return new Router(this.table, this.requests, this.args, this.declared, this.authority?.pinned());
   }
 
   /** Finds the slot of the request in the argv table. @returns why it is not served here now, if it is not */

@@ -20,15 +20,16 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import type { ScriptFlag } from "../../scripting/shebang.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { type Gates, POSTPONE, PRE_RUN_GATES } from "../base/gates.ts";
 import type { Stats } from "../base/stats.ts";
 import type { Notifications } from "../pubsub/notifications.ts";
 import type { Changes } from "../writes/changes.ts";
-import type { Admission } from "./admission.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { RouteRejection, Router } from "./router.ts";
+import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
 
 const STATE = [STATE_ARGC, STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL, STATE_SLOT].map((at) => at >> 2);
 const ARGC = STATE_ARGC >> 2;
@@ -45,27 +46,19 @@ const DOWN = "ERR Script attempted to execute a command while the cluster is dow
 const DOWN_FOR_WRITES =
   "ERR Script attempted to execute a write command while the cluster is down and readonly";
 
-export interface ScriptCallParts {
+export interface ScriptCallParts extends PermissionParts {
   readonly args: Args;
   readonly changes: Changes;
   readonly gates: Gates;
-  readonly admission: Admission;
   readonly notifications: Notifications;
   readonly replies: ReplyArena;
   readonly reply: Reply;
   readonly requests: RequestArena;
-  readonly router: Router;
+  /** Its timer times the request that runs the script. */
+  readonly dispatcher: { readonly timer: CallTimer };
   readonly scripting: { readonly allowsAll: boolean };
   readonly stats: Stats;
   readonly table: CommandTable;
-}
-
-/** What a script may do. */
-export interface ScriptPermissions {
-  readonly isReadOnly: boolean;
-  /** It may take memory beyond maxmemory. */
-  readonly allowsOom: boolean;
-  readonly allowsCrossSlot: boolean;
 }
 
 export class ScriptCalls {
@@ -96,17 +89,20 @@ export class ScriptCalls {
 
   constructor(
     private readonly parts: ScriptCallParts,
+    /** Has a timer of its own: the commands are timed separately from the script, which counts as one call. */
     private readonly runner: CommandRunner,
-    private readonly timer: CallTimer,
-    /** What times the request that sent the script. */
-    private readonly outer: CallTimer,
   ) {}
 
   get client(): ClientConnection | undefined {
     return this.#client;
   }
 
-  begin(client: ClientConnection, permissions: ScriptPermissions): void {
+  /** To be called before `begin`. Throws a ReplyError if the script may not start. */
+  authorize(client: ClientConnection, flags: ReadonlySet<ScriptFlag> | undefined, isReadOnly: boolean): void {
+    this.#permissions = permissionsOf(this.parts, client, flags, isReadOnly);
+  }
+
+  begin(client: ClientConnection): void {
     const { requests } = this.parts;
     const { u32 } = requests.memory;
     const length = u32[ARGC]! * 2;
@@ -114,7 +110,6 @@ export class ScriptCalls {
     const { argv } = requests;
     for (let i = 0; i < length; i++) this.#savedArgv[i] = u32[argv + i]!;
     for (let i = 0; i < STATE.length; i++) this.#savedState[i] = u32[STATE[i]!]!;
-    this.#permissions = permissions;
     this.#lacksMemory = !client.isMaster && this.parts.admission.lacksMemory(client);
     this.#slot = u32[SLOT]!;
     this.hasWritten = false;
@@ -127,7 +122,7 @@ export class ScriptCalls {
   resume(client: ClientConnection): void {
     this.#savedState.fill(0); // what sent it is no more
     this.#enter(client, this.#scriptDatabase);
-    this.timer.restart(client);
+    this.runner.timer.restart(client);
   }
 
   /**
@@ -140,7 +135,7 @@ export class ScriptCalls {
 
   /** What went before was the script's own time: no command that it calls is said to have taken it. */
   excludeScriptTime(): void {
-    this.timer.stop();
+    this.runner.timer.stop();
   }
 
   #enter(client: ClientConnection, database: number): void {
@@ -155,14 +150,14 @@ export class ScriptCalls {
     this.#savedAsking = client.asking;
     client.asking = this.#wasAsking;
     if (!notifications.isInTransaction) notifications.isBeforeReply = true;
-    this.timer.sinceUs = this.outer.sinceUs;
+    this.runner.timer.sinceUs = this.parts.dispatcher.timer.sinceUs;
   }
 
   end(): void {
     const { changes, notifications, reply, requests } = this.parts;
     const client = this.#client!;
-    this.timer.stop();
-    this.outer.cachedNowUs = this.timer.sinceUs;
+    this.runner.timer.stop();
+    this.parts.dispatcher.timer.cachedNowUs = this.runner.timer.sinceUs;
     this.#client = undefined;
     client.asking = this.#savedAsking;
     client.isInScript = false;

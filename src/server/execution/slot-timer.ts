@@ -8,9 +8,7 @@ import type { Backlog } from "../../replication/backlog.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Transaction } from "../connections/transaction.ts";
 import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../base/slot-counters.ts";
-import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Stats } from "../base/stats.ts";
-import type { NodeReplication } from "../replication/replication.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { Changes } from "../writes/changes.ts";
 import { CallTimer } from "./call-timer.ts";
@@ -36,8 +34,10 @@ export interface SlotTimerParts {
   readonly changes: Changes;
   readonly memory: Memory;
   readonly observer: CommandObserver;
-  readonly replication: NodeReplication;
-  readonly slotStats: NodeSlotStats;
+  readonly master: { readonly replicas: readonly unknown[] };
+  readonly slotStats: {
+    postponed(client: ClientConnection, cost: { slot: number; us: number; bytesIn: number }): void;
+  };
   readonly stats: Stats;
   readonly blockedClients: BlockedClients;
 }
@@ -66,10 +66,10 @@ export class SlotTimer extends CallTimer {
 
   override restart(client: ClientConnection): void {
     super.restart(client);
-    const { backlog, replication } = this.parts;
+    const { backlog, master } = this.parts;
     this.#client = client;
     this.#writtenBefore = client.writtenBytes;
-    this.#replicaCount = backlog.wanted ? replication.master.replicas.length : 0;
+    this.#replicaCount = backlog.wanted ? master.replicas.length : 0;
   }
 
   override join(id: number): void {

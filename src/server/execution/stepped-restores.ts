@@ -15,7 +15,6 @@ import { monotonicUs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/write-batch.ts";
 import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
 import type { Slice } from "../../resp/reply.ts";
-import type { Dispatcher } from "./dispatch.ts";
 import type { Changes, CopiedArgument } from "../writes/changes.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestBlock } from "../connections/input.ts";
@@ -32,7 +31,6 @@ export interface SteppedRestoresParts {
   readonly keys: Keys;
   readonly rdb: Rdb;
   readonly changes: Changes;
-  readonly dispatcher: Dispatcher;
 }
 
 interface Pending {
@@ -65,6 +63,8 @@ class PayloadCopy implements CopiedArgument {
 }
 
 export class SteppedRestores implements Restores {
+  /** Attached later, because the dispatcher depends on this class. */
+  dispatcher!: { run(client: ClientConnection): void };
   /** In the order in which their turn comes. */
   readonly #pending: Pending[] = [];
   /** Whose request runs. */
@@ -137,7 +137,7 @@ export class SteppedRestores implements Restores {
     client.runDetached(detached, () => {
       this.#running = pending;
       changes.copiedArgument = payload.isComplete ? payload : undefined;
-      this.parts.dispatcher.run(client);
+      this.dispatcher.run(client);
       changes.copiedArgument = undefined;
       this.#running = undefined;
       restore.close();

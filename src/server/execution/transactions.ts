@@ -22,7 +22,8 @@ const ENDS = 2;
 const EXECUTES = 3;
 const ROLES = { refused: REFUSED, ends: ENDS, executes: EXECUTES } as const;
 
-export interface TransactionParts extends Logs {
+export interface TransactionParts {
+  readonly logs: Logs;
   readonly table: CommandTable;
   readonly requests: RequestArena;
   readonly args: Args;
@@ -52,7 +53,7 @@ export class NodeTransactions implements Transactions {
     const transaction = new Transaction(this.parts.requests);
     transaction.streamBytes = connection.decoder.at - connection.decoder.start;
     connection.transaction = transaction;
-    connection.recordLogOffsets(this.parts);
+    connection.recordLogOffsets(this.parts.logs);
   }
 
   discard(client: Client): void {

@@ -21,14 +21,14 @@ import { renderInfo } from "./info.ts";
 import type { LatencyMonitor } from "../base/latency-monitor.ts";
 import { NodeFacts } from "./info-facts.ts";
 import type { Node } from "../node.ts";
-import { Slowlog } from "../execution/slowlog.ts";
+import type { Slowlog } from "../execution/slowlog.ts";
 import { VERSION } from "../../config/version.ts";
 
 export class Admin implements Administration {
   readonly version = VERSION;
   readonly clients: Clients;
   readonly config: Config;
-  readonly slowlog = new Slowlog();
+  readonly slowlog: Slowlog;
   readonly latencyMonitor: LatencyMonitor;
   readonly persistence: Administration["persistence"];
   readonly appendOnly: Administration["appendOnly"];
@@ -39,6 +39,7 @@ export class Admin implements Administration {
   constructor(private readonly node: Node) {
     const { config, clients, latencyMonitor, stats } = node;
     this.latencyMonitor = latencyMonitor;
+    this.slowlog = node.slowlog;
     this.clients = clients;
     this.config = config;
     this.persistence = node.persistence;
@@ -46,9 +47,6 @@ export class Admin implements Administration {
     this.debugging = new NodeDebugging(node);
     this.#startupBytes = node.memory.usedBytes;
     this.facts = new NodeFacts(node, () => this.memoryStats());
-    config.watch("slowlog-log-slower-than", (us) => (this.slowlog.thresholdUs = us));
-    config.watch("latency-monitor-threshold", (ms) => (latencyMonitor.thresholdMs = ms));
-    config.watch("slowlog-max-len", (count) => (this.slowlog.limit = count));
     config.watch("latency-tracking", (isOn) => (stats.tracksLatency = isOn));
     config.onChange("requirepass", (password) => {
       // Without a password whoever is connected is the default user.

@@ -2,7 +2,6 @@
 // gate enforces this while any snapshot runs, and postpones writes to values that take several steps.
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
-import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import { monotonicUs, soon } from "../../io/clock.ts";
 import type { Snapshot, SnapshotSource } from "../../rdb/snapshot.ts";
@@ -18,7 +17,6 @@ import type { Router } from "../execution/router.ts";
 const FLUSH_BUDGET_US = 10_000;
 
 export interface SnapshotsParts {
-  readonly memory: Memory;
   readonly keys: Keys;
   readonly rdb: Rdb;
   readonly gates: Gates;

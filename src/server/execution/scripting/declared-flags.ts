@@ -5,17 +5,17 @@ import type { Command } from "../../../commands/row.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
 import { ReplyError } from "../../../resp/errors.ts";
+import type { Catalogue } from "../../../scripting/functions/catalogue.ts";
+import type { Script } from "../../../scripting/scripts.ts";
 import { readShebang, type ScriptFlag } from "../../../scripting/shebang.ts";
-import type { NodeFunctions } from "./functions.ts";
-import type { NodeScripting } from "./scripting.ts";
 
 /** Of a row, those that a script declares in its place. */
 const DECLARABLE_FLAGS = flagBit.stale | flagBit.denyoom | flagBit.write | flagBit.may_replicate;
 
 export interface DeclaredFlagsParts {
   readonly args: Args;
-  readonly functions: NodeFunctions;
-  readonly scripting: NodeScripting;
+  readonly functions: { readonly catalogue: Catalogue };
+  readonly scripting: { find(sha: Uint8Array): Script | undefined };
   readonly table: CommandTable;
 }
 

@@ -22,7 +22,7 @@ export class NodeFunctions implements Functions {
     private readonly scripting: NodeScripting,
     private readonly rdb: Rdb,
   ) {
-    this.#engine = new FunctionEngine(scripting.parts);
+    this.#engine = new FunctionEngine(scripting.runtime);
   }
 
   get catalogue(): Catalogue {

@@ -7,7 +7,10 @@
 //
 // What cannot be suspended, a script within EXEC for one, is ended by an error instead after twice the time, unless it has written.
 import type { RunningFunction } from "../../../commands/scripting/functions.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Memory } from "../../../engine/memory.ts";
 import { nowMs, soon } from "../../../io/clock.ts";
+import type { Log } from "../../../io/serving/log.ts";
 import {
   busyWith,
   NOT_BUSY,
@@ -16,8 +19,13 @@ import {
   UNKILLABLE_OF_MASTER,
 } from "../../../resp/errors.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
+import { Emitter } from "../../base/emitter.ts";
+import type { NodeRole } from "../../base/role.ts";
+import type { NodeStatus } from "../../base/status.ts";
 import type { ClientConnection } from "../../connections/client.ts";
-import type { Node } from "../../node.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import type { ExecutionFrame } from "../../writes/frame.ts";
+import type { Pauses } from "../../writes/pauses.ts";
 
 /** How long it runs between two suspensions. */
 const SLICE_MS = 10;
@@ -30,12 +38,27 @@ const TOO_LONG: Verdict = { error: "ERR Script timed out at a point where it can
 
 export type ScriptKind = "SCRIPT" | "FUNCTION";
 
+export interface LongScriptsParts {
+  readonly config: Config;
+  readonly log: Log;
+  readonly memory: Memory;
+  readonly role: NodeRole;
+  readonly status: NodeStatus;
+  readonly frame: ExecutionFrame;
+  readonly pauses: Pauses;
+  readonly blockedClients: BlockedClients;
+}
+
 export class LongScripts {
+  /** Emitted when a script is first suspended, and when it ends. The master's stream must wait in between. */
+  readonly suspended = new Emitter();
+  readonly finished = new Emitter();
   /** What requests are told meanwhile; undefined = no script was suspended. */
   busy: ReplyError | undefined;
   #client: ClientConnection | undefined;
   #running: Omit<RunningFunction, "durationMs"> | undefined;
   #kind: ScriptKind = "SCRIPT";
+  #calls = { hasWritten: false };
   #isKilled = false;
   /** When it began, by the clock that stands still for it, and when it is to be suspended next. */
   #startMs = 0;
@@ -45,17 +68,15 @@ export class LongScripts {
   #wasMaster = false;
   readonly #postponed: (() => void)[] = [];
 
-  constructor(
-    private readonly node: Node,
-    private readonly hasWritten: () => boolean,
-  ) {
-    node.config.watch("busy-reply-threshold", (ms) => (this.#thresholdMs = ms === 0 ? Infinity : ms));
+  constructor(private readonly parts: LongScriptsParts) {
+    parts.config.watch("busy-reply-threshold", (ms) => (this.#thresholdMs = ms === 0 ? Infinity : ms));
   }
 
-  begin(client: ClientConnection, kind: ScriptKind): void {
+  begin(client: ClientConnection, kind: ScriptKind, calls: { hasWritten: boolean }): void {
     this.#client = client;
+    this.#calls = calls;
     this.#kind = kind;
-    this.#startMs = this.node.memory.nowMs;
+    this.#startMs = this.parts.memory.nowMs;
     this.#sliceEndMs = this.#startMs + this.#thresholdMs;
   }
 
@@ -69,7 +90,7 @@ export class LongScripts {
       this.busy === undefined
         ? this.#startMs + 2 * this.#thresholdMs
         : this.#sliceEndMs + Math.max(2 * this.#thresholdMs, MIN_OVERRUN_MS);
-    return now > deadlineAtMs && !this.hasWritten() ? TOO_LONG : "continue";
+    return now > deadlineAtMs && !this.#calls.hasWritten ? TOO_LONG : "continue";
   }
 
   /**
@@ -79,7 +100,7 @@ export class LongScripts {
    */
   suspend(running: Omit<RunningFunction, "durationMs">, runSlice: () => boolean): void {
     this.#running = running;
-    const { log, pauses, replication, blockedClients } = this.node;
+    const { log, pauses, role, blockedClients } = this.parts;
     log.warn(
       `Slow script detected: still in execution after ${nowMs() - this.#startMs} milliseconds. ` +
         `You can try killing the script using the ${this.#kind} KILL command.`,
@@ -87,14 +108,14 @@ export class LongScripts {
     this.busy = busyWith(this.#kind);
     blockedClients.block(this.#client!, 0, {});
     pauses.begin("script", "all", Infinity);
-    replication.replica.pauseInput();
-    this.#wasMaster = !replication.isReplicating;
+    this.suspended.emit();
+    this.#wasMaster = !role.isReplica;
     soon(() => this.#slice(runSlice));
   }
 
   #slice(runSlice: () => boolean): void {
-    const { frame, isStopped, memory, pauses, replication } = this.node;
-    if (isStopped) return;
+    const { frame, memory, pauses, status } = this.parts;
+    if (status.isStopped) return;
     frame.begin();
     const { nowMs: realNowMs } = memory;
     memory.nowMs = this.#startMs;
@@ -105,7 +126,7 @@ export class LongScripts {
       this.busy = undefined;
       this.#isKilled = false;
       pauses.end("script");
-      replication.replica.resumeInput();
+      this.finished.emit();
       for (const work of this.#postponed.splice(0)) work();
       frame.serveBlocked();
       frame.flushLog();
@@ -116,12 +137,12 @@ export class LongScripts {
 
   /** The script was suspended, and has changed something: that is half of what it is to change. */
   get hasPartialWrites(): boolean {
-    return this.busy !== undefined && this.hasWritten();
+    return this.busy !== undefined && this.#calls.hasWritten;
   }
 
   /** The script has written on a master that has become a replica since. */
   get wasDemotedAfterWrite(): boolean {
-    return this.#wasMaster && this.hasPartialWrites && this.node.replication.isReplicating;
+    return this.#wasMaster && this.hasPartialWrites && this.parts.role.isReplica;
   }
 
   /** Runs `work` now, or when the suspended script has ended. */
@@ -141,7 +162,7 @@ export class LongScripts {
   kill(kind: ScriptKind): void {
     if (this.busy === undefined) throw NOT_BUSY;
     if (this.#client?.isMaster === true) throw UNKILLABLE_OF_MASTER;
-    if (this.hasWritten()) throw UNKILLABLE;
+    if (this.#calls.hasWritten) throw UNKILLABLE;
     if (kind !== this.#kind) throw this.busy;
     this.#isKilled = true;
   }

@@ -12,9 +12,23 @@ import {
   SCRIPT_WRITES,
 } from "../../../resp/errors.ts";
 import type { ScriptFlag } from "../../../scripting/shebang.ts";
+import type { Conditions } from "../../base/conditions.ts";
 import type { ClientConnection } from "../../connections/client.ts";
-import type { Node } from "../../node.ts";
-import type { ScriptPermissions } from "../script-calls.ts";
+import type { Admission } from "../admission.ts";
+import type { Router } from "../router.ts";
+
+export interface PermissionParts {
+  readonly conditions: Conditions;
+  readonly admission: Admission;
+  readonly router: Router;
+}
+
+export interface ScriptPermissions {
+  readonly isReadOnly: boolean;
+  /** The script may allocate beyond `maxmemory`. */
+  readonly allowsOom: boolean;
+  readonly allowsCrossSlot: boolean;
+}
 
 const UNRESTRICTED: ScriptPermissions = { isReadOnly: false, allowsOom: false, allowsCrossSlot: true };
 const READ_ONLY: ScriptPermissions = { ...UNRESTRICTED, isReadOnly: true };
@@ -25,22 +39,22 @@ const READ_ONLY: ScriptPermissions = { ...UNRESTRICTED, isReadOnly: true };
  * @param isReadOnly EVAL_RO or EVALSHA_RO was said
  */
 export function permissionsOf(
-  node: Node,
+  { conditions, admission, router }: PermissionParts,
   client: ClientConnection,
   flags: ReadonlySet<ScriptFlag> | undefined,
   isReadOnly: boolean,
 ): ScriptPermissions {
-  const { isStale } = node.conditions;
+  const { isStale } = conditions;
   if (flags === undefined) {
     if (isStale) throw MASTER_DOWN;
     return isReadOnly ? READ_ONLY : UNRESTRICTED;
   }
   const writes = !flags.has("no-writes");
-  if (flags.has("no-cluster") && node.requiresSameSlot) throw NOT_IN_CLUSTER;
+  if (flags.has("no-cluster") && router.bindsKeys) throw NOT_IN_CLUSTER;
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
-  if (writes) checkCanWrite(node, client, isReadOnly);
+  if (writes) checkCanWrite(conditions, client, isReadOnly);
   const allowsOom = flags.has("allow-oom");
-  if (writes && !allowsOom && node.admission.lacksMemory(client)) throw OOM_FOR_SCRIPT;
+  if (writes && !allowsOom && admission.lacksMemory(client)) throw OOM_FOR_SCRIPT;
   return {
     isReadOnly: isReadOnly || !writes,
     allowsOom,
@@ -49,7 +63,7 @@ export function permissionsOf(
 }
 
 /** The script says that it writes. */
-function checkCanWrite({ conditions }: Node, { isMaster }: ClientConnection, isReadOnly: boolean): void {
+function checkCanWrite(conditions: Conditions, { isMaster }: ClientConnection, isReadOnly: boolean): void {
   if (!isMaster) {
     if (conditions.isReadOnlyReplica) throw READ_ONLY_FOR_SCRIPT;
     if (conditions.isStoppedBySaveError) throw MISCONF_FOR_SCRIPT;

@@ -5,9 +5,11 @@ import { copyArguments } from "../../../commands/blocking.ts";
 import type { Context } from "../../../commands/context.ts";
 import type { RunningFunction } from "../../../commands/scripting/functions.ts";
 import type { ScriptForm, Scripting } from "../../../commands/scripting/scripting.ts";
-import { UNKNOWN } from "../../../commands/table.ts";
+import { type CommandTable, UNKNOWN } from "../../../commands/table.ts";
+import type { Config } from "../../../config/config.ts";
 import { readModule } from "../../../engine/wasm-files.ts";
 import { digest } from "../../../io/hash.ts";
+import type { Log } from "../../../io/serving/log.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../../resp/compatibility.ts";
@@ -20,11 +22,13 @@ import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripti
 import { REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "../../../scripting/script-host.ts";
 import type { ScriptFlag } from "../../../scripting/shebang.ts";
 import type { RuntimeParts } from "../../../scripting/runtime.ts";
-import { type ClientConnection, connectionOf } from "../../connections/client.ts";
-import type { Node } from "../../node.ts";
+import type { Stats } from "../../base/stats.ts";
+import { type ClientConnection, connectionOf, type Logs } from "../../connections/client.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import type { Changes } from "../../writes/changes.ts";
+import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { ScriptCalls } from "../script-calls.ts";
-import { LongScripts, type ScriptKind } from "./long-scripts.ts";
-import { permissionsOf } from "./permissions.ts";
+import type { LongScripts, ScriptKind } from "./long-scripts.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 /** Where the keys of a script or function begin in its request, behind their number. */
@@ -46,41 +50,49 @@ interface Executable {
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
 }
 
+export interface ScriptingParts extends Pick<RuntimeParts, "requests" | "replies" | "args" | "reply"> {
+  readonly table: CommandTable;
+  readonly config: Config;
+  readonly log: Log;
+  readonly stats: Stats;
+  readonly logs: Logs;
+  readonly changes: Changes;
+  readonly frame: ExecutionFrame;
+  readonly blockedClients: BlockedClients;
+  readonly longScripts: LongScripts;
+}
+
 /** Compiled when the first node of the process runs a script. */
 let lua: LuaModules | undefined;
 
 export class NodeScripting implements Scripting, ScriptHost {
   /** What interpreters on this node need. */
-  readonly parts: RuntimeParts;
+  readonly runtime: RuntimeParts;
+  /** Attached later: its router reads the flags of the scripts that this class stores. */
+  calls!: ScriptCalls;
   readonly #engine: ScriptEngine;
-  /** What runs the commands of the script at hand; undefined = no script runs. */
-  #calls: ScriptCalls | undefined;
   /** Readers of the log that the script has excluded with `redis.set_repl`. */
   #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
   #protocol: 2 | 3 = 2;
-  readonly #longScripts: LongScripts;
 
-  constructor(private readonly node: Node) {
-    this.parts = {
-      requests: node.requests,
-      replies: node.replies,
-      args: node.args,
-      reply: node.reply,
+  constructor(private readonly parts: ScriptingParts) {
+    const { requests, replies, args, reply, config, stats } = parts;
+    this.runtime = {
+      requests,
+      replies,
+      args,
+      reply,
       host: this,
       version: REDIS_VERSION,
-      limitBytes: () => node.config.number("lua-memory-limit"),
+      limitBytes: () => config.number("lua-memory-limit"),
       lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
       onErrorReturned: (text, isCounted, isWhole) => {
-        if (!isCounted) node.stats.recordErrorReply(text);
+        if (!isCounted) stats.recordErrorReply(text);
         if (isWhole) this.#countFailure();
       },
     };
-    this.#engine = new ScriptEngine(this.parts);
-    this.#longScripts = new LongScripts(
-      node,
-      () => this.#calls?.hasWritten ?? node.dispatcher.scriptCalls.hasWritten,
-    );
+    this.#engine = new ScriptEngine(this.runtime);
   }
 
   /** What INFO tells. */
@@ -106,36 +118,36 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   kill(kind: ScriptKind = "SCRIPT"): void {
-    this.#longScripts.kill(kind);
+    this.parts.longScripts.kill(kind);
   }
 
   /** Undefined = nothing runs. Throws a ReplyError when a script does. */
   get runningFunction(): RunningFunction | undefined {
-    return this.#longScripts.runningFunction;
+    return this.parts.longScripts.runningFunction;
   }
 
   /** What requests are told while a script runs that was suspended for them; undefined = none is. */
   get busy(): ReplyError | undefined {
-    return this.#longScripts.busy;
+    return this.parts.longScripts.busy;
   }
 
   /** See LongScripts. */
   get hasPartialWrites(): boolean {
-    return this.#longScripts.hasPartialWrites;
+    return this.parts.longScripts.hasPartialWrites;
   }
 
   /** See LongScripts. */
   whenIdle(work: () => void): void {
-    this.#longScripts.whenIdle(work);
+    this.parts.longScripts.whenIdle(work);
   }
 
   checkProgress(canSuspend: boolean): Verdict {
-    this.#calls?.excludeScriptTime();
-    return this.#longScripts.checkProgress(canSuspend);
+    if (this.isRunning) this.calls.excludeScriptTime();
+    return this.parts.longScripts.checkProgress(canSuspend);
   }
 
   run(ctx: Context, form: ScriptForm, keyCount: number): void {
-    const { args, requests } = this.node;
+    const { args, requests } = this.parts;
     const script = form.byDigest
       ? this.#engine.scripts.find(requests.memory.bytes, args.ptr(1), args.length(1))
       : this.#engine.load(args.bytes(1));
@@ -156,25 +168,25 @@ export class NodeScripting implements Scripting, ScriptHost {
     { byDigest, isReadOnly }: ScriptForm,
     keyCount: number,
   ): void {
-    const { args, changes, dispatcher, replies, reply } = this.node;
+    const { args, changes, replies, reply } = this.parts;
     const client = connectionOf(ctx.client);
-    const permissions = permissionsOf(this.node, client, code.flags, isReadOnly);
-    const calls = (this.#calls = dispatcher.scriptCalls);
+    const { calls } = this;
+    calls.authorize(client, code.flags, isReadOnly);
     const replyAt = replies.length;
     const { writtenBytes } = client;
     if (client.tracking !== undefined)
       client.scriptKeys = Array.from({ length: args.number(KEYS_AT - 1)! }, (_, i) =>
         args.latin1(KEYS_AT + i),
       );
-    calls.begin(client, permissions);
+    calls.begin(client);
     changes.deferUnit();
-    this.#longScripts.begin(client, kind);
+    this.parts.longScripts.begin(client, kind, calls);
     if (!byDigest) calls.excludeScriptTime(); // it may have been compiled
     const stop = engine.run(code, KEYS_AT, keyCount);
-    this.#endSlice(calls, stop);
+    this.#endSlice(stop);
     if (stop === SUSPENDED) {
       const running = { name: code.name, words: copyArguments(args, 0, args.count) };
-      return this.#longScripts.suspend(running, () => this.#resumeSlice(client, engine, code.name));
+      return this.parts.longScripts.suspend(running, () => this.#resumeSlice(client, engine, code.name));
     }
     client.scriptKeys = undefined;
     const failure = stop ?? engine.reply();
@@ -187,12 +199,12 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** Ends a slice of the script. A suspended script keeps its records and its routes for the next slice. */
-  #endSlice(calls: ScriptCalls, stop: ScriptStop | undefined): void {
-    const { changes } = this.node;
+  #endSlice(stop: ScriptStop | undefined): void {
+    const { calls } = this;
+    const { changes } = this.parts;
     changes.handleEvents();
     if (this.#excludedReaders.length > 0) changes.excludeReaders([]);
     calls.end();
-    this.#calls = undefined;
     if (stop === SUSPENDED) {
       changes.suspendUnit();
       calls.pinRoutes();
@@ -201,7 +213,7 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   /** The request at hand has failed by an error that was counted when it arose. */
   #countFailure(): void {
-    const { args, requests, stats, table } = this.node;
+    const { args, requests, stats, table } = this.parts;
     const { bytes, u32 } = requests.memory;
     const id = table.resolveAny(bytes, u32, requests.argv, args.count);
     if (args.count > 0 && id !== UNKNOWN) stats.failed[id]!++;
@@ -209,22 +221,21 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   /** A slice of a script that was suspended; the last one answers its client. */
   #resumeSlice(client: ClientConnection, engine: Engine<never>, name: string): boolean {
-    const { changes, dispatcher, frame, blockedClients } = this.node;
-    const calls = (this.#calls = dispatcher.scriptCalls);
-    const { protocol } = this;
+    const { changes, frame, blockedClients } = this.parts;
+    const { calls, protocol } = this;
     calls.resume(client);
     this.protocol = protocol;
     changes.resumeUnit();
     if (this.#excludedReaders.length > 0) changes.excludeReaders(this.#excludedReaders);
     const stop = engine.resume();
-    this.#endSlice(calls, stop);
+    this.#endSlice(stop);
     if (stop === SUSPENDED) return false;
     changes.endUnit();
     frame.flushLog();
-    client.recordLogOffsets(this.node);
+    client.recordLogOffsets(this.parts.logs);
     client.scriptKeys = undefined;
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
-    if (this.#longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
+    if (this.parts.longScripts.wasDemotedAfterWrite) blockedClients.unblockForRoleChange(client);
     else
       blockedClients.unblockWithReply(client, () => {
         const failure = stop ?? engine.reply();
@@ -239,27 +250,27 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   set protocol(version: 2 | 3) {
     this.#protocol = version;
-    if (this.#calls !== undefined) this.#calls.client!.replyProtocol = version;
+    if (this.calls.client !== undefined) this.calls.client.replyProtocol = version;
   }
 
   get isRunning(): boolean {
-    return this.#calls !== undefined;
+    return this.calls.client !== undefined;
   }
 
   call(): string | undefined {
-    return this.#calls!.call();
+    return this.calls.call();
   }
 
   get replyAt(): number {
-    return this.#calls!.replyAt;
+    return this.calls.replyAt;
   }
 
   discardReply(): void {
-    this.node.replies.truncate(this.#calls!.replyAt);
+    this.parts.replies.truncate(this.calls.replyAt);
   }
 
   commandExists(): boolean {
-    const { args, requests, table } = this.node;
+    const { args, requests, table } = this.parts;
     const { bytes, u32 } = requests.memory;
     return table.resolve(bytes, u32, requests.argv, args.count) !== UNKNOWN;
   }
@@ -269,11 +280,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     if ((readers & REPLICATE_AOF) === 0) excludedReaders.push("file");
     if ((readers & REPLICATE_REPLICAS) === 0) excludedReaders.push("replicas");
     this.#excludedReaders = excludedReaders;
-    this.node.changes.excludeReaders(excludedReaders);
+    this.parts.changes.excludeReaders(excludedReaders);
   }
 
   log(level: number, text: string): void {
-    this.node.log.write(LEVELS[level]!, toUnicode(text));
+    this.parts.log.write(LEVELS[level]!, toUnicode(text));
   }
 
   sha1(bytes: Uint8Array): string {

@@ -1,0 +1,116 @@
+// Takes one decoded request through command lookup, admission and routing, and then runs or queues it.
+import { wrongArity } from "../../commands/refusal.ts";
+import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
+import type { ReplyArena } from "../../engine/arena.ts";
+import type { Args } from "../../engine/args.ts";
+import { OUT_OF_MEMORY } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import {
+  type Gates,
+  NEEDS_AUTH,
+  NEEDS_NORMAL_CLIENT,
+  NEEDS_PERMISSION,
+  NEEDS_SCRIPT_FLAGS,
+  NEEDS_TRACKING,
+  POSTPONE,
+  PRE_RUN_GATES,
+} from "../base/gates.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import type { ReplyOutput } from "../connections/reply-output.ts";
+import type { Transaction } from "../connections/transaction.ts";
+import { type Admission, PREPARING } from "./admission.ts";
+import type { CommandRunner } from "./command-runner.ts";
+import type { Exec } from "./exec.ts";
+import type { RequestErrors } from "./request-errors.ts";
+import type { Router } from "./router.ts";
+import type { DeclaredFlags } from "./scripting/declared-flags.ts";
+import type { NodeTransactions } from "./transactions.ts";
+
+const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
+const PRE_ROUTING_GATES = NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS;
+
+export interface ProcessorParts {
+  readonly table: CommandTable;
+  readonly args: Args;
+  readonly replies: ReplyArena;
+  readonly reply: Reply;
+  readonly output: ReplyOutput;
+  readonly errors: RequestErrors;
+  readonly gates: Gates;
+  readonly admission: Admission;
+  readonly router: Router;
+  readonly declared: DeclaredFlags;
+  readonly transactions: NodeTransactions;
+  readonly exec: Exec;
+}
+
+export class RequestProcessor {
+  constructor(private readonly parts: ProcessorParts) {}
+
+  /** Processes the request in the argv table. */
+  process(client: ClientConnection, runner: CommandRunner): void {
+    const { table, errors, gates, admission, router, transactions } = this.parts;
+    const { decoder, transaction } = client;
+    const id = runner.prepareRequest(client, decoder.argc);
+    client.lastCommand = id; // even if the request is then rejected or postponed
+    if (id === UNKNOWN) return errors.rejectUnknown(client);
+    if (!table.acceptsCount(id, decoder.argc)) return errors.reject(client, id, wrongArity(table, id));
+    let needs = gates.needs[id]!;
+    if (transaction !== undefined) needs |= transactions.needs(transaction, id);
+    if ((needs & (client.closedGates | gates.closed) & PRE_ROUTING_GATES) !== 0) {
+      const refusal = admission.checkBeforeRouting(gates.needs[id]!, id, client);
+      if (refusal !== undefined) return errors.reject(client, id, refusal);
+      if ((needs & NEEDS_SCRIPT_FLAGS) !== 0) {
+        needs = gates.needsWith(id, this.parts.declared.of(id));
+        if (transaction !== undefined) needs |= transactions.needs(transaction, id);
+      }
+    }
+    if (transaction !== undefined) {
+      const refusal = transactions.refusal(client, id);
+      if (refusal === POSTPONE) return client.postpone(this.parts.args);
+      if (refusal !== undefined) return errors.replyRejection(client, id, refusal);
+    }
+    if (router.hasKeys[id] === 1) {
+      const refusal = router.route(id, decoder.argc, client);
+      if (refusal === POSTPONE) return client.postpone(this.parts.args);
+      if (refusal !== undefined) return errors.reject(client, id, refusal);
+    }
+    const closed = needs & (client.closedGates | gates.closed);
+    if (closed !== 0 && !client.isMaster) {
+      const verdict = admission.checkAfterRouting(closed, id, client);
+      if (verdict === POSTPONE) return client.postpone(this.parts.args);
+      if (verdict === PREPARING) return;
+      if (verdict !== undefined) return errors.reject(client, id, verdict);
+    }
+    if (transaction !== undefined) return this.#processAfterMulti(client, transaction, runner, id, closed);
+    if ((closed & PRE_RUN_GATES) !== 0) admission.beforeRun(closed, id, client);
+    const { asking } = client;
+    runner.run(client, id, decoder);
+    // ASKING applies to one request, or to a whole transaction.
+    if (asking && client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
+      client.asking = false;
+  }
+
+  #processAfterMulti(
+    client: ClientConnection,
+    transaction: Transaction,
+    runner: CommandRunner,
+    id: number,
+    closed: number,
+  ): void {
+    const { admission, errors, exec, output, replies, reply, transactions } = this.parts;
+    if (transactions.isExec(id)) {
+      if ((closed & PRE_RUN_GATES) !== 0) admission.beforeRun(closed, id, client);
+      exec.run(runner, client, transaction, id);
+    } else if (!transactions.isQueued(id)) {
+      runner.run(client, id, client.decoder);
+    } else {
+      if (!transactions.queue(client, transaction, id)) return errors.reject(client, id, OUT_OF_MEMORY);
+      if ((closed & NEEDS_TRACKING) !== 0) admission.beforeRun(NEEDS_TRACKING, id, client);
+      const replyAt = replies.length;
+      reply.raw(QUEUED);
+      if (client.replyMode !== "on") output.suppressReply(client, replyAt);
+    }
+    if (client.transaction === undefined) client.asking = false;
+  }
+}
