@@ -1,160 +1,184 @@
-// The test runner: installs the Redis tools that the tests need, runs each test group and prints a summary.
+// The test runner: installs the Redis tools that the tests need, runs the test groups and prints a summary.
 //
 //   bun run test                   all groups except `long`
 //   bun run test unit sim          the named groups
-//   bun run test long              tests that take minutes
+//   bun run test long              all groups with every repetition and new seeds, then test/long
 //   bun run test fast              the quick unit and sim tests that do not need redis-server
 //   bun run test e2e -t "mixed"    the first option and all later arguments are passed to `bun test`
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
+import { precompileMain } from "./support/precompile.ts";
 import { sourcesBelow } from "./support/sources.ts";
 import { provideTools } from "./support/tools.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-/** The default groups, fastest first. */
-const GROUPS = ["unit", "sim", "conformance", "compatibility", "e2e"] as const;
-/** Groups that run only when they are named on the command line. */
-const LONG = "long";
-const FAST = "fast";
-/**
- * Fixed seed for the randomized tests of a default run, so that the result depends only on the code. The
- * `long` group, and a file that is run directly with `bun test`, use a new seed each time.
- */
-const DEFAULT_SEED = "2026";
-const USES_RANDOM = /\b(seeded|pickSeed)\(/;
 
-/** Settings of the `long` group: higher iteration counts for the randomized tests, and a longer timeout. */
+interface Group {
+  readonly name: string;
+  /** Number of `bun test` worker processes. */
+  readonly workers: number;
+  /** The debug build of the engine has assertions enabled. */
+  readonly engine: "debug" | "release";
+}
+
+/**
+ * The default groups. The lanes run concurrently, and the groups of a lane run in order. The first lane mostly
+ * computes and the second mostly waits for servers, so together they keep two CPUs busy. A group has at most
+ * four workers, because support/ports.ts reserves four port ranges per lane.
+ */
+const LANES: readonly (readonly Group[])[] = [
+  [
+    { name: "unit", workers: 2, engine: "debug" },
+    { name: "sim", workers: 2, engine: "debug" },
+    { name: "conformance", workers: 3, engine: "debug" },
+  ],
+  [
+    { name: "e2e", workers: 4, engine: "release" },
+    { name: "compatibility", workers: 2, engine: "release" },
+  ],
+];
+const LONG: Group = { name: "long", workers: 1, engine: "debug" };
+const FAST: Group = { name: "fast", workers: 3, engine: "release" };
+
+/**
+ * The default run has a fixed seed, so that the result depends only on the code. The long run, and a file that
+ * is run directly with `bun test`, use a new seed each time.
+ */
+const DEFAULT_RUN = { env: { SLOTMESH_USUAL_SEED: "2026" }, timeoutMs: 60_000 } as const;
 const LONG_RUN = {
-  env: { SLOTMESH_STREAMS: "200000", SLOTMESH_KEYS: "100000" },
+  env: { SLOTMESH_LONG: "1", SLOTMESH_STREAMS: "200000", SLOTMESH_KEYS: "100000" },
   timeoutMs: 600_000,
 } as const;
 
-/** Unit test files that take several seconds. The `fast` group skips them. */
-const SLOW = new Set([
-  "assembly/double",
-  "assembly/lists",
-  "assembly/memorypressure",
-  "assembly/scan",
-  "assembly/sets",
-  "cluster/fuzz",
-  "commands/generic/restore",
-  "engine/rdb",
-  "engine/rdb-collections",
-  "engine/rdb-fuzzing",
-  "engine/stepped-dump",
-  "server/migration/import-full-sync",
-  "server/migration/import-staging",
-  "server/migration/migration",
-  "server/persistence/postponed-writes",
-  "server/replication/faulty-master",
-  "server/replication/full-sync-scheduler",
-  "server/replication/replica",
-  "server/writes/eviction",
-  "server/execution/stepped-restores",
-]);
-
-/** The test file that simulates hundreds of clusters. The `fast` group skips this file. */
-const CHAOS_TEST = "./test/sim/chaos.test.ts";
-
+/** Duration of each test file. Workers start the slowest files first. `--update-timings` refreshes the file. */
+const TIMINGS = join(ROOT, "test/timings.json");
+/** The `fast` group omits files that take longer than this. */
+const FAST_FILE_MS = 3000;
 /** Matches the source of a test that starts redis-server or runs redis-cli. */
 const NEEDS_REDIS = /\b(startRedis|startSubject|redisCli)\b|"redis-/;
 
-/**
- * Groups that use the debug build of the engine, which has assertions enabled. The other groups use the
- * release build.
- */
-const DEBUG_ENGINE_GROUPS: ReadonlySet<string> = new Set(["unit", "sim", "conformance", "long"]);
-
-/**
- * Flags of `bun test` that run a group's files in three processes. They are tuned for two CPUs: tests often
- * wait for servers, so the third process can use the idle time. `--no-isolate` keeps modules loaded between
- * files, which avoids recompiling the engine. `--timings` starts the slowest files first, so that all
- * processes finish at about the same time. Refresh the timings with `--update-timings`.
- */
-const PARALLEL_FLAGS = ["--parallel=3", "--no-isolate", "--timings=./test/timings.json"] as const;
-
+/** Matches the line with which `bun test` introduces the results of a file. */
+const FILE_HEADING = /^test\/\S+:$/;
 /** Maximum number of characters shown of a failure message. */
 const FAILURE_LENGTH = 2000;
 
-interface Outcome {
-  readonly group: string;
+interface Counts {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+}
+
+interface Outcome extends Counts {
+  readonly group: string;
   readonly seconds: number;
   /** Name and message of each failed test. They are printed again at the end of the run. */
   readonly failures: readonly string[];
 }
 
-function chooseGroups(names: readonly string[]): readonly string[] {
-  const all: readonly string[] = [...GROUPS, LONG, FAST];
-  const unknown = names.find((name) => !all.includes(name));
-  if (unknown !== undefined)
-    throw new Error(`unknown test group '${unknown}'; valid groups: ${all.join(", ")}`);
-  if (names.length > 0) return names;
-  return GROUPS.filter((group) => hasTests(`${ROOT}test/${group}`));
+function readTimings(path: string): Record<string, number> {
+  return (JSON.parse(readFileSync(path, "utf8")) as { files: Record<string, number> }).files;
 }
 
-function hasTests(path: string): boolean {
-  if (!existsSync(path)) return false;
-  return readdirSync(path, { recursive: true }).some((file) => String(file).endsWith(".test.ts"));
+/** Each group updates its own copy of the timings, because groups run concurrently. */
+const timingsOf = (group: string): string => join(scratch, `${group}.json`);
+
+/** Merges the groups' new timings into test/timings.json, and drops files that no longer exist. */
+function saveTimings(groups: readonly string[]): void {
+  const merged = readTimings(TIMINGS);
+  for (const group of groups)
+    for (const [file, ms] of Object.entries(readTimings(timingsOf(group))))
+      if (file.startsWith(`test/${group}/`)) merged[file] = ms;
+  const files = Object.entries(merged)
+    .filter(([file]) => existsSync(join(ROOT, file)))
+    .toSorted(([, a], [, b]) => b - a);
+  writeFileSync(
+    TIMINGS,
+    `${JSON.stringify({ version: 1, files: Object.fromEntries(files) }, undefined, 2)}\n`,
+  );
 }
 
-/**
- * Returns the folders and files to run for a group. `long` also reruns the randomized tests of other groups.
- */
-function pathsOf(group: string): readonly string[] {
-  if (group === FAST) return testsOf(["unit", "sim"]).filter(isFast);
-  const folder = `./test/${group}/`;
-  return group === LONG
-    ? [folder, ...testsOf(["unit", "sim", "conformance"]).filter((file) => USES_RANDOM.test(textOf(file)))]
-    : [folder];
-}
-
-const testsOf = (groups: readonly string[]): readonly string[] =>
-  groups
-    .flatMap((group) => sourcesBelow(`test/${group}`))
-    .filter((file) => file.endsWith(".test.ts"))
+function fastFiles(): string[] {
+  const timings = readTimings(TIMINGS);
+  return [...sourcesBelow("test/unit"), ...sourcesBelow("test/sim")]
+    .filter((file) => file.endsWith(".test.ts") && (timings[file] ?? 0) <= FAST_FILE_MS)
+    .filter((file) => !NEEDS_REDIS.test(readFileSync(join(ROOT, file), "utf8")))
     .map((file) => `./${file}`);
-
-const textOf = (file: string): string => readFileSync(join(ROOT, file), "utf8");
-
-function isFast(file: string): boolean {
-  const name = file.slice("./test/unit/".length, -".test.ts".length);
-  return !SLOW.has(name) && file !== CHAOS_TEST && !NEEDS_REDIS.test(textOf(file));
 }
 
-async function runGroup(group: string, extra: readonly string[], reports: string): Promise<Outcome> {
-  const report = join(reports, `${group}.xml`);
+let printedHeading = "";
+
+/** Prints a group's output, and repeats the current file's heading after output from the other lane. */
+async function relay(group: string, output: ReadableStream<Uint8Array>): Promise<void> {
+  let heading = `== ${group}`;
+  for await (const text of createInterface({ input: Readable.from(output) })) {
+    if (FILE_HEADING.test(text)) heading = text;
+    else if (text !== "") {
+      if (heading !== printedHeading) console.log(`\n${heading}`);
+      printedHeading = heading;
+      console.log(text);
+    }
+  }
+}
+
+async function runGroup(group: Group, lane: number): Promise<Outcome> {
+  const { name, workers, engine } = group;
+  const report = join(scratch, `${name}.xml`);
   const startedAtMs = performance.now();
-  console.log(`\n== ${group}`);
+  copyFileSync(TIMINGS, timingsOf(name));
   const command = [
     process.execPath,
     "test",
-    ...pathsOf(group),
-    ...(DEBUG_ENGINE_GROUPS.has(group) ? ["--preload", "./test/support/debug-engine.ts"] : []),
-    ...(group === "e2e" ? [] : ["--timeout", String(group === LONG ? LONG_RUN.timeoutMs : 60_000)]),
-    ...(group === LONG ? [] : PARALLEL_FLAGS),
+    ...(group === FAST ? fastFiles() : [`./test/${name}/`]),
+    ...(engine === "debug" ? ["--preload", "./test/support/debug-engine.ts"] : []),
+    `--timeout=${settings.timeoutMs}`,
+    // `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
+    ...(workers > 1 ? [`--parallel=${workers}`, "--no-isolate", `--timings=${timingsOf(name)}`] : []),
     "--reporter=junit",
     `--reporter-outfile=${report}`,
     ...extra,
   ];
-  const groupEnv = group === LONG ? LONG_RUN.env : { SLOTMESH_USUAL_SEED: DEFAULT_SEED };
-  const env = { ...groupEnv, ...process.env };
-  const child = Bun.spawn(command, { cwd: ROOT, env, stdio: ["ignore", "inherit", "inherit"] });
+  const env = { ...settings.env, SLOTMESH_TEST_MAIN: main, SLOTMESH_TEST_LANE: String(lane), ...process.env };
+  const child = Bun.spawn(command, { cwd: ROOT, env, stdio: ["ignore", "inherit", "pipe"] });
+  const relayed = relay(name, child.stderr);
   const code = await child.exited;
+  await Promise.race([relayed, Bun.sleep(1000)]); // a leaked process may keep the pipe open
   const text = existsSync(report) ? readFileSync(report, "utf8") : "";
   const counts = readCounts(text);
   const seconds = (performance.now() - startedAtMs) / 1000;
   // A crash or a file that fails to load may be missing from the report, so a nonzero exit code counts as a
   // failure.
   const failed = code !== 0 && counts.failed === 0 ? 1 : counts.failed;
-  return { group, ...counts, failed, seconds, failures: readFailures(text) };
+  return { group: name, ...counts, failed, seconds, failures: readFailures(text) };
 }
 
-function readCounts(report: string): { passed: number; failed: number; skipped: number } {
+async function runLane(groups: readonly Group[], lane: number): Promise<Outcome[]> {
+  const results: Outcome[] = [];
+  for (const group of groups) results.push(await runGroup(group, lane));
+  return results;
+}
+
+/** Runs the named groups. The long run has a single lane, because its repetitions saturate the CPUs. */
+async function runGroups(): Promise<Outcome[]> {
+  if (isLongRun) return runLane([...LANES.flat(), LONG], 0);
+  const isChosen = (group: Group): boolean =>
+    names.length === 0 ? group !== FAST : names.includes(group.name);
+  const lanes = LANES.map((groups, lane) => (lane === 0 ? [FAST, ...groups] : groups).filter(isChosen));
+  return (await Promise.all(lanes.map(runLane))).flat();
+}
+
+function readCounts(report: string): Counts {
   const head = /<testsuites [^>]*>/.exec(report)?.[0];
   const count = (name: string): number =>
     Number(new RegExp(`\\b${name}="(\\d+)"`).exec(head ?? "")?.[1] ?? 0);
@@ -183,34 +207,38 @@ function unescapeXml(text: string): string {
   return text.replace(/&([a-z]+|#10);/g, (whole, name: string) => entities[name] ?? whole);
 }
 
-function sum(outcomes: readonly Outcome[], field: "passed" | "failed" | "skipped" | "seconds"): number {
-  return outcomes.reduce((total, outcome) => total + outcome[field], 0);
-}
-
-function line({ group, passed, failed, skipped, seconds }: Outcome): string {
-  const extra = skipped > 0 ? `, ${skipped} skipped` : "";
-  return `${group.padEnd(12)} ${passed} passed, ${failed} failed${extra} in ${seconds.toFixed(1)} s`;
+function formatCounts({ passed, failed, skipped }: Counts): string {
+  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
 }
 
 const args = process.argv.slice(2).filter((arg) => arg !== "--");
 const firstOption = args.findIndex((arg) => arg.startsWith("-"));
 const names = firstOption < 0 ? args : args.slice(0, firstOption);
 const extra = firstOption < 0 ? [] : args.slice(firstOption);
+const isLongRun = names.includes(LONG.name);
+const settings = isLongRun ? LONG_RUN : DEFAULT_RUN;
 
-const groups = chooseGroups(names);
-const toolsError = groups.every((group) => group === FAST) ? undefined : provideTools();
+const known = [...LANES.flat(), LONG, FAST].map(({ name }) => name);
+const unknown = names.find((name) => !known.includes(name));
+if (unknown !== undefined)
+  throw new Error(`unknown test group '${unknown}'; valid groups: ${known.join(", ")}`);
+const toolsError = names.join() === FAST.name ? undefined : provideTools();
 if (toolsError !== undefined) {
   console.error(toolsError);
   process.exit(1);
 }
-const reports = mkdtempSync(join(tmpdir(), "slotmesh-reports-"));
-const outcomes: Outcome[] = [];
-try {
-  for (const group of groups) outcomes.push(await runGroup(group, extra, reports));
-} finally {
-  rmSync(reports, { recursive: true, force: true });
-}
+
+const scratch = mkdtempSync(join(tmpdir(), "slotmesh-run-"));
+process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+chmodSync(scratch, 0o755); // some tests start the precompiled program as another user
+const main = await precompileMain(scratch);
+const outcomes = await runGroups();
+if (extra.includes("--update-timings")) saveTimings(outcomes.map(({ group }) => group));
+
 for (const { failures } of outcomes) for (const failure of failures) console.log(`\n${failure}`);
-console.log(`\n${outcomes.map(line).join("\n")}`);
-console.log(`${sum(outcomes, "passed")} passed, ${sum(outcomes, "failed")} failed`);
-process.exit(sum(outcomes, "failed") === 0 && sum(outcomes, "passed") > 0 ? 0 : 1);
+console.log();
+for (const outcome of outcomes)
+  console.log(`${outcome.group.padEnd(13)} ${formatCounts(outcome)} in ${outcome.seconds.toFixed(1)} s`);
+const sum = (field: keyof Counts): number => outcomes.reduce((total, outcome) => total + outcome[field], 0);
+console.log(formatCounts({ passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") }));
+process.exit(sum("failed") === 0 && sum("passed") > 0 ? 0 : 1);

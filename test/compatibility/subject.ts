@@ -5,14 +5,14 @@ import { basename, join, resolve } from "node:path";
 import type { Scope } from "../support/cleanup.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, run, spawn, type SpawnOptions } from "../support/process.ts";
-import { type Flags, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
+import { type Flags, MAIN, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 export const RELEASES = ["6c12dee", "b2bb7648"] as const;
 export type Release = (typeof RELEASES)[number];
 
 const CHECKOUT = resolve(process.env["SLOTMESH_CHECKOUT"] ?? ROOT);
-const SLOTMESH = [process.execPath, join(CHECKOUT, "src/main.ts")];
+const SLOTMESH = [process.execPath, CHECKOUT === resolve(ROOT) ? MAIN : join(CHECKOUT, "src/main.ts")];
 export const START_MS = 60_000;
 
 type Words = readonly (string | number)[];

@@ -14,18 +14,22 @@ const LOWEST = 10_240;
  * bus port.
  */
 const COUNT = BUS_OFFSET;
-const RANGES = 4;
-const RANGE_COUNT = COUNT / RANGES;
+/** run.ts runs two `bun test` commands (lanes) concurrently, each with up to four workers. */
+const RANGES_PER_LANE = 4;
+const RANGE_COUNT = COUNT / (2 * RANGES_PER_LANE);
 
-const [FIRST, LAST] = rangeOf(process.env["BUN_TEST_WORKER_ID"]);
+const [FIRST, LAST] = rangeOf(
+  process.env["BUN_TEST_WORKER_ID"],
+  Number(process.env["SLOTMESH_TEST_LANE"] ?? 0),
+);
 
 /**
  * Returns the port range of a `bun test --parallel` worker. Workers are numbered from 1. Without a worker ID,
  * returns the whole range.
  */
-export function rangeOf(worker: string | undefined): readonly [first: number, last: number] {
+export function rangeOf(worker: string | undefined, lane = 0): readonly [first: number, last: number] {
   if (worker === undefined) return [LOWEST, LOWEST + COUNT - 1];
-  const first = LOWEST + ((Number(worker) - 1) % RANGES) * RANGE_COUNT;
+  const first = LOWEST + (lane * RANGES_PER_LANE + ((Number(worker) - 1) % RANGES_PER_LANE)) * RANGE_COUNT;
   return [first, first + RANGE_COUNT - 1];
 }
 
@@ -55,7 +59,7 @@ export async function freePorts(count: number): Promise<number[]> {
 
 /** Finds `count` consecutive free ports whose bus ports are also free. Returns the first port. */
 export async function freePortRun(count: number): Promise<number> {
-  for (let attempt = 0; attempt < 1000; attempt++) {
+  for (let attempt = 0; attempt < 100_000; attempt++) {
     const first = randomInt(FIRST, LAST - count);
     const run = Array.from({ length: count }, (_, i) => first + i);
     if (run.some((port) => given.has(port))) continue;

@@ -1,9 +1,13 @@
 // Command lines for running slotmesh under Bun, Deno and Node. Node runs the bundle in dist/, as published.
-// Bun and Deno run the sources.
+// Deno runs the sources. Bun runs the sources or their bytecode.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+
+export const SOURCE_MAIN = `${ROOT}src/main.ts`;
+/** The `slotmesh` command for Bun: the bytecode that run.ts built, or the sources if a file is run directly. */
+export const MAIN = process.env["SLOTMESH_TEST_MAIN"] ?? SOURCE_MAIN;
 
 export const RUNTIMES = ["bun", "deno", "node"] as const;
 export type Runtime = (typeof RUNTIMES)[number];
@@ -60,5 +64,5 @@ export function commandOf(runtime: Runtime, script: string, wants?: "gc"): reado
  */
 export function slotmesh(runtime: Runtime | "executable"): readonly string[] {
   if (runtime === "executable") return [`${ROOT}build/slotmesh`];
-  return commandOf(runtime, `${ROOT}${runtime === "node" ? "dist/main.js" : "src/main.ts"}`);
+  return commandOf(runtime, { bun: MAIN, deno: SOURCE_MAIN, node: `${ROOT}dist/main.js` }[runtime]);
 }

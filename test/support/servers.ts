@@ -11,7 +11,7 @@ import { type Runtime, slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
 import { tempDir } from "./temp.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-export const MAIN = `${ROOT}src/main.ts`;
+export { MAIN } from "./runtimes.ts";
 
 export type Flags = Readonly<Record<string, string | number>>;
 
@@ -86,9 +86,18 @@ export class Server {
   }
 }
 
-/** Starts a redis-server on a free loopback port, in a temporary directory, with persistence disabled. */
+/**
+ * Starts a redis-server on a free loopback port, in a temporary directory, with persistence disabled. Like
+ * slotmesh, the server starts a full sync at once. Its own default is to wait five seconds.
+ */
 export function startRedis(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
-  const base = { bind: "127.0.0.1", save: "", appendonly: "no", "enable-debug-command": "yes" };
+  const base = {
+    bind: "127.0.0.1",
+    save: "",
+    appendonly: "no",
+    "enable-debug-command": "yes",
+    "repl-diskless-sync-delay": 0,
+  };
   return start(scope, "redis-server", ["redis-server"], { ...base, ...flags }, options);
 }
 

@@ -44,10 +44,10 @@ test("allocated ports are distinct and leave space for their bus ports", async (
 
 test("parallel test processes allocate ports from separate ranges", () => {
   const [first, last] = rangeOf(undefined);
-  const ranges = ["1", "2", "3", "4"].map(rangeOf);
+  const ranges = [0, 1].flatMap((lane) => ["1", "2", "3", "4"].map((worker) => rangeOf(worker, lane)));
   expect(ranges[0]![0]).toBe(first);
   for (const [i, [from, to]] of ranges.entries()) {
-    expect(to - from).toBeGreaterThan(2000);
+    expect(to - from + 1).toBe(1250);
     expect(to).toBe(i + 1 < ranges.length ? ranges[i + 1]![0] - 1 : last);
   }
   expect(rangeOf("5")).toEqual(ranges[0]!);
