@@ -21,6 +21,7 @@ import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { parseInfo } from "../support/info.ts";
 import { run } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { type Flags, type Server, startRedis, startSubject } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -98,7 +99,7 @@ describe("each server loads the AOF that the other wrote", () => {
     forms.map(([form, flags]) => ({ way, form, from, to, flags })),
   );
 
-  test.each(cases)("$way, $form", async ({ from, to, flags }) => {
+  test.each(variants(cases, 0, 1, 3, 5))("$way, $form", async ({ from, to, flags }) => {
     const writer = await from(flags, tempDir(scope));
     const client = await writer.connect();
     await fill(client, "a");

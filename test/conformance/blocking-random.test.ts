@@ -5,12 +5,13 @@ import { expect, test } from "bun:test";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Random, seeded } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import type { Server } from "../support/servers.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import type { Words } from "./harness/client-group.ts";
 
 const pair = useServerPair("alone");
-const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? 1000);
+const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(300, 1000));
 const CLIENTS = 6;
 const KEYS = ["a", "b", "c", "d"];
 

@@ -8,6 +8,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { run, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import {
   type Flags,
   MAIN,
@@ -237,11 +238,16 @@ describe("a binary password", () => {
     });
   });
 
-  test.each([
-    [0, 1],
-    [1, 0],
-    [1, 1],
-  ])(
+  test.each(
+    variants(
+      [
+        [0, 1],
+        [1, 0],
+        [1, 1],
+      ],
+      2,
+    ),
+  )(
     "works as masterauth (replica %p, master %p; 0 = redis-server, 1 = slotmesh)",
     async (replica, master) => {
       const servers = await both();

@@ -8,10 +8,11 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { type Random, seeded } from "../support/random.ts";
 import { payload } from "../support/rdbforms.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
-const CASES = 800;
+const CASES = repetitions(300, 800);
 /** Bytes of the RDB version and the checksum at the end of a payload. */
 const FOOTER = 10;
 

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { type Random, seeded } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 type Argument = string | number | Uint8Array;
@@ -128,7 +129,7 @@ describe("DUMP and RESTORE of collections work in both directions", () => {
       name,
       async () => {
         await seeded(async (random) => {
-          for (let i = 0; i < 120; i++) {
+          for (let i = 0; i < repetitions(25, 120); i++) {
             const count = 1 + random.below(random.pick([3, 40, 140, 1200]));
             await redis.reply("DEL", "key");
             await redis.reply(...build(random, count));

@@ -5,9 +5,10 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { LuaExpressions, scriptOf } from "../support/lua-expressions.ts";
 import { seeded } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { startRedis, startSubject } from "../support/servers.ts";
 
-const BATCHES = 50;
+const BATCHES = repetitions(10, 50);
 const BATCH = 100;
 
 const scope = fileScope();

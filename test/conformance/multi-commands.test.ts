@@ -5,6 +5,7 @@ import { commandTable } from "../../src/commands/families.ts";
 import type { Row } from "../../src/commands/table.ts";
 import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { encodeRequest, printable, type Reply, type Value } from "../support/resp.ts";
 import { TESTED_RUNTIME } from "../support/runtimes.ts";
 import type { Server } from "../support/servers.ts";
@@ -177,7 +178,7 @@ async function sameReplyTypes({ theirs, ours }: ServerPair, protocol: 2 | 3): Pr
 }
 
 for (const mode of ["alone", "cluster"] as const) {
-  for (const protocol of [2, 3] as const) {
+  for (const protocol of variants([2, 3] as const, mode === "alone" ? 1 : 0)) {
     describe(`${mode}, RESP${protocol}`, () => {
       test(
         "commands that affect the connection or the transaction get byte-identical replies",

@@ -8,6 +8,7 @@ import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { contents, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
 import {
   type Flags,
@@ -68,7 +69,7 @@ describe("RDB files are interchangeable with redis-server's", () => {
     forms.map(([form, flags]) => ({ direction, form, from, to, flags })),
   );
 
-  test.each(cases)("$direction, $form", async ({ from, to, flags }) => {
+  test.each(variants(cases, 0, 4, 8))("$direction, $form", async ({ from, to, flags }) => {
     const dir = tempDir(scope);
     const writer = await from({ ...flags, save: "3600 1" }, dir);
     const client = await writer.connect();
@@ -304,7 +305,7 @@ describe("a restart from an RDB file allows a partial resync", () => {
   const syncs = async (client: Client, which: string): Promise<number> =>
     Number(new RegExp(`${which}:(\\d+)`).exec(await client.text("INFO", "stats"))![1]);
 
-  test.each(pairs)("the replica restarts: %s", async (_, startMaster, startReplica) => {
+  test.each(variants(pairs, 0, 1))("the replica restarts: %s", async (_, startMaster, startReplica) => {
     const master = await startMaster({ "repl-diskless-sync-delay": 0 }, tempDir(scope));
     const writes = await master.connect();
     await fill(writes);
@@ -327,7 +328,7 @@ describe("a restart from an RDB file allows a partial resync", () => {
     expect(await syncs(writes, "sync_partial_ok")).toBe(1);
   });
 
-  test.each(pairs)("the master restarts: %s", async (_, startMaster, startReplica) => {
+  test.each(variants(pairs, 2))("the master restarts: %s", async (_, startMaster, startReplica) => {
     const flags = { save: "3600 1", "repl-diskless-sync-delay": 0, "shutdown-timeout": 10 };
     const first = await startMaster(flags, tempDir(scope));
     const writes = await first.connect();

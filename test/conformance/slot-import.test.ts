@@ -15,6 +15,7 @@ import { eventually } from "../support/eventually.ts";
 import { bareNode, nodeIn, Peer } from "../support/node.ts";
 import { freePort } from "../support/ports.ts";
 import { Random } from "../support/random.ts";
+import { variants } from "../support/repetitions.ts";
 import { attachReplica } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
@@ -319,7 +320,7 @@ test("a node that crashes before it has deleted the keys of exported slots delet
   await expectSame(target, replicas);
 }, 120_000);
 
-test.each(["FLUSHALL", "FLUSHDB"])(
+test.each(variants(["FLUSHALL", "FLUSHDB"], 0))(
   "%s also deletes the staged keys, on the target and on its replicas",
   async (flush) => {
     const target = await Target.start();

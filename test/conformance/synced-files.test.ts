@@ -6,6 +6,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { attachReplica } from "../support/replication.ts";
 import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -38,7 +39,7 @@ const cases: readonly { settings: Readonly<Record<string, string>>; hasData: boo
     { settings: { "repl-diskless-load": "swapdb" }, hasData: true, rdbState: "unchanged" },
   ];
 
-describe.each(servers)("%s", (_name, start) => {
+describe.each(variants(servers, 1))("%s", (_name, start) => {
   const named = cases.map((each) => {
     const settingsText = Object.entries(each.settings).flat().join(" ");
     return [
@@ -46,7 +47,7 @@ describe.each(servers)("%s", (_name, start) => {
       each,
     ] as const;
   });
-  test.each(named)("%s", async (_title, { settings, hasData, rdbState }) => {
+  test.each(variants(named, 1, 3, 5, 7))("%s", async (_title, { settings, hasData, rdbState }) => {
     const [master, replica] = [await start({ "repl-diskless-sync-delay": 0 }), await start({ save: "" })];
     const writes = await master.connect();
     await writes.pipeline(Array.from({ length: KEYS }, (_, i) => ["SET", `key:${i}`, i]));

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { pickSeed, Random } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { hashes } from "./thresholds/hashes.ts";
 import { hyperLogLogs } from "./thresholds/hyperloglogs.ts";
 import { keys } from "./thresholds/keys.ts";
@@ -19,7 +20,7 @@ import { strings } from "./thresholds/strings.ts";
 
 /**
  * Script generator and script count per data type. Each count is large enough to run every command at every
- * size.
+ * size. The default run takes a random eighth of the scripts.
  */
 const WALKS: readonly (readonly [walk: ScriptGenerator, scripts: number])[] = [
   [lists, 900],
@@ -54,8 +55,8 @@ test("the generators cover every write command except MIGRATE", () => {
   expect(missing).toEqual(["migrate"]); // MIGRATE needs a second server: openslots/digest.test.ts migrates values of all sizes
 });
 
-for (const [walk, defaultCount] of WALKS) {
-  const count = Number(process.env["SLOTMESH_STEPS"] ?? defaultCount);
+for (const [walk, longCount] of WALKS) {
+  const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 8), longCount));
   test(
     `${walk.name}, ${count} scripts`,
     async () => {

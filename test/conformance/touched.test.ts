@@ -3,6 +3,7 @@
 // on both servers.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../src/commands/families.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { printable } from "../support/resp.ts";
 import { useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
@@ -84,10 +85,14 @@ const COMMANDS: Readonly<Record<string, string>> = {
     XREAD STREAMS x 9;XREAD BLOCK 1 STREAMS x 0`,
 }; // prettier-ignore
 
+/** Returns the first case of each command. */
+const firstCases = (cases: readonly Words[]): Words[] =>
+  cases.filter((words) => words === cases.find(([command]) => command === words[0]));
+
 for (const [name, lines] of Object.entries(COMMANDS)) {
+  const commands = repetitions(firstCases(all(lines)), all(lines));
   describe(name, () => {
     test("the same commands abort a transaction that watches a key", async () => {
-      const commands = all(lines);
       const [theirs, ours] = await Promise.all(
         [pair.servers.theirs, pair.servers.ours].map(async (server) => {
           const client = await server.connect();
@@ -114,7 +119,7 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
         await client.ok("CONFIG", "SET", "notify-keyspace-events", "KEAn");
         client.close();
       }
-      for (const command of all(lines))
+      for (const command of commands)
         await expectSameDialogue(
           pair.servers,
           { writer: 2, reader: 3, cache: 3, listener: 2 },

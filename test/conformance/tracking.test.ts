@@ -4,6 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import { eventually } from "../support/eventually.ts";
 import { pickSeed, Random } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { type ServerPair, useServerPair } from "./harness/conformance.ts";
 import { expectSameDialogue } from "./harness/dialogue.ts";
 import type { ClientGroup, Words } from "./harness/client-group.ts";
@@ -526,7 +527,7 @@ describe("random requests", () => {
     test(`three connections read, write and change tracking options, ${mode}`, async () => {
       const seed = pickSeed();
       const random = new Random(seed);
-      const script = Array.from({ length: 400 }, () => ({
+      const script = Array.from({ length: repetitions(100, 400) }, () => ({
         who: random.pick(["x", "y", "z"]),
         // CLIENT REPLY SKIP suppresses the reply to the next request. If it came last, it would suppress the
         // reply that `group.send` waits for. End with an extra PING, whose reply may be suppressed instead.

@@ -1,23 +1,25 @@
-// Checks that a failover loses no acknowledged write when `cluster-write-acks` is set. Runs two failovers
-// with killed masters and two with partitioned masters. test/long/acked-failovers.test.ts runs many more.
+// Checks that a failover loses no acknowledged write when `cluster-write-acks` is set.
+// test/long/acked-failovers.test.ts runs many more failovers.
 import { expect, test } from "bun:test";
 import { type Fault, failMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
 import { seeded } from "../support/random.ts";
+import { IS_LONG_RUN, repetitions } from "../support/repetitions.ts";
 
 const LIMIT_MS = 300_000;
 
 function failOver(fault: Fault): Promise<void> {
   return seeded(async (random) => {
-    const report = await failMasters(random, { requiredAcks: 1, replicas: 2 }, fault, 2);
+    const report = await failMasters(random, { requiredAcks: 1, replicas: 2 }, fault, repetitions(1, 2));
     expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] });
   });
 }
 
 test("no acknowledged write is lost when masters are killed", () => failOver("killed"), LIMIT_MS);
 
-test.skipIf(!canBreakNetwork)(
-  "no acknowledged write is lost when masters are partitioned",
-  () => failOver("cut off"),
-  LIMIT_MS,
-);
+if (IS_LONG_RUN)
+  test.skipIf(!canBreakNetwork)(
+    "no acknowledged write is lost when masters are partitioned",
+    () => failOver("cut off"),
+    LIMIT_MS,
+  );

@@ -16,6 +16,7 @@ import {
 import { eventually } from "../support/eventually.ts";
 import { seeded } from "../support/random.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { type Flags, redisCli, startSlotmesh, startSubject } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 
@@ -23,7 +24,10 @@ const scope = fileScope();
 
 test(
   "a server that is killed during writes keeps every acknowledged write",
-  () => seeded((random) => killUnderLoad(scope, { policies: ["always", "everysec"], rounds: 4, random })),
+  () =>
+    seeded((random) =>
+      killUnderLoad(scope, { policies: ["always", "everysec"], rounds: repetitions(2, 4), random }),
+    ),
   180_000, // fsync can be slow on a shared disk
 );
 

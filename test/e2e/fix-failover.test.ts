@@ -29,6 +29,7 @@ import { Writer } from "../support/cluster-fix/writer.ts";
 import { subjectIsRedis } from "../support/servers.ts";
 import { untilCaughtUp } from "../support/replication.ts";
 import { spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 
 const NODE_TIMEOUT_MS = 2000;
 const TAKEOVER_MS = 20_000;
@@ -185,7 +186,7 @@ const CASES = [
 ] as const;
 
 describe("fix repairs a half-migrated slot as in Redis", () => {
-  test.each(CASES)("after the %s (%s) is replaced through %s", async (_, end, trigger) => {
+  test.each(variants(CASES, 3))("after the %s (%s) is replaced through %s", async (_, end, trigger) => {
     // Avoid the lowest slots. The reshard tests below move those slots, because redis-cli reshards the lowest
     // slots first.
     const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
@@ -228,7 +229,7 @@ async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: s
 }
 
 describe("a failover during a reshard under load loses no key", () => {
-  test.each(CASES)("when the %s (%s) is replaced through %s", async (_, end, trigger) => {
+  test.each(variants(CASES, 0))("when the %s (%s) is replaced through %s", async (_, end, trigger) => {
     const cluster = clusters[1]!;
     const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
     const moving = await firstSlots(source);

@@ -2,6 +2,7 @@
 // source is a redis-server and the other nodes are slotmesh. In the second, the source is slotmesh and the
 // other nodes are redis-servers.
 import { fileScope } from "../support/cleanup.ts";
+import { variants } from "../support/repetitions.ts";
 import { describeFixCases } from "../support/cluster-fix/compare.ts";
 import { FIX_CASES } from "../support/cluster-fix/cases.ts";
 
@@ -11,5 +12,9 @@ describeFixCases(
     ["redis", "ours"],
     ["ours", "redis"],
   ],
-  FIX_CASES.filter(({ mixed }) => mixed === true),
+  variants(
+    FIX_CASES.filter(({ mixed }) => mixed === true),
+    1,
+    3,
+  ),
 );

@@ -1,12 +1,13 @@
 // Tests `redis-cli --cluster fix` on each kind of interrupted slot migration. The result must be the same as
-// with redis-server.
+// with redis-server. The default run takes the representative cases, which are marked `mixed`.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { describeFixCases } from "../support/cluster-fix/compare.ts";
 import { FIX_CASES } from "../support/cluster-fix/cases.ts";
 import { runDeadNodeCase } from "../support/cluster-fix/dead-node.ts";
 
-const cases = FIX_CASES.filter(({ long }) => long !== true);
+const cases = FIX_CASES.filter(({ long, mixed }) => repetitions(mixed === true, long !== true));
 const clusters = describeFixCases(fileScope(), [["ours", "ours"]], cases);
 
 test("fix handles a dead master without a replica that was the target of one migration and the source of another", async () => {

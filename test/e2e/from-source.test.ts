@@ -7,6 +7,7 @@ import { daemonEnvironment } from "../support/daemons.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../support/installs.ts";
 import { freePort, freePortRun, untilFree } from "../support/ports.ts";
 import { spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { provideDeno } from "../support/runtimes.ts";
 import { redisCli, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -55,10 +56,15 @@ beforeAll(async () => {
     await succeeds([...git, ...args], REPOSITORY);
 });
 
-test.each([
-  ["npm install", [...NODE_ONLY, "npm", "install", "--prefer-offline"], [...NODE_ONLY, "node"]],
-  ["bun add --trust", [process.execPath, "add", "--trust"], [process.execPath]],
-])(
+test.each(
+  variants(
+    [
+      ["npm install", [...NODE_ONLY, "npm", "install", "--prefer-offline"], [...NODE_ONLY, "node"]],
+      ["bun add --trust", [process.execPath, "add", "--trust"], [process.execPath]],
+    ],
+    1,
+  ),
+)(
   "%s of a git URL provides the command line and the library",
   async (name, install, runtime) => {
     expect(README).toContain(`${name} git+`);

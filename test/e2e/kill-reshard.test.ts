@@ -4,18 +4,18 @@ import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Reshards } from "../support/kill-reshard.ts";
 import { seeded } from "../support/random.ts";
+import { variants } from "../support/repetitions.ts";
 import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 const LIMIT_MS = 300_000;
 
 test(
-  "replicas replace a source and a target that are killed during a reshard, and no replicated key is lost",
+  "a replica replaces a master that is killed during a reshard, and no replicated key is lost",
   () =>
     seeded(async (random) => {
       const reshards = await Reshards.begin(scope, startSlotmesh, random);
-      await reshards.kill("source");
-      await reshards.kill("target");
+      for (const victim of variants(["source", "target"] as const, 0)) await reshards.kill(victim);
       await reshards.end();
     }),
   LIMIT_MS,

@@ -10,6 +10,7 @@ import { provideDeno } from "../support/runtimes.ts";
 import { redisCli, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 import { type Project, projects, versionOf } from "../support/projects.ts";
+import { IS_LONG_RUN } from "../support/repetitions.ts";
 
 const scope = fileScope();
 const dir = tempDir(scope);
@@ -100,7 +101,8 @@ test("all public declarations are documented", async () => {
 
 describe("a fresh project installs the package and passes its tests", () => {
   const all = projects(provideDeno(), process.execPath).map((project) => [project.name, project] as const);
-  test.each(all)(
+  const representatives = new Set(["jest", "bundled by esbuild as cjs", "types, node16"]);
+  test.each(all.filter(([name]) => IS_LONG_RUN || representatives.has(name)))(
     "%s",
     async (_, project) => {
       await succeeds(project.command, await install(project));

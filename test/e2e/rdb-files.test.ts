@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -51,13 +52,19 @@ async function digestOf(client: Client): Promise<string> {
   return client.text("DEBUG", "DIGEST");
 }
 
-test.each([
-  ["redis", "ours", {}],
-  ["ours", "redis", {}],
-  ["ours", "ours", {}],
-  ["ours", "redis", { rdbcompression: "no" }],
-  ["redis", "ours", { rdbcompression: "no", "list-compress-depth": 2 }],
-] as const)(
+test.each(
+  variants(
+    [
+      ["redis", "ours", {}],
+      ["ours", "redis", {}],
+      ["ours", "ours", {}],
+      ["ours", "redis", { rdbcompression: "no" }],
+      ["redis", "ours", { rdbcompression: "no", "list-compress-depth": 2 }],
+    ] as const,
+    0,
+    1,
+  ),
+)(
   "an RDB file saved by %s loads in %s with the same digest (%p)",
   async (writer: Kind, reader: Kind, flags: Flags) => {
     const first = await KINDS[writer](flags);
@@ -78,12 +85,18 @@ test.each([
   },
 );
 
-test.each([
-  ["redis", "ours", "allkeys-lru"],
-  ["ours", "redis", "allkeys-lru"],
-  ["redis", "ours", "volatile-lfu"],
-  ["ours", "redis", "volatile-lfu"],
-] as const)(
+test.each(
+  variants(
+    [
+      ["redis", "ours", "allkeys-lru"],
+      ["ours", "redis", "allkeys-lru"],
+      ["redis", "ours", "volatile-lfu"],
+      ["ours", "redis", "volatile-lfu"],
+    ] as const,
+    0,
+    3,
+  ),
+)(
   "an RDB file saved by %s loads in %s with the idle time or frequency of its keys (%s)",
   async (writer, reader, policy) => {
     const flags = { "maxmemory-policy": policy, "lfu-decay-time": 0 };

@@ -5,6 +5,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
 import { type ExitResult, run } from "../support/process.ts";
 import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "../support/recipes.ts";
+import { longTest } from "../support/repetitions.ts";
 import { ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -46,7 +47,7 @@ test("the recipes for bun test set a timeout, and pass", async () => {
   expect(output).toContain(`across ${guideRecipes.length} files`);
 });
 
-test("the recipes for bun test fail cleanly", async () => {
+longTest("the recipes for bun test fail cleanly", async () => {
   const { code, output } = await runRecipes(BUN_TEST, guideRecipes.map(withFailure), "ts");
   expect(code, output).toBe(1);
   expect(output).toContain(` ${guideRecipes.length} fail\n`);

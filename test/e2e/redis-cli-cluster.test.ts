@@ -10,6 +10,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Answer } from "../support/cluster-cli.ts";
 import { fill, type ClusterContents } from "../support/cluster-data.ts";
 import { PROMPT_REPLICATION, untilOk } from "../support/cluster.ts";
+import { longTest } from "../support/repetitions.ts";
 import { startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 import { type Twin, Twins } from "../support/twins.ts";
@@ -56,12 +57,16 @@ describe("a cluster of three masters and two spare nodes", () => {
   test("check, info and fix find no problems", async () => {
     expect(await twins.same("check @b")).toMatch(/\[OK\] 156 keys in 3 masters\.[^]*\(0\)/);
     expect(await twins.same("info @c")).toContain("0.01 keys per slot on average.");
+    expect(await twins.same("fix @a")).toContain("[OK] All 16384 slots covered.");
+    expect(await twins.same("check 127.0.0.1:1")).toContain("(1)");
+  });
+
+  // With this option, redis-cli sends one request per slot and node.
+  longTest("check and fix find no slot with several owners", async () => {
     expect(await twins.same("check @a --cluster-search-multiple-owners")).toContain(
       ">>> Check for multiple slot owners...",
     );
-    expect(await twins.same("fix @a")).toContain("[OK] All 16384 slots covered.");
     expect(await twins.same("fix @a --cluster-search-multiple-owners")).toContain("(0)");
-    expect(await twins.same("check 127.0.0.1:1")).toContain("(1)");
   });
 
   test("rebalance changes nothing within its threshold, and weights that sum to 16384 act as slot counts", async () => {

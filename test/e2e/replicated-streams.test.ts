@@ -17,6 +17,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { Random, seeded } from "../support/random.ts";
+import { repetitions, variants } from "../support/repetitions.ts";
 import type { Reply } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
@@ -24,7 +25,7 @@ import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
  * Number of commands per phase, summed over all clients. The three phases are before, during and after the
  * full sync.
  */
-const STEPS = 4000;
+const STEPS = repetitions(1600, 4000);
 const STREAMS: readonly ((random: Random, mode: Mode) => Step)[] = [
   stringStep,
   genericStep,
@@ -51,7 +52,7 @@ const scope = fileScope();
 const STANDALONE = { "cluster-enabled": "no" };
 const NO_SYNC_DELAY = { "repl-diskless-sync-delay": 0 };
 
-for (const clients of [1, 16]) {
+for (const clients of variants([1, 16], 1)) {
   test(`redis-server replicates a slotmesh master with ${clients} concurrent writers`, async () => {
     const [ours, redis] = await Promise.all([
       startSlotmesh(scope, STANDALONE),

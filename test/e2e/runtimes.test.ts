@@ -9,6 +9,7 @@ import { eventually } from "../support/eventually.ts";
 import { manyClusters } from "../support/many-clusters.ts";
 import { freePorts } from "../support/ports.ts";
 import { run } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { downloadDeno, OLDEST_DENO, type Runtime, RUNTIMES } from "../support/runtimes.ts";
 import { redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -49,7 +50,7 @@ describe("one cluster under three runtimes", () => {
     expect(reported.map((runtime) => runtime?.split(" ")[0]?.toLowerCase())).toEqual([...runtimes]);
   });
 
-  test.each(RUNTIMES)(
+  test.each(variants(RUNTIMES, 2))(
     "a master under %s is killed, its replica is promoted, and it rejoins as a replica",
     async (runtime) => {
       const master = servers[RUNTIMES.indexOf(runtime)]!;
@@ -95,7 +96,7 @@ test("under the oldest supported Deno, file locks are exclusive per path until r
 }, 60_000);
 
 /** A sample of the conformance tests. The long suite (test/long) runs all of them. */
-const CONFORMANCE_FILES = ["connection", "malformed", "transactions"];
+const CONFORMANCE_FILES = variants(["connection", "malformed", "transactions"], 0);
 
 test.each(["deno", "node"] as const)(
   "under %s, a server replies as redis-server does",

@@ -4,6 +4,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Random, seeded } from "../support/random.ts";
+import { variants } from "../support/repetitions.ts";
 import { startSlotmesh } from "../support/servers.ts";
 
 const CALLS = Number(process.env["SLOTMESH_CASES"] ?? 6);
@@ -91,7 +92,7 @@ function scriptOf(random: Random, name: string): string {
   ]);
 }
 
-test.each(["bun", "node"] as const)(
+test.each(variants(["bun", "node"] as const, 0))(
   "no call with extreme arguments crashes a node under %s",
   async (runtime) => {
     const flags = { "lua-memory-limit": "20mb", "busy-reply-threshold": 20, loglevel: "warning" };

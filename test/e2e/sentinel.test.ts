@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { fileScope, type Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
+import { variants } from "../support/repetitions.ts";
 import { replicationInfo } from "../support/replication.ts";
 import { plain } from "../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
@@ -71,7 +72,7 @@ const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers:
   [["redis", "redis", "redis"], ["slotmesh", "slotmesh"]],
 ]; // prettier-ignore
 
-describe.each(GROUPS)("sentinels %p monitoring servers %p", (sentinelKinds, serverKinds) => {
+describe.each(variants(GROUPS, 0, 2))("sentinels %p monitoring servers %p", (sentinelKinds, serverKinds) => {
   test.concurrent(
     "fail over a master after kill -9, and the master rejoins as a replica",
     async () => {

@@ -17,6 +17,7 @@ import { Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { freePort } from "../support/ports.ts";
 import { type ExitResult, run, spawn } from "../support/process.ts";
+import { variants } from "../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -58,12 +59,18 @@ async function loadedValue(dir: string, isOurs: boolean): Promise<unknown> {
 }
 
 describe("a backup taken through a pipe", () => {
-  test.each([
-    ["redis-server", "yes"],
-    ["redis-server", "no"],
-    ["ours", "yes"],
-    ["ours", "no"],
-  ] as const)(
+  test.each(
+    variants(
+      [
+        ["redis-server", "yes"],
+        ["redis-server", "no"],
+        ["ours", "yes"],
+        ["ours", "no"],
+      ] as const,
+      2,
+      3,
+    ),
+  )(
     "from %s with repl-diskless-sync %s loads in both slotmesh and redis-server",
     async (source, diskless) => {
       const flags = { "repl-diskless-sync": diskless, "repl-diskless-sync-delay": 0 };

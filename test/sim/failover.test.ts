@@ -6,6 +6,7 @@ import { FLAG_FAIL } from "../../src/cluster/bus/message.ts";
 import { addFlags, hasFailed, isMaster, isReplica } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
+import { repetitions } from "../support/repetitions.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
@@ -25,7 +26,7 @@ const takesOver = (world: World, name: string): (() => boolean) => {
 
 describe("master failure", () => {
   test("the majority marks a crashed master as FAIL and its replica takes over its slots", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       const dead = world.node("m0").id;
       world.crash("m0");
@@ -48,7 +49,7 @@ describe("master failure", () => {
   });
 
   test("a replaced master never serves its former slots after a restart", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 50] });
       world.crash("m0");
       world.runUntil(takesOver(world, "r0"), FAILOVER_MS);
@@ -66,7 +67,7 @@ describe("master failure", () => {
   });
 
   test("a master that was replaced while paused never serves its former slots after it resumes", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 50] });
       world.pause("m0");
       world.runUntil(takesOver(world, "r0"), FAILOVER_MS + TIMEOUT_MS);
@@ -87,7 +88,7 @@ describe("master failure", () => {
   });
 
   test("a resumed replica ignores stale FAIL messages about a master that has recovered", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       world.pause("r0");
       world.partition(["m0"]);
@@ -102,7 +103,7 @@ describe("master failure", () => {
   });
 
   test("two masters that crash together are replaced in quick succession", () => {
-    for (let seed = 1; seed <= 50; seed++) {
+    for (let seed = 1; seed <= repetitions(5, 50); seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 60], compact: true });
       world.run(1000);
       world.crash("m0");
@@ -131,7 +132,7 @@ describe("master failure", () => {
   });
 
   test("a node clears a late FAIL flag for a healthy master after two node timeouts", () => {
-    for (let seed = 1; seed <= 40; seed++) {
+    for (let seed = 1; seed <= repetitions(4, 40); seed++) {
       const world = new World({ seed, masters: 9, delayMs: [1, 60], compact: true });
       const late = world.node("m1");
       const seen = late.machine.state.nodes.get(world.node("m0").id)!;
@@ -152,7 +153,7 @@ describe("master failure", () => {
   });
 
   test("the replica with the highest offset is promoted", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = new World({ seed, masters: 3, replicas: 6 });
       world.node("m0").offset = 5000;
       world.run(2500);
@@ -232,7 +233,7 @@ describe("master failure", () => {
   });
 
   test("a replica with the previous master's data replaces a promoted sibling that it never reached", () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 5); seed++) {
       const world = new World({ seed, masters: 3, replicas: 6 });
       world.crash("m0");
       const siblings = [world.node("r0"), world.node("r3")];
@@ -246,7 +247,7 @@ describe("master failure", () => {
   });
 
   test("a master that crashes during a total network outage is replaced soon after the outage ends", () => {
-    for (let seed = 1; seed <= 12; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 12); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
       world.run(2000);
       for (const a of world.nodes) for (const b of world.nodes) if (a !== b) world.cut(a.name, b.name);
@@ -290,7 +291,7 @@ describe("master failure", () => {
 
 describe("elections", () => {
   test("the first election succeeds, whichever node detects the failure first", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 300] });
       // Each node detects the failure with its own PING, so the detection times differ by up to half a node
       // timeout. When the first nodes reach the FAIL quorum, many voters have not detected the failure yet.
@@ -301,7 +302,7 @@ describe("elections", () => {
   });
 
   test("concurrent elections in several shards all succeed", () => {
-    for (let seed = 1; seed <= 8; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 8); seed++) {
       const world = new World({ seed, masters: 8, replicas: 16, delayMs: [1, 5] });
       for (const name of ["m0", "m1", "m2"]) world.crash(name);
       const isServed = (slot: number): boolean => world.ownerOf(slot)?.startsWith("r") === true;
@@ -381,7 +382,7 @@ describe("failure of a majority of masters", () => {
 
 describe("network partitions", () => {
   test("the minority side stops serving and the majority side replaces its masters", () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 5); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       world.partition(["m0", "r1"]);
       world.runUntil(takesOver(world, "r0"), FAILOVER_MS + TIMEOUT_MS);
@@ -464,7 +465,7 @@ const isMasterNow = ({ machine }: SimNode): boolean => isMaster(machine.state.my
 
 test("sibling replicas do not split the vote after waiting for another shard's election", () => {
   const waitsMs: number[] = [];
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= repetitions(3, 30); seed++) {
     const world = new World({ seed, masters: 5, replicas: 10, delayMs: [1, 60], compact: true });
     world.crash("m0", false);
     world.crash("m1", false);
@@ -475,7 +476,7 @@ test("sibling replicas do not split the vote after waiting for another shard's e
 });
 
 test("a replica that is assigned to an already failed master is not promoted", () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 10); seed++) {
     const world = new World({ seed, masters: 3, replicas: 2, delayMs: [1, 20], compact: true });
     const { id } = world.node("m2");
     world.run(1000);
@@ -493,7 +494,7 @@ test.each([
 ] as const)(
   "voters that prefer different sibling replicas converge on one: %s",
   (_, seeds, withinMs, shape) => {
-    for (let seed = 1; seed <= seeds; seed++) {
+    for (let seed = 1; seed <= repetitions(3, seeds); seed++) {
       const world = new World({ seed, ...shape, delayMs: [1, 60] });
       world.run(1000);
       const { id } = world.node("m0");
@@ -513,7 +514,7 @@ test.each([
 
 describe("CLUSTER FAILOVER", () => {
   test("the replica and its master swap roles, with writes paused until the swap is complete", () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 5); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       world.node("m0").offset = 1234;
       expect(world.ask("r0", { type: "failover", how: "normal" })).toEqual({ status: "OK" });
@@ -528,7 +529,7 @@ describe("CLUSTER FAILOVER", () => {
   });
 
   test("an immediate failback succeeds although the new master does not know its new replica yet", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
       world.node("m0").offset = 14; // the size of one replication PING, which a real master would have sent
       world.ask("r0", { type: "failover", how: "normal" });
@@ -552,7 +553,7 @@ describe("CLUSTER FAILOVER", () => {
   });
 
   test("concurrent failovers in all shards get distinct epochs", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 60] });
       for (const name of ["r0", "r1", "r2"])
         world.later(world.random() * 100, () => world.ask(name, { type: "failover", how: "normal" }));

@@ -4,6 +4,7 @@ import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { formatNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { hasFailed } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";
+import { repetitions } from "../support/repetitions.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
@@ -52,7 +53,7 @@ describe("convergence after CLUSTER MEET", () => {
   });
 
   test("six nodes converge when delays of 1 to 20 ms reorder packets across links", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = createUnjoined(6, 0, seed, true, [1, 20]);
       world.run(150);
       world.meetAll();
@@ -61,7 +62,7 @@ describe("convergence after CLUSTER MEET", () => {
   });
 
   test("six nodes converge while links keep breaking", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = createUnjoined(6, 0, seed, true, [1, 20]);
       world.run(150);
       world.meetAll();
@@ -74,7 +75,7 @@ describe("convergence after CLUSTER MEET", () => {
   });
 
   test("nodes converge when each meets only the previous node", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = createUnjoined(6, 0, seed, true);
       world.run(150);
       for (const [i, node] of world.nodes.slice(1).entries()) {
@@ -101,7 +102,7 @@ describe("convergence after CLUSTER MEET", () => {
 
 test("masters that start with the same epoch end up with distinct epochs", () => {
   for (const count of [2, 6, 12]) {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 5); seed++) {
       const world = createUnjoined(count, 0, seed, false, [1, 15]);
       world.run(150);
       world.meetAll();

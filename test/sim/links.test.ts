@@ -4,6 +4,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { bytesOf } from "../../src/resp/byte-text.ts";
 import { World } from "./world.ts";
+import { repetitions } from "../support/repetitions.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
@@ -35,7 +36,7 @@ describe("two slotmesh nodes share one connection", () => {
   });
 
   test("after simultaneous connects and after many broken connections", () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 20); seed++) {
       const world = new World({ seed, masters: 6, delayMs: [1, 20], compact: true });
       world.run(1000);
       expect(connectionCount(world)).toBe(15);
@@ -63,7 +64,7 @@ describe("two slotmesh nodes share one connection", () => {
 });
 
 test("no Pub/Sub message is lost while two connections are merged into one", () => {
-  for (let seed = 1; seed <= 200; seed++) {
+  for (let seed = 1; seed <= repetitions(20, 200); seed++) {
     const world = new World({ seed, masters: 2, delayMs: [1, 30], compact: true });
     world.crash("m1");
     world.run(100);
@@ -97,7 +98,7 @@ test("no Pub/Sub message is lost while two connections are merged into one", () 
 });
 
 test("a node that supports only Redis's format has two connections per peer, whatever it supported before a restart", () => {
-  for (let seed = 1; seed <= 10; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 10); seed++) {
     const world = new World({ seed, masters: 3, delayMs: [1, 20], compact: true });
     world.run(1000);
     for (const speaksCompact of [false, true]) {
@@ -115,7 +116,7 @@ test("a node that supports only Redis's format has two connections per peer, wha
 });
 
 test("both ends detect a silently dropped connection and reconnect", () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 20); seed++) {
     const world = new World({ seed, masters: 3, nodeTimeoutMs: 2000, compact: true });
     world.run(1000);
     const [connection] = world.node("m0").connections;

@@ -3,6 +3,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { bytesOf } from "../../src/resp/byte-text.ts";
 import { pickSeed, Random } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { subscriptionKeyOf } from "./subscribers.ts";
 import { World } from "./world.ts";
 
@@ -123,7 +124,7 @@ describe("a subscribing client", () => {
   });
 
   const first = pickSeed();
-  const runs = Number(process.env["SLOTMESH_RUNS"] ?? 12);
+  const runs = Number(process.env["SLOTMESH_RUNS"] ?? repetitions(2, 12));
 
   test.each(Array.from({ length: runs }, (_, i) => first + i))(
     "receives every message published on any node after the confirmation, seed %d",

@@ -4,6 +4,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
+import { repetitions } from "../support/repetitions.ts";
 import { startMigration, SLOTS } from "./atomic-migration/faults.ts";
 import { verifyConvergence } from "./atomic-migration/convergence.ts";
 import type { Script } from "./script.ts";
@@ -23,7 +24,7 @@ function start(seed: number, masters = 3, options: Partial<WorldOptions> = {}): 
 
 test("a replica that is elected while its master imports or exports slots gets a different epoch", () => {
   for (const name of ["r0", "r1"]) {
-    for (let seed = 1; seed <= 15; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 15); seed++) {
       const world = start(seed);
       startMigration(world, "m0", "m1");
       world.run(new Random(seed).between(0, 150));
@@ -48,7 +49,7 @@ test("a migration in a minority partition waits, even if the partition is new, a
 });
 
 test("a source that lost power recovers the pending transfer from its dataset and resolves it", () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 5); seed++) {
     const world = start(seed);
     startMigration(world, "m0", "m1");
     const { state } = world.node("m1").machine;
@@ -75,7 +76,7 @@ test("continuous migrations do not delay a failover, and they continue after it"
     }
   }
   let moves = 0;
-  for (let seed = 1; seed <= 15; seed++) {
+  for (let seed = 1; seed <= repetitions(2, 15); seed++) {
     const random = new Random(seed);
     const world = start(seed);
     const end = world.spawn(keepMoving(world, random));
@@ -96,7 +97,7 @@ describe("a replica of the source is elected promptly although the masters have 
   const isElected = (world: World) => (): boolean => isMaster(world.node("r0").machine.state.myself);
 
   test.each([300, 2000, 15_000])("when the migration is cancelled, node timeout %i ms", (nodeTimeoutMs) => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 5); seed++) {
       const world = start(seed, 3, { nodeTimeoutMs });
       const move = startMigration(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);
@@ -109,7 +110,7 @@ describe("a replica of the source is elected promptly although the masters have 
   });
 
   test("when the source crashes", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= repetitions(2, 10); seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000, options: { fastFail: true } });
       world.run(2500); // fast failure detection needs bus links that are at least 1 s old
       startMigration(world, "m0", "m1");
@@ -120,7 +121,7 @@ describe("a replica of the source is elected promptly although the masters have 
   });
 
   test("when the target is partitioned, before the manual failover times out", () => {
-    for (let seed = 1; seed <= 100; seed++) {
+    for (let seed = 1; seed <= repetitions(10, 100); seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000 });
       startMigration(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);

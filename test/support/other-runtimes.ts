@@ -2,15 +2,16 @@
 // it exits with code 0 and prints nothing.
 import { expect, test } from "bun:test";
 import { run } from "./process.ts";
+import { variants } from "./repetitions.ts";
 import { commandOf } from "./runtimes.ts";
 import { ROOT } from "./servers.ts";
 
 /**
- * Declares one test for Deno and one for Node.
+ * Declares a test for Node, and in the long run also for Deno.
  * @param script name of a file in test/support
  */
 export function testUnderOtherRuntimes(name: string, script: string): void {
-  test.each(["deno", "node"] as const)(
+  test.each(variants(["deno", "node"] as const, 1))(
     `under %s: ${name}`,
     async (runtime) => {
       const { code, output } = await run(commandOf(runtime, `${ROOT}test/support/${script}`), {}, 60_000);

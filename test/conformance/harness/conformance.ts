@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { within } from "../../support/eventually.ts";
 import { Random, pickSeed } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
 import { ownAllSlots, type Server, startRedis, startSubject, subjectIsRedis } from "../../support/servers.ts";
 import { compareState } from "./state.ts";
@@ -14,7 +15,10 @@ import { chosenStream, keptSteps, saveStream, shrink } from "./saved-stream.ts";
 import { compareStream, report } from "./stream.ts";
 
 export interface ConformanceOptions {
-  /** Number of steps per test. Default: 4000. SLOTMESH_STEPS overrides it. */
+  /**
+   * Number of steps per test in the long run. The default run takes a sixth of them. Default: 4000.
+   * SLOTMESH_STEPS overrides the number.
+   */
   readonly steps?: number;
   readonly modes?: readonly Mode[];
   /** True to also compare the whole keyspace after the last step. Default: true. */
@@ -67,7 +71,8 @@ async function reserve(server: Server, bytes: number): Promise<void> {
 }
 
 export function conformance(name: string, generate: Generator, options: ConformanceOptions = {}): void {
-  const count = Number(process.env["SLOTMESH_STEPS"] ?? options.steps ?? DEFAULT_STEPS);
+  const { steps: longCount = DEFAULT_STEPS } = options;
+  const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 6), longCount));
   const saved = chosenStream();
   for (const mode of options.modes ?? (["alone", "cluster"] as const)) {
     describe(`${name}, ${mode}`, () => {

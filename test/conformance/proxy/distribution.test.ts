@@ -11,11 +11,12 @@ import { hasNutcracker, poolText, startNutcracker } from "../../support/nutcrack
 import { shardsOf, startShard } from "../../support/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const md5 = (bytes: Uint8Array): Uint8Array => createHash("md5").update(bytes).digest();
-const KEYS = Number(process.env["SLOTMESH_KEYS"] ?? 4000);
+const KEYS = Number(process.env["SLOTMESH_KEYS"] ?? repetitions(400, 4000));
 
 /**
  * Variants of the `servers` setting: with and without names (including non-ASCII ones), on TCP ports and Unix

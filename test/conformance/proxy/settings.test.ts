@@ -12,6 +12,7 @@ import { shardsOf, startShard } from "../../support/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { serverLines, startProxy } from "../../support/proxy.ts";
+import { variants } from "../../support/repetitions.ts";
 import { plain, printable } from "../../support/resp.ts";
 import { SOCKET_RUNTIMES, TESTED_RUNTIME } from "../../support/runtimes.ts";
 import { startRedis } from "../../support/servers.ts";
@@ -63,7 +64,7 @@ test("clients and shards can use Unix sockets", async () => {
   expect(() => statSync(listen)).toThrow("ENOENT");
 });
 
-test.each(["ketama", "modula"])(
+test.each(variants(["ketama", "modula"], 0))(
   "a failed shard is ejected, and its keys are rerouted as in Twemproxy until it returns (%s)",
   async (distribution) => {
     const ports = await freePorts(3);

@@ -2,9 +2,10 @@
 // first seed and SLOTMESH_RUNS the number of seeds. The long test group runs 2000 seeds.
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { failuresOf } from "./faults.ts";
 
-const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 100);
+const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? repetitions(10, 100));
 
 // The timeout is long because simulations are CPU-bound and can be slow on a busy machine.
 test(`the sentinels keep their invariants under random faults and converge, ${RUNS} seeds`, () => {

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const READS: Readonly<Record<string, (key: string) => readonly [EngineName, ...string[]]>> = {
   string: (key) => ["get", key],
@@ -91,7 +92,7 @@ test("keys can be created, modified and deleted during a defragmentation pass", 
     const kinds = ["list", "hash", "zset", "stream"];
     const { wasm } = space.memory;
     let isDefragRunning = false;
-    for (let i = 0; i < 30_000; i++) {
+    for (let i = 0; i < repetitions(10_000, 30_000); i++) {
       const key = `{t}${random.below(900)}`;
       const shrinks = i % 10_000 > 5000;
       if (random.chance(shrinks ? 0.2 : 0.6)) {

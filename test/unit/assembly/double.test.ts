@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { compileParts } from "../../support/parts.ts";
 import { seeded, type Random } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const parts = compileParts("base/double", "base/doubletext");
 const AT = 65536 * 20;
@@ -80,7 +81,7 @@ function double(random: Random): number {
 
 test("a double is formatted like %.17g and parses back to the same value", () =>
   seeded((random) => {
-    for (let i = 0; i < 300_000; i++) {
+    for (let i = 0; i < repetitions(30_000, 300_000); i++) {
       const value = double(random);
       const text = render(value);
       const read = parse(text);
@@ -95,7 +96,7 @@ test("a decimal of any length parses as the nearest double", () =>
   seeded((random) => {
     const digits = (count: number): string =>
       Array.from({ length: count }, () => (random.chance(0.3) ? 0 : random.below(10))).join("");
-    for (let i = 0; i < 300_000; i++) {
+    for (let i = 0; i < repetitions(30_000, 300_000); i++) {
       const whole = digits(random.pick([0, 1, 1, 3, 10, 18, 25, random.below(60)]));
       const part = digits(random.pick([0, 1, 2, 9, 17, random.below(50)]));
       if (whole + part === "") continue;

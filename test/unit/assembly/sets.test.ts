@@ -5,6 +5,7 @@ import * as abi from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../../src/resp/errors.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { bytesOf, Keyspace } from "../../support/keyspace.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 /** Returns the bulk strings of a reply, skipping array and set headers. */
 function bulks(reply: string | number): string[] {
@@ -231,15 +232,16 @@ test("SRANDMEMBER samples uniformly", () => {
   for (const [member, count] of drawn) expect([member, Math.abs(count - 800) < 175]).toEqual([member, true]);
 });
 
-test("removing all 200 000 members of a set frees all of its memory", () => {
+test("removing all members of a large set frees all of its memory", () => {
+  const count = repetitions(20_000, 200_000);
   const space = new Keyspace(7);
   space.put("other", "x");
   // The current request also uses memory, so run a request before measuring the baseline.
-  space.run("srem", "s", "member:199999");
+  space.run("srem", "s", `member:${count - 1}`);
   const before = space.memory.usedBytes;
-  for (let i = 0; i < 200_000; i++) space.run("sadd", "s", `member:${i}`);
-  for (let i = 0; i < 199_990; i++) space.run("srem", "s", `member:${i}`);
+  for (let i = 0; i < count; i++) space.run("sadd", "s", `member:${i}`);
+  for (let i = 0; i < count - 10; i++) space.run("srem", "s", `member:${i}`);
   expect(space.memory.usedBytes - before).toBeLessThan(4096);
-  for (let i = 199_990; i < 200_000; i++) space.run("srem", "s", `member:${i}`);
+  for (let i = count - 10; i < count; i++) space.run("srem", "s", `member:${i}`);
   expect(space.memory.usedBytes).toBe(before);
 });

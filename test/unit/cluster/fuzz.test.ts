@@ -6,9 +6,10 @@ import type { Body, GossipEntry, Header } from "../../../src/cluster/bus/message
 import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import type { ClusterRequest } from "../../../src/cluster/requests/request.ts";
 import { pickSeed, Random } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { A, B, C, D, OneNode, THREE_MASTERS } from "./one-node.ts";
 
-const RUNS = 40;
+const RUNS = repetitions(8, 40);
 const EVENTS = 400;
 const IDS = [A, B, C, D, "e".repeat(40), "f".repeat(40), "0".repeat(40)];
 

@@ -5,6 +5,7 @@ import { addLongDoubles, parseLongDouble, printLongDouble } from "../../../src/c
 import { fileScope } from "../../support/cleanup.ts";
 import { type Client } from "../../support/client.ts";
 import { type Random, seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { plain } from "../../support/resp.ts";
 import { startRedis } from "../../support/servers.ts";
 
@@ -81,7 +82,7 @@ function number(random: Random): string {
 
 test("sums of random numbers match redis-server", async () => {
   await seeded(async (random) => {
-    for (let round = 0; round < 20; round++) {
+    for (let round = 0; round < repetitions(3, 20); round++) {
       await compareWithRedis(Array.from({ length: 1000 }, () => [number(random), number(random)] as const));
     }
   });

@@ -6,6 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { InProcess, type Record } from "../../support/inprocess.ts";
 import { type Random, seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { ReplyReader } from "../../support/resp.ts";
 import { startRedis } from "../../support/servers.ts";
 
@@ -165,21 +166,21 @@ async function compareWithRedis(requests: readonly (readonly string[])[]): Promi
 
 test("string and key commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
-    for (let round = 0; round < 40; round++)
+    for (let round = 0; round < repetitions(5, 40); round++)
       await compareWithRedis([...random.shuffle(REQUESTS), ...random.shuffle(REQUESTS)]);
   });
 });
 
 test("list commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
-    for (let round = 0; round < 20; round++)
+    for (let round = 0; round < repetitions(3, 20); round++)
       await compareWithRedis([...random.shuffle(LIST_REQUESTS), ...random.shuffle(LIST_REQUESTS)]);
   });
 });
 
 test("RESTORE commands in random order propagate the same as in redis-server", async () => {
   await seeded(async (random: Random) => {
-    for (let round = 0; round < 20; round++)
+    for (let round = 0; round < repetitions(3, 20); round++)
       await compareWithRedis([...random.shuffle(RESTORES), ...random.shuffle(RESTORES)]);
   });
 });

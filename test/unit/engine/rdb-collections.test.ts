@@ -18,6 +18,7 @@ import {
   text,
   zsetForms,
 } from "../../support/rdbforms.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { Budgets, readAll } from "../../support/restores.ts";
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
@@ -160,7 +161,7 @@ describe("serialized collections", () => {
       fixture.restore(setForms(["a"])[0]!);
       fixture.keys.delete(fixture.key);
       fixture.settle();
-      for (let i = 0; i < 6000; i++) {
+      for (let i = 0; i < repetitions(1000, 6000); i++) {
         const value = Uint8Array.from(random.pick(randomForms(random)));
         for (let n = random.below(4); n >= 0; n--) {
           const at = random.chance(0.3)
@@ -226,7 +227,7 @@ test("a RESTORE or COPY that runs out of memory changes nothing and leaks nothin
     for (const value of values) {
       unlimited.restore(value);
       const digest = unlimited.digest();
-      for (let i = 0; i < 12; i++) {
+      for (let i = 0; i < repetitions(3, 12); i++) {
         const fixture = new Fixture(2 ** 20 * 3 + 65536 * random.below(40));
         const before = fixture.settle();
         let restoredDigest = "";

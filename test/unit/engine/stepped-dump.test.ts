@@ -8,6 +8,7 @@ import type { Slice } from "../../../src/resp/reply.ts";
 import { BigValues, DATABASE, textOf, WHOLE } from "../../support/big-values.ts";
 import { bytesOf } from "../../support/keyspace.ts";
 import { Random, seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const hash = (bytes: Uint8Array): string => `${bytes.length} ${Bun.hash(bytes).toString(16)}`;
 
@@ -95,7 +96,7 @@ describe("an incremental DUMP", () => {
     await seeded((random) => {
       let movedCount = 0;
       // Defragmentation moves little in some rounds, so add rounds until it has moved enough.
-      for (let round = 0; round < 4 || (movedCount <= 1000 && round < 40); round++) {
+      for (let round = 0; round < repetitions(1, 4) || (movedCount <= 1000 && round < 40); round++) {
         const fixture = new Fixture(random);
         const keys = Array.from({ length: 12 }, (_, i) => `{t}${i}`);
         // After each key, create another key that is deleted below. Memory becomes sparse, so defragmentation

@@ -14,6 +14,7 @@ import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/clus
 import { addRanges, emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { message } from "../../../support/bus-messages.ts";
 import { feed } from "../../../support/frames.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const COMPACT = 0xc6;
 
@@ -101,7 +102,7 @@ test("any sequence of messages survives encoding and decoding in both directions
       const ends = new LinkPair().negotiate();
       for (const [isCaller, one] of messages) ends.send(isCaller ? ends.caller : ends.called, one);
     }),
-    { numRuns: 200 },
+    { numRuns: repetitions(40, 200) },
   );
 });
 
@@ -307,7 +308,7 @@ test("an array with arbitrary values is either decoded or reported as malformed"
       expect(messages.length).toBe(malformed === undefined ? 1 : 0);
       for (const { body } of messages) types.push(body.type);
     }),
-    { numRuns: 6000 },
+    { numRuns: repetitions(2000, 6000) },
   );
   expect(new Set(types).size).toBeGreaterThan(2);
 });

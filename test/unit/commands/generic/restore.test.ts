@@ -14,6 +14,7 @@ import {
   string,
   zsetForms,
 } from "../../../support/rdbforms.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { type Argument, plain } from "../../../support/resp.ts";
 
 const NOW = 1_700_000_000_000;
@@ -356,7 +357,7 @@ describe("RESTORE's fast path and handler agree", () => {
   test("on a random sequence of requests", () => {
     seeded((random: Random) => {
       const good = smallPayloads();
-      for (let round = 0; round < 10; round++) {
+      for (let round = 0; round < repetitions(2, 10); round++) {
         const both = new Both();
         for (let i = 0; i < 300; i++) {
           const value = random.chance(0.8)
