@@ -17,7 +17,6 @@ export interface Outlet {
   write(bytes: Uint8Array, from: number, to: number): void;
 }
 
-/** Buffers the output of connections until it is written. */
 export interface OutputBuffer {
   /** Buffers bytes for a later write. Returns false if the caller must write them now. */
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean;
@@ -103,7 +102,6 @@ export class GatheredOutput {
 }
 
 export class WriteBatch implements OutputBuffer {
-  /** Hooks that run before any output is written. */
   #beforeWriteHooks: readonly (() => void)[] = [];
   readonly #gathered = new GatheredOutput();
   /** True while a flush is scheduled for the end of this iteration. */
@@ -137,9 +135,8 @@ export class WriteBatch implements OutputBuffer {
   }
 
   /**
-   * Registers a hook that runs before any output is written. This allows a log such as the AOF to be written
-   * before the replies to its changes are sent. The hook is removed when the calling node stops (when its
-   * fault domain ends, see fault-domain.ts).
+   * Registers a hook that runs before any output is written (see server/connections/reply-barrier.ts). The
+   * hook is removed when the caller's fault domain ends.
    * @returns a function that removes the hook
    */
   beforeWrite(work: () => void): () => void {
@@ -157,7 +154,6 @@ export class WriteBatch implements OutputBuffer {
     };
   }
 
-  /** Writes everything buffered so far. */
   flush(): void {
     this.#prepare();
     this.#gathered.write();

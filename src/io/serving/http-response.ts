@@ -12,22 +12,18 @@ export function parseRequestLine(text: string): HttpRequest {
   return { method, path: target.split("?", 1)[0]! };
 }
 
-/**
- * Returns a whole response. The response to HEAD has the headers of a GET and no body.
- * @param type the Content-Type of the body
- */
+/** The response to HEAD has the headers of a GET and no body. */
 export function formatHttpResponse(
   { method }: HttpRequest,
   status: string,
   body: string,
-  type = "application/json",
+  contentType = "application/json",
 ): string {
   const { length } = new TextEncoder().encode(body);
-  const head = `HTTP/1.1 ${status}\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\nConnection: close\r\n\r\n`;
+  const head = `HTTP/1.1 ${status}\r\nContent-Type: ${contentType}\r\nContent-Length: ${length}\r\nConnection: close\r\n\r\n`;
   return method === "HEAD" ? head : head + body;
 }
 
-/** Sends the text, then closes gracefully. */
 export function sendAndClose(connection: Connection, text: string): void {
   connection.send(new TextEncoder().encode(text));
   connection.finish();

@@ -23,15 +23,11 @@ export async function listenOnAll(
     removeOverlappingHosts(hosts).map((word) => listenOn(word, port, options)),
   );
   const listeners = results.flatMap((result) => (result.status === "fulfilled" ? (result.value ?? []) : []));
-  try {
-    for (const result of results) if (result.status === "rejected") throw result.reason;
-    if (listeners.length === 0)
-      throw new StartError(`Failed listening on port ${port}: none of the 'bind' addresses is available`);
-  } catch (error) {
-    for (const listener of listeners) listener.stop();
-    throw error;
-  }
-  return listeners;
+  const failure = results.find((result) => result.status === "rejected");
+  if (failure === undefined && listeners.length > 0) return listeners;
+  for (const listener of listeners) listener.stop();
+  if (failure !== undefined) throw failure.reason;
+  throw new StartError(`Failed listening on port ${port}: none of the 'bind' addresses is available`);
 }
 
 /**

@@ -3,9 +3,9 @@
 
 /** Times up to 2^8 ns are exact. Each doubling after that adds this many buckets. */
 const BUCKETS_PER_DOUBLING = 128;
-/** Times above one second are counted as one second. */
+/** Longer times count as this. */
 const MAX_NS = 1_000_000_000;
-const BUCKETS = 23 * BUCKETS_PER_DOUBLING + BUCKETS_PER_DOUBLING;
+const BUCKETS = 24 * BUCKETS_PER_DOUBLING;
 
 export class Histogram {
   count = 0;

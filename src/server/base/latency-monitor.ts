@@ -19,18 +19,12 @@ export class LatencyMonitor implements LatencyEvents {
     const ms = Math.floor(durationMs);
     if (this.thresholdMs === 0 || ms < this.thresholdMs) return;
     const atSeconds = Math.floor(nowMs() / 1000);
-    let series = this.#series.get(event);
-    if (series === undefined) {
-      series = { event, samples: [], worstMs: 0 };
-      this.#series.set(event, series);
-    }
+    const series = this.#series.get(event) ?? { event, samples: [], worstMs: 0 };
+    this.#series.set(event, series);
     series.worstMs = Math.max(series.worstMs, ms);
     const last = series.samples.at(-1);
-    if (last?.atSeconds === atSeconds) {
-      last.ms = Math.max(last.ms, ms);
-      return;
-    }
-    series.samples.push({ atSeconds, ms });
+    if (last?.atSeconds === atSeconds) last.ms = Math.max(last.ms, ms);
+    else series.samples.push({ atSeconds, ms });
     if (series.samples.length > MAX_SAMPLES) series.samples.shift();
   }
 

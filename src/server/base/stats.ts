@@ -2,7 +2,6 @@
 // module reads no clock, and counting a call allocates nothing.
 import { Histogram } from "./histogram.ts";
 
-/** Rates are means over this many samples. */
 const SAMPLES = 16;
 
 const zeroTotals = () => ({

@@ -3,6 +3,7 @@
 
 /** The array is compacted when at least this many entries, and half of all entries, have been taken. */
 const COMPACT_THRESHOLD = 64;
+const EMPTY = new Uint8Array(0);
 
 export class BufferedChunks {
   #chunks: Uint8Array[] = [];
@@ -46,5 +47,3 @@ export class BufferedChunks {
     this.byteCount = 0;
   }
 }
-
-const EMPTY = new Uint8Array(0);

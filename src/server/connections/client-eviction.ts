@@ -25,17 +25,18 @@ export class ClientEviction {
   /** Called by the cron. */
   evictIfNeeded(clients: Iterable<ClientConnection>): void {
     if (this.#limitBytes === Infinity) return;
-    const counted = [...clients].filter(({ isMemoryCounted }) => isMemoryCounted);
-    const bytesByClient = new Map(counted.map((client) => [client, client.memoryBytes]));
-    let total = counted.reduce((sum, client) => sum + bytesByClient.get(client)!, 0);
+    const counted = [...clients]
+      .filter(({ isMemoryCounted }) => isMemoryCounted)
+      .map((client) => ({ client, bytes: client.memoryBytes }));
+    let total = counted.reduce((sum, { bytes }) => sum + bytes, 0);
     if (total <= this.#limitBytes) return;
-    const candidates = counted.filter(({ isEvictable }) => isEvictable);
-    for (const client of candidates.toSorted((a, b) => bytesByClient.get(b)! - bytesByClient.get(a)!)) {
+    for (const { client, bytes } of counted.toSorted((a, b) => b.bytes - a.bytes)) {
+      if (!client.isEvictable) continue;
       client.close(
         `Evicting client with the highest memory use: all clients use ${total} bytes, above maxmemory-clients`,
       );
       this.stats.totals.evictedClients++;
-      total -= bytesByClient.get(client)!;
+      total -= bytes;
       if (total <= this.#limitBytes) return;
     }
   }

@@ -25,8 +25,6 @@ const MAX_CLUSTER_CLIENTS_REPLY = "-ERR max number of clients + cluster connecti
 /** How long CLIENT LIST reports the peak reply size. */
 const PEAK_RESET_MS = 5_000;
 
-const encoder = new TextEncoder();
-
 export interface ClientsParts {
   readonly config: Config;
   readonly log: Log;
@@ -59,8 +57,11 @@ export class Clients implements ClientHost {
     this.log = parts.log;
     this.outputLimits = new OutputLimits(config);
     this.eviction = new ClientEviction(config, parts.stats);
-    config.onChange("proto-max-bulk-len", () => this.#applyLimitsToAll());
-    config.onChange("client-query-buffer-limit", () => this.#applyLimitsToAll());
+    const applyLimits = (): void => {
+      for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);
+    };
+    config.onChange("proto-max-bulk-len", applyLimits);
+    config.onChange("client-query-buffer-limit", applyLimits);
   }
 
   get count(): number {
@@ -82,7 +83,7 @@ export class Clients implements ClientHost {
     const refusal = this.#rejectionReply(connection);
     if (refusal !== undefined) {
       stats.totals.rejectedConnections++;
-      connection.send(encoder.encode(refusal));
+      connection.send(new TextEncoder().encode(refusal));
       return undefined; // no graceful close: a rejected peer must not keep a file descriptor
     }
     connection.keepAlive(config.number("tcp-keepalive"));
@@ -166,10 +167,6 @@ export class Clients implements ClientHost {
   #applyLimits(client: ClientConnection): void {
     client.decoder.bulkLimit = this.parts.config.number("proto-max-bulk-len");
     client.inputLimit = this.parts.config.number("client-query-buffer-limit");
-  }
-
-  #applyLimitsToAll(): void {
-    for (const client of this.#all.values()) if (!client.isMaster) this.#applyLimits(client);
   }
 
   #rejectionReply(connection: Connection): string | undefined {

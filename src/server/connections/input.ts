@@ -81,10 +81,7 @@ export class Input {
       return;
     }
     memory.bytes.copyWithin(block, from, this.end);
-    this.#block = block;
-    this.#capacity = capacity;
-    this.#from = block;
-    this.end = block + length;
+    this.#use(block, capacity, block, length);
   }
 
   /**
@@ -109,10 +106,7 @@ export class Input {
   /** Makes a detached request the input. The decoder must be between requests. */
   attach({ block, capacity, from, to }: RequestBlock): void {
     this.release();
-    this.#block = block;
-    this.#capacity = capacity;
-    this.#from = from;
-    this.end = to;
+    this.#use(block, capacity, from, to - from);
     this.decoder.resume(from);
   }
 
@@ -121,22 +115,22 @@ export class Input {
     this.#spilled = undefined;
     if (this.#block === 0) return;
     this.arena.memory.free(this.#block);
-    this.#block = 0;
-    this.#capacity = 0;
-    this.end = 0;
-    this.#from = 0;
+    this.#use(0, 0, 0, 0);
+  }
+
+  #use(block: number, capacity: number, from: number, length: number): void {
+    this.#block = block;
+    this.#capacity = capacity;
+    this.#from = from;
+    this.end = from + length;
   }
 
   /** Grows the block, in place if possible. On failure, returns false and changes nothing. */
   #extend(bufferedLength: number, capacity: number): boolean {
     if (this.#block === 0 || this.#from !== this.#block) return false;
     const block = this.arena.memory.wasm.resize(this.#block, bufferedLength, capacity) >>> 0;
-    if (block === 0) return false;
-    this.#block = block;
-    this.#capacity = capacity;
-    this.#from = block;
-    this.end = block + bufferedLength;
-    return true;
+    if (block !== 0) this.#use(block, capacity, block, bufferedLength);
+    return block !== 0;
   }
 
   /** Makes room for `length` more bytes: buffered input moves to the block's start or to a larger block. */
@@ -164,9 +158,7 @@ export class Input {
     }
     if (bufferedLength > 0) memory.bytes.copyWithin(target, this.#from, this.end);
     if (this.#block !== 0 && this.#block !== target) memory.free(this.#block);
-    this.#block = target;
-    this.#from = target;
-    this.end = target + bufferedLength;
+    this.#use(target, this.#capacity, target, bufferedLength);
     return true;
   }
 }

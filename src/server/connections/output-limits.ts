@@ -17,9 +17,7 @@ export class OutputLimits {
   constructor(config: Config) {
     config.watch("client-output-buffer-limit", (limits) => {
       this.#limits = limits;
-      const minHardBytes = Math.min(
-        ...[limits.normal, limits.pubsub].map(({ hardBytes }) => hardBytes || Infinity),
-      );
+      const minHardBytes = Math.min(limits.normal.hardBytes || Infinity, limits.pubsub.hardBytes || Infinity);
       this.checkThresholdBytes = minHardBytes + EXEMPT_BYTES;
     });
   }
@@ -33,10 +31,7 @@ export class OutputLimits {
     const outputBytes = client.outputBytes + Math.max(0, pendingBytes - EXEMPT_BYTES);
     if (hardBytes > 0 && outputBytes >= hardBytes)
       return client.close("overcoming of output buffer limits (client-output-buffer-limit, hard limit)");
-    if (softBytes === 0 || outputBytes < softBytes) {
-      this.#overSoftSinceMs.delete(client);
-      return;
-    }
+    if (softBytes === 0 || outputBytes < softBytes) return void this.#overSoftSinceMs.delete(client);
     const since = this.#overSoftSinceMs.get(client);
     if (since === undefined) this.#overSoftSinceMs.set(client, nowMs);
     else if (nowMs - since > softSeconds * 1000)

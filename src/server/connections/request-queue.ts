@@ -25,19 +25,20 @@ export class RequestQueue {
   count = 0;
   /** Bytes of all requests. */
   length = 0;
-  #capacity = 0;
+  capacityBytes = 0;
   readonly #blocks: Block[] = [];
 
   constructor(private readonly arena: RequestArena) {}
 
-  get capacityBytes(): number {
-    return this.#capacity;
-  }
-
   /** Adds the request that was just decoded. Returns false if out of memory. */
   add(decoder: Decoder, args: Args): boolean {
-    if (decoder.multibulk) return this.#copy(decoder.start, decoder.at - decoder.start);
-    return this.#append(encodeInlineRequest(args));
+    const encoded = decoder.multibulk ? undefined : encodeInlineRequest(args);
+    const at = this.#allocate(encoded?.length ?? decoder.at - decoder.start);
+    if (at === 0) return false;
+    const { bytes } = this.arena.memory; // read after the allocation, which may grow the memory
+    if (encoded === undefined) bytes.copyWithin(at, decoder.start, decoder.at);
+    else bytes.set(encoded, at);
+    return true;
   }
 
   /** Decodes each request into the argv table and calls `visit`. */
@@ -51,25 +52,10 @@ export class RequestQueue {
     }
   }
 
-  /** Empties the queue and frees its memory. */
   release(): void {
     for (const { ptr } of this.#blocks) this.arena.memory.free(ptr);
     this.#blocks.length = 0;
-    this.count = this.length = this.#capacity = 0;
-  }
-
-  #copy(from: number, length: number): boolean {
-    const at = this.#allocate(length);
-    if (at === 0) return false;
-    this.arena.memory.bytes.copyWithin(at, from, from + length);
-    return true;
-  }
-
-  #append(bytes: Uint8Array): boolean {
-    const at = this.#allocate(bytes.length);
-    if (at === 0) return false;
-    this.arena.memory.bytes.set(bytes, at);
-    return true;
+    this.count = this.length = this.capacityBytes = 0;
   }
 
   /** Returns the address for the next request, or 0 if out of memory. */
@@ -82,7 +68,7 @@ export class RequestQueue {
       if (ptr === 0) return 0;
       block = { ptr, capacity, length: 0 };
       this.#blocks.push(block);
-      this.#capacity += capacity;
+      this.capacityBytes += capacity;
     }
     const at = block.ptr + block.length;
     block.length += length;
