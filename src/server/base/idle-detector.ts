@@ -24,7 +24,7 @@ export class IdleDetector {
 
   constructor(stats: Stats, table: CommandTable) {
     this.#stats = stats;
-    this.#keepaliveIds = KEEPALIVES.flatMap((name) => table.named(name)?.id ?? []); // a sentinel has no REPLCONF
+    this.#keepaliveIds = KEEPALIVES.flatMap((name) => table.named(name)?.id ?? []); // Sentinel lacks one
   }
 
   get isIdle(): boolean {

@@ -136,7 +136,8 @@ export class Shutdown {
 
   /** Saves a large data set in the background with all clients paused, so that a second signal is handled. */
   #saveAndExit(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
-    if (this.#awaitsScript(request, callbacks)) return; // it may have started to write while replicas were awaited
+    // A script may have started to write during the wait for replicas.
+    if (this.#awaitsScript(request, callbacks)) return;
     const { changes, conditions, keys, log, pauses, persistence } = this.parts;
     if (!this.#mustSave(request) || conditions.isLoading || keys.total() <= MAX_BLOCKING_SAVE_KEYS)
       return this.#exit(request, callbacks);

@@ -9,7 +9,7 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { Pushes } from "./pushes.ts";
 import type { Stats } from "../base/stats.ts";
 
-export interface BlockHandlers {
+interface BlockHandlers {
   readonly on?: BlockedOn;
   /** Writes the timeout reply. Without it, neither a timeout nor CLIENT UNBLOCK ends the wait. */
   readonly timedOut?: (reply: Reply) => void;
@@ -96,9 +96,8 @@ export class BlockedClients {
 
   /** Call when the node becomes a replica, where the awaited events no longer occur. */
   disconnectAll(): void {
-    for (const [client, { handlers }] of this.#entries) {
+    for (const [client, { handlers }] of this.#entries)
       if (handlers.timedOut !== undefined) this.unblockForRoleChange(client);
-    }
   }
 
   /** Replies with an error and closes the client, which waits for an action of a master. */
@@ -135,8 +134,6 @@ export class BlockedClients {
   }
 }
 
-function throwing(error: ReplyError): () => void {
-  return () => {
-    throw error;
-  };
-}
+const throwing = (error: ReplyError) => (): never => {
+  throw error;
+};

@@ -27,7 +27,7 @@ const VERBS = {
   shard: ["ssubscribe", "sunsubscribe"],
 } as const satisfies Record<SubscriptionKind, readonly [string, string]>;
 
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+export const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const typeByte = (protocol: 2 | 3): string => (protocol === 3 ? ">" : "*");
 /** The start of a message, after the type byte. */
 const HEADS = { channel: `3\r\n${bulk("message")}`, shard: `3\r\n${bulk("smessage")}` } as const;
@@ -62,19 +62,10 @@ interface PubSubCluster {
   subscribed(key: SubscriptionKey): void;
 }
 
+/** True if the slot is served elsewhere, or this node is no longer its master, or its owner is gone. */
 function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
-  switch (now) {
-    case "self":
-      return false;
-    case "master":
-      return before === "self";
-    case "other":
-      return true;
-    case "unassigned":
-      return before !== "unassigned";
-    default:
-      return now satisfies never;
-  }
+  if (now === "master") return before === "self";
+  return now === "other" || (now === "unassigned" && before !== "unassigned");
 }
 
 export class NodePubSub implements PubSub {

@@ -141,8 +141,7 @@ export class Pushes {
   #flush(): void {
     for (const client of this.#pendingClients) {
       const runs = client.pushes;
-      if (!client.isFinishing)
-        client.push(runs.length === 2 ? this.#bytes(runs[0]!, runs[1]!) : this.#joined(runs));
+      if (!client.isFinishing) client.push(this.#joined(runs));
       runs.length = 0;
     }
     this.#pendingClients.length = 0;

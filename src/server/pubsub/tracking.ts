@@ -18,6 +18,7 @@ import { NEEDS_TRACKING, type Gates } from "../base/gates.ts";
 import type { Config } from "../../config/config.ts";
 import type { KeyFeed, KeyListener } from "../writes/key-feed.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
+import { bulk } from "./pubsub.ts";
 import { TrackingTable } from "./tracking-table.ts";
 
 /** Keys evicted from an oversized table per call, multiplied by the number of consecutive calls. */
@@ -30,7 +31,6 @@ const HEAD = ">2\r\n$10\r\ninvalidate\r\n";
 /** A subscribed RESP2 client receives invalidations as messages of this channel. */
 const MESSAGE_HEAD = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n";
 const nullFor = (protocol: 2 | 3): string => (protocol === 3 ? "_\r\n" : "$-1\r\n");
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const listOf = (keys: readonly string[]): string => `*${keys.length}\r\n${keys.map(bulk).join("")}`;
 const brokenRedirectPush = (id: number): string => `>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`;
 
@@ -269,11 +269,8 @@ export class KeyTracking implements Tracking, KeyListener {
       return;
     }
     this.#overLimitCount++;
-    for (
-      let effort = EVICTIONS_PER_CALL * this.#overLimitCount;
-      effort > 0 && this.#table.keyCount > this.maxKeys;
-      effort--
-    ) {
+    let effort = EVICTIONS_PER_CALL * this.#overLimitCount;
+    while (effort-- > 0 && this.#table.keyCount > this.maxKeys) {
       const key = this.#table.oldest;
       if (key !== undefined) this.#invalidate(key);
     }

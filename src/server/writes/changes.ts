@@ -18,6 +18,8 @@ import { encodeAround, encodeRequest, type Part } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { LogUnit } from "./log-unit.ts";
 
+type RecordPart = string | Slice | Uint8Array;
+
 const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
 const SLOT = STATE_SLOT >> 2;
 
@@ -71,7 +73,7 @@ export class Changes {
     this.#count += count;
   }
 
-  propagate(database: number, parts: readonly (string | Slice | Uint8Array)[]): void {
+  propagate(database: number, parts: readonly RecordPart[]): void {
     this.#count++;
     this.#isRewritten = true;
     this.handleEvents();
@@ -112,7 +114,8 @@ export class Changes {
   propagateRewritten(count: number, database: number): void {
     this.sinceSave += count;
     this.handleEvents();
-    if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return; // XREADGROUP may have no record
+    // XREADGROUP may leave no record.
+    if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return;
     this.flush();
     const isSeveral = this.#unit.isEmpty && this.#hasSeveralRecords();
     this.loggedWrites++;
@@ -152,18 +155,14 @@ export class Changes {
     return { head: memory.bytes.slice(from, ptr), blocks, tail: memory.bytes.slice(ptr + length, to) };
   }
 
-  #encoded(parts: readonly (string | Slice | Uint8Array)[]): LogRecord {
+  #encoded(parts: readonly RecordPart[]): LogRecord {
     const { copiedArgument } = this;
     const at = copiedArgument === undefined ? -1 : parts.findIndex((part) => isSame(part, copiedArgument));
-    const owned = (part: string | Slice | Uint8Array): Part => this.#owned(part);
+    const owned = (part: RecordPart): Part => this.#owned(part);
     if (copiedArgument === undefined || at < 0) return encodeRequest(parts.map(owned));
     this.copiedArgument = undefined;
-    const around = encodeAround(
-      parts.slice(0, at).map(owned),
-      copiedArgument.length,
-      parts.slice(at + 1).map(owned),
-    );
-    return { ...around, blocks: copiedArgument.blocks };
+    const { length, blocks } = copiedArgument;
+    return { ...encodeAround(parts.slice(0, at).map(owned), length, parts.slice(at + 1).map(owned)), blocks };
   }
 
   /** Drains the engine's key events to the listener, and logs a DEL for each expired or evicted key. */
@@ -258,13 +257,11 @@ export class Changes {
     this.#unit.append(database, this.memory.slot, encodeRequest(parts), false, isMessage);
   }
 
-  #owned(part: string | Slice | Uint8Array): Part {
+  #owned(part: RecordPart): Part {
     return typeof part === "string" || part instanceof Uint8Array ? part : this.memory.copy(part);
   }
 }
 
-function isSame(part: string | Slice | Uint8Array, { ptr, length }: Slice): boolean {
-  return (
-    !(typeof part === "string" || part instanceof Uint8Array) && part.ptr === ptr && part.length === length
-  );
+function isSame(part: RecordPart, { ptr, length }: Slice): boolean {
+  return typeof part !== "string" && "ptr" in part && part.ptr === ptr && part.length === length;
 }

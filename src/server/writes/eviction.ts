@@ -68,16 +68,9 @@ export class Eviction {
     this.#emptyBytes = memory.usedBytes;
     config.watch("maxmemory", (bytes) => (this.#maxMemoryBytes = bytes));
     config.onChange("maxmemory", () => parts.cron.wake());
-    config.watch(
-      "maxmemory-eviction-tenacity",
-      (tenacity) => (this.#timeLimitUs = evictionTimeLimitUs(tenacity)),
-    );
-    config.watch("lfu-log-factor", (factor) =>
-      memory.setU32(STATE_LFU_LOG_FACTOR, Math.min(factor, MAX_U32)),
-    );
-    config.watch("lfu-decay-time", (minutes) =>
-      memory.setU32(STATE_LFU_DECAY_MINUTES, Math.min(minutes, MAX_U32)),
-    );
+    config.watch("maxmemory-eviction-tenacity", (level) => (this.#timeLimitUs = evictionTimeLimitUs(level)));
+    config.watch("lfu-log-factor", (n) => memory.setU32(STATE_LFU_LOG_FACTOR, Math.min(n, MAX_U32)));
+    config.watch("lfu-decay-time", (n) => memory.setU32(STATE_LFU_DECAY_MINUTES, Math.min(n, MAX_U32)));
     config.watch("maxmemory-policy", () => this.#applyPolicy());
     config.watch("maxmemory-samples", () => this.#applyPolicy());
   }

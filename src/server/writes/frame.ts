@@ -85,7 +85,7 @@ export class ExecutionFrame {
     pushes.endBatch();
   }
 
-  /** Serves the clients that are blocked on ready keys. Reads the clock first: a key may have expired since. */
+  /** Serves clients that are blocked on ready keys. Reads the clock first, because a key may have expired. */
   serveBlocked(): void {
     if (!this.hooks.blocking.hasReady || this.hooks.scripting.busy !== undefined) return;
     this.#readClock();

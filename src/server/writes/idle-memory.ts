@@ -16,7 +16,7 @@ const RETAINED_FRACTION = 1 / 32;
 /** A step takes some hundred microseconds. */
 const STEP_BYTES = 4 * 2 ** 20;
 
-/** Blocks freed per step: tens of microseconds, or hundreds if they are not in the CPU cache (a long stream). */
+/** A step takes tens of microseconds, or hundreds if the blocks are not in the CPU cache (a long stream). */
 const LAZY_FREE_BLOCKS = 128;
 
 /** Frees the blocks of deleted values. */

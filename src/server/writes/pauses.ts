@@ -8,8 +8,8 @@ import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
-export type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
-export type PauseMode = "all" | "write";
+type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
+type PauseMode = "all" | "write";
 
 interface Pause {
   readonly mode: PauseMode;

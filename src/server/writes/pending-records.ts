@@ -54,12 +54,8 @@ export class PendingRecords {
     const current = log.excluded;
     for (const { database, slot, isMessage, excludedReaders, source, from, to } of this.#entries) {
       log.exclude(excludedReaders);
-      log.append(
-        database,
-        slot,
-        source instanceof Uint8Array ? source.subarray(from, to) : source,
-        isMessage,
-      );
+      const record = source instanceof Uint8Array ? source.subarray(from, to) : source;
+      log.append(database, slot, record, isMessage);
     }
     log.exclude(current);
     this.#entries = [];
