@@ -272,52 +272,43 @@ export interface FailoverRequest {
 /** Replication, on both the master side and the replica side. */
 export interface Replication {
   readonly role: Role;
-  /** Starts replicating from the given master. Returns false if this server already replicates from it. */
-  replicateFrom(host: string, port: number): boolean;
-  promote(): void;
-  /** True while FAILOVER is in progress. REPLICAOF is rejected during that time. */
-  readonly isFailingOver: boolean;
-  /**
-   * Starts a coordinated failover, which promotes a replica once it has caught up. Throws a ReplyError if it
-   * cannot start.
-   */
-  failOver(request: FailoverRequest): void;
-  /** Aborts the failover. Throws a ReplyError if none is in progress. */
-  abortFailover(): void;
-  /**
-   * Handles PSYNC FAILOVER by promoting this replica at its master's request. Throws a ReplyError if this
-   * server is not a replica or `replId` is not its replication ID.
-   */
-  takeOver(replId: string): void;
-  /** Returns true if the client is one of this server's replicas. */
-  isReplica(client: Client): boolean;
   /** Returns the error message if the client cannot start a sync now, otherwise undefined. */
   refusal(client: Client): string | undefined;
-  applyReplicaSetting(client: Client, fact: ReplicaSetting): void;
-  /**
-   * Turns the client into a replica and starts its sync. `request` is undefined for SYNC, which gets no
-   * status line before the RDB.
-   */
-  attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
-  /**
-   * Handles REPLCONF ACK. `syncedOffset` is the offset that the replica has fsynced, or undefined if it has
-   * no AOF or did not report one.
-   */
-  handleAck(client: Client, offset: number, syncedOffset: number | undefined): void;
-  /**
-   * Handles REPLCONF GETACK by sending the replication offset to the master. Ignored if the client is not the
-   * master.
-   */
-  handleGetAck(client: Client): void;
-  /**
-   * Implements WAIT. Replies with the number of replicas that have acknowledged the client's writes, once
-   * that number reaches `count` or the timeout expires.
-   * @param timeoutMs 0 means no timeout
-   */
-  wait(client: Client, count: number, timeoutMs: number, reply: Reply): void;
-  /**
-   * Implements WAITAOF. Like `wait`, but waits until the writes are fsynced to the replicas' AOFs and, if
-   * `local` is true, to this server's AOF. Throws a ReplyError if `local` is true and the AOF is disabled.
-   */
-  waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
+  readonly transitions: {
+    /** Starts replicating from the given master. Returns false if this server already replicates from it. */
+    becomeReplica(host: string, port: number): boolean;
+    becomeMaster(): void;
+  };
+  /** FAILOVER. The methods throw a ReplyError if the server's state does not allow them. */
+  readonly failover: {
+    readonly isRunning: boolean;
+    /** Starts a coordinated failover, which promotes a replica once it has caught up. */
+    begin(request: FailoverRequest): void;
+    abort(): void;
+    /** Handles PSYNC FAILOVER by promoting this replica, provided that `replId` is its replication ID. */
+    takeOver(replId: string): void;
+  };
+  readonly master: {
+    /** Returns true if the client is one of this server's replicas. */
+    isReplica(client: Client): boolean;
+    applySetting(client: Client, setting: ReplicaSetting): void;
+    /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
+    attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
+    /** Handles REPLCONF ACK. `syncedOffset` is the offset that the replica has fsynced, if it sent one. */
+    handleAck(client: Client, offset: number, syncedOffset: number | undefined): void;
+  };
+  /** Handles REPLCONF GETACK, which is ignored unless the client is the master. */
+  readonly replica: { handleGetAck(client: Client): void };
+  readonly waiters: {
+    /**
+     * Implements WAIT. Replies with the number of replicas that have acknowledged the client's writes, once
+     * that number reaches `count` or the timeout expires. A timeout of 0 means none.
+     */
+    wait(client: Client, count: number, timeoutMs: number, reply: Reply): void;
+    /**
+     * Implements WAITAOF. Like `wait`, but waits until the writes are fsynced to the replicas' AOFs and, if
+     * `local` is true, to this server's AOF. Throws a ReplyError if `local` is true and the AOF is disabled.
+     */
+    waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
+  };
 }

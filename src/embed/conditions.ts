@@ -111,7 +111,7 @@ export class Conditions {
 
   #offsets(): ReadonlyMap<NodeId, number> {
     return new Map(
-      this.#running.map(({ cluster, running }) => [cluster.id, running.replication.electionOffset]),
+      this.#running.map(({ cluster, running }) => [cluster.id, running.replication.replica.electionOffset]),
     );
   }
 

@@ -164,7 +164,7 @@ export function flushData(node: Node): void {
         databases.discard(false);
         databases.finishLoad();
         node.persistence.saveFlushed(0);
-      } else if (!node.replication.isReplicating) {
+      } else if (!node.role.isReplica) {
         // Delete the functions first, because FLUSHALL saves a snapshot.
         functions.clear();
         changes.propagate(0, ["FUNCTION", "FLUSH"]);

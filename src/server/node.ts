@@ -22,6 +22,8 @@ import { ReplyBarrier } from "./connections/reply-barrier.ts";
 import { limitClients } from "./connections/limit.ts";
 import type { ClientConnection } from "./connections/client.ts";
 import { Clients } from "./connections/clients.ts";
+import { ClusterEffects } from "./cluster/effects.ts";
+import { SlotEffects } from "./cluster/slot-effects.ts";
 import { Cluster } from "./cluster/cluster.ts";
 import { SlotKeyInvalidator } from "./writes/slot-key-invalidator.ts";
 import type { SlotDeletions } from "./migration/atomic/slot-deletions.ts";
@@ -65,6 +67,14 @@ import { MetricsPort } from "./introspection/metrics/port.ts";
 import { NodeAof } from "./persistence/aof/aof.ts";
 import type { LoadProgress } from "./persistence/stepped-load.ts";
 import { NodePersistence } from "./persistence/persistence.ts";
+import { AckWaiters } from "./replication/ack-waiters.ts";
+import { CoordinatedFailover } from "./replication/coordinated-failover.ts";
+import { FullSyncScheduler } from "./replication/full-sync-scheduler.ts";
+import { ReplicationMaster } from "./replication/master.ts";
+import { MasterStream } from "./replication/master-stream.ts";
+import { ReplicationReplica } from "./replication/replica.ts";
+import { RoleTransitions } from "./replication/role-transitions.ts";
+import { ReplicationState } from "./replication/state.ts";
 import { NodeReplication } from "./replication/replication.ts";
 import { ImportStaging } from "./migration/atomic/import-staging.ts";
 import { ExportTracker } from "./migration/atomic/export-tracker.ts";
@@ -281,16 +291,46 @@ export class Node {
     logs.aof = aof;
 
     // replication
-    this.replication = new NodeReplication(this);
-
-    persistence.currentHistory = () => this.replication.currentHistory();
-    frame.hooks = { pushes, tracking, blocking, scripting, replicas: this.replication.master };
-    longScripts.suspended.on(() => this.replication.replica.pauseInput());
-    longScripts.finished.on(() => this.replication.replica.resumeInput());
+    const state = new ReplicationState();
+    const shared = { backlog, changes, conditions, config, log, role, state };
+    const fullSyncs = new FullSyncScheduler({
+      ...shared,
+      directory,
+      functions,
+      memory,
+      rdb,
+      scripting,
+      snapshots,
+    });
+    const master = new ReplicationMaster({ ...shared, clients, fullSyncs, pauses, replyBarrier, stats });
+    const waiters = new AckWaiters({ aof, backlog, blockedClients, changes, config, master });
+    const stream = new MasterStream({ backlog, clients, dispatcher, log, memory, role, state });
+    const { databases } = this;
+    const replicating = { ...shared, aof, master, persistence, stats };
+    const replica = new ReplicationReplica(
+      { ...replicating, stream },
+      { ...replicating, databases, frame, functions, keyspace },
+    );
+    const sides = { ...shared, master, replica };
+    const transitions = new RoleTransitions({ ...sides, blockedClients, databases, memory, scripting });
+    const failover = new CoordinatedFailover({ ...sides, pauses, transitions, waiters });
+    const replication = new NodeReplication(
+      { ...shared, aof, cron },
+      state,
+      master,
+      replica,
+      waiters,
+      transitions,
+      failover,
+    );
+    this.replication = replication;
+    persistence.currentHistory = () => replication.currentHistory();
+    frame.hooks = { pushes, tracking, blocking, scripting, replicas: master };
+    longScripts.suspended.on(() => replica.pauseInput());
+    longScripts.finished.on(() => replica.resumeInput());
     frame.stalled.on(() => this.cluster?.reportReplication());
 
     // migration
-    const { master } = this.replication;
     const deleting = { keyspace, changes, feed, pauses, frame, snapshots };
     this.migration = new NodeMigration({ ...deleting, gates, blockedClients, blocking, logs });
     admission.keysInFlight = this.migration.inFlight;
@@ -304,20 +344,34 @@ export class Node {
     const importing = { cron, eviction, blocking, dispatcher, exportTracker, importInvalidations };
     const importStaging = (this.importStaging = new ImportStaging({ ...deleting, ...importing }));
     const source = { config, keys, changes, pauses, scripting, snapshots, exportTracker };
-    const target = { clients, pauses, master, importStaging };
+    const target = { clients, pauses, waiters, importStaging };
     this.slotMigrations = new NodeSlotMigrations({ config, log, blockedClients, source, target });
-    controlRecord.on((client, text) => importStaging.onControlRecord(client, text));
+    for (const event of [controlRecord, state.controlRecordReceived])
+      event.on((client, text) => importStaging.onControlRecord(client, text));
+    state.exports = exportTracker;
+    transitions.demoting.on(() => this.slotMigrations.cancelDeletions());
+    role.changed.on((isReplica) => isReplica && this.migration.abort());
+    transitions.promoted.on(() => this.slotMigrations.recover());
     this.databases.flushingDatabaseZero.on(() => this.slotMigrations.beforeFlush());
     this.migration.settledWhilePaused.on(() => this.cluster?.reportReplication());
 
     // cluster
-    this.disownedKeys = new SlotKeyInvalidator(this, this.feed);
-    this.slotStats = new NodeSlotStats(this);
-    this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
+    const { migration, slotDeletions, slotMigrations } = this;
+    const disownedKeys = (this.disownedKeys = new SlotKeyInvalidator({ memory, keys }, feed));
+    const slotStats = (this.slotStats = new NodeSlotStats({ blockedClients, cron, keys, reply }));
+    const notified = { cron, frame, pubsub, scripting, slotMigrations };
+    const slotKeys = { disownedKeys, exportTracker, importStaging, slotDeletions };
+    const slotEffects = new SlotEffects({ ...notified, ...slotKeys, blocking, slotStats });
+    const roleChanges = { databases, log, migration, pauses, replication, role };
+    const clusterEffects = new ClusterEffects({ ...notified, ...roleChanges, slotEffects });
+    const clusterParts = { backlog, config, directory, isDurable, keys, log, memory, pubsub, role, table };
+    const cluster = clusterEnabled
+      ? domain.within(() => new Cluster({ ...clusterParts, slotEffects, effects: clusterEffects }))
+      : undefined;
+    this.cluster = pubsub.cluster = slotStats.cluster = state.cluster = cluster;
+    state.changed.on(() => cluster?.reportReplication());
     pubsub.slotStats = blockedClients.slotStats = this.slotStats;
-    pubsub.cluster = this.cluster;
     router.authority = this.cluster?.routing;
-    const { slotStats } = this;
     const slotTiming = { memory, backlog, changes, stats, observer, blockedClients, master, slotStats };
     config.watch("cluster-slot-stats-enabled", (metrics) => {
       if (!slotStats.enable(metrics)) return;
@@ -326,10 +380,9 @@ export class Node {
     });
     clients.bus = aof.bus = this.cluster?.bus;
     if (this.cluster !== undefined) this.slotMigrations.attach(this.cluster);
-    this.sentinel = sentinelRole === undefined ? undefined : new sentinelRole.Sentinel(this);
+    this.sentinel = sentinelRole && new sentinelRole.Sentinel({ config, isDurable, log, pubsub, status });
 
     // lifecycle; SHUTDOWN and INFO use it
-    const { cluster, replication, slotDeletions } = this;
     const keysInFlight = this.migration.inFlight;
     const finalSave = { conditions, keys, changes, frame, scripting, persistence, aof, slotDeletions };
     this.shutdown = new Shutdown({ ...finalSave, config, log, pauses, replication, cluster, keysInFlight });
@@ -362,7 +415,7 @@ export class Node {
     };
 
     clients.clientClosed.on((client) => {
-      this.replication.master.left(client);
+      master.onClientClosed(client);
       this.tracking.onClientClosed(client);
       transactions.onClientClosed(client);
       this.pubsub.unsubscribeAll(client);
@@ -411,18 +464,8 @@ export class Node {
   start(onServing: () => void = () => {}): Promise<void> {
     const { admin, aof, clients, cluster, conditions, config, cron, frame, metrics, persistence, ports } =
       this;
-    const {
-      exportTracker,
-      importStaging,
-      replication,
-      sentinel,
-      slotDeletions,
-      slotMigrations,
-      stats,
-      status,
-    } = this;
-    const slots = { exportTracker, importStaging, slotDeletions, slotMigrations };
-    const recovery = { ...slots, config, frame, persistence, aof, replication, cluster, admin };
+    const { replication, sentinel, slotDeletions, stats, status } = this;
+    const recovery = { config, frame, persistence, aof, replication, slotDeletions, cluster, admin };
     const loadStep = (budgetUs?: number): boolean => recoverStep(recovery, budgetUs);
     const services = { cron, clients, ports, metrics, replication, cluster, sentinel };
     return startUp({ ...services, config, status, conditions, stats, loadStep }, onServing, () =>
@@ -472,19 +515,10 @@ export class Node {
 
   /** Progress of the current load, from disk or from the master. */
   get loading(): LoadProgress | undefined {
-    return this.persistence.loading ?? this.replication.loading;
+    return this.persistence.loading ?? this.replication.replica.loading;
   }
 
   get isLoading(): boolean {
     return this.conditions.isLoading;
-  }
-
-  /** Role, link or loading changed. */
-  replicationChanged(): void {
-    const { cluster, log, migration, replicaExpiries, replication } = this;
-    replicaExpiries.refresh();
-    if (replication.isReplicating && log.role === "M") migration.abort();
-    if (this.sentinel === undefined) log.role = replication.isReplicating ? "S" : "M";
-    cluster?.reportReplication();
   }
 }

@@ -35,11 +35,11 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
     if (args.is(i, "ACK")) {
       const offset = args.number(i + 1);
       const syncedOffset = i + 3 < args.count && args.is(i + 2, "FACK") ? args.number(i + 3) : undefined;
-      if (offset !== undefined) replication.handleAck(ctx.client, offset, syncedOffset);
+      if (offset !== undefined) replication.master.handleAck(ctx.client, offset, syncedOffset);
       return; // REPLCONF ACK has no reply
     }
-    if (args.is(i, "GETACK")) return replication.handleGetAck(ctx.client);
-    replication.applyReplicaSetting(ctx.client, settingAt(args, i));
+    if (args.is(i, "GETACK")) return replication.replica.handleGetAck(ctx.client);
+    replication.master.applySetting(ctx.client, settingAt(args, i));
   }
   reply.ok();
 }
@@ -86,22 +86,22 @@ function numberAt(args: Args, index: number): number {
 
 export function psync(ctx: Context, args: Args, reply: Reply): void {
   const { replication } = ctx.server;
-  if (replication.isReplica(ctx.client)) return;
+  if (replication.master.isReplica(ctx.client)) return;
   if (args.count > 3 && args.is(3, "FAILOVER")) {
     if (ctx.server.clusterEnabled) throw FAILOVER_IN_CLUSTER;
-    replication.takeOver(args.latin1(1));
+    replication.failover.takeOver(args.latin1(1));
   }
   checkCanSync(ctx);
   const offset = args.integer(2);
   if (offset === undefined) throw NOT_INTEGER;
-  replication.attach(ctx.client, { replId: args.latin1(1), offset: Number(offset) }, reply);
+  replication.master.attach(ctx.client, { replId: args.latin1(1), offset: Number(offset) }, reply);
 }
 
 export function sync(ctx: Context, _args: Args, reply: Reply): void {
   const { replication } = ctx.server;
-  if (replication.isReplica(ctx.client)) return;
+  if (replication.master.isReplica(ctx.client)) return;
   checkCanSync(ctx);
-  replication.attach(ctx.client, undefined, reply);
+  replication.master.attach(ctx.client, undefined, reply);
 }
 
 function checkCanSync(ctx: Context): void {
@@ -112,23 +112,23 @@ function checkCanSync(ctx: Context): void {
 export function replicaof(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.server.clusterEnabled) throw clusterModeError(ctx.server, REPLICAOF_IN_CLUSTER);
   const { replication } = ctx.server;
-  if (replication.isFailingOver) throw REPLICAOF_IN_FAILOVER;
+  if (replication.failover.isRunning) throw REPLICAOF_IN_FAILOVER;
   if (args.is(1, "NO") && args.is(2, "ONE")) {
-    replication.promote();
+    if (replication.role.name === "slave") replication.transitions.becomeMaster();
     return reply.ok();
   }
-  if (replication.isReplica(ctx.client)) throw CLIENT_IS_REPLICA;
+  if (replication.master.isReplica(ctx.client)) throw CLIENT_IS_REPLICA;
   const port = args.number(2);
   if (port === undefined || port < 0 || port > LARGEST_PORT) throw INVALID_MASTER_PORT;
-  if (replication.replicateFrom(args.text(1), port)) reply.ok();
+  if (replication.transitions.becomeReplica(args.text(1), port)) reply.ok();
   else reply.simple("OK Already connected to specified master");
 }
 
 export function failover(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.server.clusterEnabled) throw FAILOVER_IN_CLUSTER;
   const { replication } = ctx.server;
-  if (args.count === 2 && args.is(1, "ABORT")) replication.abortFailover();
-  else replication.failOver(failoverRequest(args));
+  if (args.count === 2 && args.is(1, "ABORT")) replication.failover.abort();
+  else replication.failover.begin(failoverRequest(args));
   reply.ok();
 }
 
@@ -179,7 +179,7 @@ export function wait(ctx: Context, args: Args, reply: Reply): void {
   if (replication.role.name === "slave") throw WAIT_ON_REPLICA;
   const count = args.integer(1); // any 64-bit value; if there are fewer replicas, WAIT times out
   if (count === undefined) throw NOT_INTEGER;
-  replication.wait(ctx.client, Number(count), timeoutAt(args, 2), reply);
+  replication.waiters.wait(ctx.client, Number(count), timeoutAt(args, 2), reply);
 }
 
 export function waitaof(ctx: Context, args: Args, reply: Reply): void {
@@ -190,5 +190,5 @@ export function waitaof(ctx: Context, args: Args, reply: Reply): void {
   if (count === undefined || count < 0n) throw NOT_POSITIVE;
   const timeoutMs = timeoutAt(args, 3);
   if (replication.role.name === "slave") throw WAITAOF_ON_REPLICA;
-  replication.waitForAof(ctx.client, local === 1n, Number(count), timeoutMs, reply);
+  replication.waiters.waitForAof(ctx.client, local === 1n, Number(count), timeoutMs, reply);
 }

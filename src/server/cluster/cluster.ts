@@ -1,9 +1,8 @@
-// The node's part in the cluster: the machine, its bus, nodes.conf, and what the machine decides about requests.
+// Runs the cluster state machine: connects it to the bus, saves nodes.conf, and passes requests to it.
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
-import { FLAG_MYSELF, type LinkId, type NodeId, type SlotBitmap } from "../../cluster/bus/message.ts";
-import { addSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { FLAG_MYSELF, type LinkId, type NodeId } from "../../cluster/bus/message.ts";
 import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
@@ -26,29 +25,31 @@ import { ReplyError } from "../../resp/errors.ts";
 import { ClusterBus } from "../../cluster/bus/bus.ts";
 import { SignedTransport } from "../../cluster/bus/signed/transport.ts";
 import { BusPort, sockets } from "./sockets.ts";
-import type { NodeMigration } from "../migration/migrate/migration.ts";
-import { ClusterEffects, type EffectParts } from "./effects.ts";
-import type { Config } from "../../config/config.ts";
+import type { ClusterEffects } from "./effects.ts";
 import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { NodeScripting } from "../execution/scripting/scripting.ts";
-import type { SlotOwnership } from "../pubsub/pubsub.ts";
+import type { Config } from "../../config/config.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { SlotEffects } from "./slot-effects.ts";
+import type { NodePubSub, SlotOwnership } from "../pubsub/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 
-/** What the cluster asks of the rest of the node. */
-export interface ClusterParts extends EffectParts, SlotRoutingParts {
+interface ClusterParts extends SlotRoutingParts {
+  readonly backlog: Backlog;
   readonly config: Config;
-  readonly migration: NodeMigration;
-  readonly scripting: NodeScripting;
-  /** Where nodes.conf is kept, absolute. */
   readonly directory: string;
-  /** False = what is saved is gone with this process anyway. */
+  readonly log: Log;
+  readonly role: NodeRole;
+  readonly slotEffects: SlotEffects;
+  readonly effects: ClusterEffects;
+  readonly pubsub: NodePubSub;
+  /** False if nodes.conf need not outlive the process. */
   readonly isDurable: boolean;
-  readonly busPort: number;
-  readonly port: number;
 }
 
-/** Configuration directives the machine wants to hear of. */
+/** Directives that the state machine's options depend on. */
 const DIRECTIVES = [
   "port",
   "cluster-solo",
@@ -70,43 +71,41 @@ const DIRECTIVES = [
   "repl-ping-replica-period",
 ] as const;
 
-/** After nodes.conf could not be saved it is tried again so often, milliseconds. */
+/** Retry interval after a failed save of nodes.conf. */
 const RETRY_MS = 1000;
 
 export class Cluster implements ClusterApi {
   readonly routing: SlotRouting;
   readonly #machine: ClusterMachine;
-  readonly #bus: ClusterBus;
+  readonly bus: ClusterBus;
   readonly #busPort: BusPort;
   readonly #lock: FileLock | undefined;
   readonly #file: NodesFile;
-  /** Of nodes.conf. */
   readonly #path: string;
-  readonly #effects: ClusterEffects;
+  /** Fixed at start, even if CONFIG SET changes `port`: peers know this port. */
+  readonly #busPortNumber: number;
   /** Slots into which the master's stream has imported keys since the machine was last notified. */
   readonly #imported = new Set<number>();
-  /** The state has moved on from what was saved. */
   #isSaveDue = false;
-  /** Why nodes.conf could not be saved the last time. */
   #saveError: string | undefined;
   #triedAtMs = 0;
 
-  /** Throws StartError when nodes.conf is in use or cannot be understood. */
+  /** Throws StartError if nodes.conf is in use or invalid. */
   constructor(private readonly parts: ClusterParts) {
     const { directory, isDurable, config, keys } = parts;
     this.#path = absolute(config.path("cluster-config-file"), directory);
-    this.#lock = isDurable ? lockNodesFile(this.#path) : undefined; // nobody else knows a directory made for one run
+    this.#lock = isDurable ? lockNodesFile(this.#path) : undefined; // a temporary directory is private
     this.#file = new NodesFile(this.#path, isDurable);
-    this.#effects = new ClusterEffects(parts, () => this.reportReplication());
-    if (this.#lock?.isExclusive === false) {
-      const text = `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`;
-      this.#effects.execute({ type: "log", level: "warning", text });
-    }
+    this.#busPortNumber = config.busPort;
+    if (this.#lock?.isExclusive === false)
+      parts.log.warn(
+        `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`,
+      );
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.countInSlot(slot, 0),
       isEmpty: () => keys.size(0) === 0,
       isDurable: () => config.flag("appendonly"),
-      replicationOffset: () => parts.replication.offset,
+      replicationOffset: () => parts.backlog.end,
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
@@ -114,19 +113,19 @@ export class Cluster implements ClusterApi {
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
     const transport = new SignedTransport(sockets, signer);
-    this.#bus = new ClusterBus(this.#machine, transport, {
+    this.bus = new ClusterBus(this.#machine, transport, {
       save: (when) =>
         when === "soon" ? this.#saveSoon() : this.#save(when === "briefly" && !this.#syncsEveryWrite),
-      execute: (effect) => this.#effects.execute(effect),
+      execute: (effect) => parts.effects.execute(effect, this),
     });
-    this.#busPort = new BusPort(this.#bus, transport);
+    this.#busPort = new BusPort(this.bus, transport);
     config.watch("cluster-bus-secret", (secrets) => {
       transport.secrets = secrets.map(bytesOf);
-      this.#bus.renewLinks();
+      this.bus.renewLinks();
     });
-    config.watch("cluster-link-sendbuf-limit", (bytes) => (this.#bus.sendLimitBytes = bytes));
+    config.watch("cluster-link-sendbuf-limit", (bytes) => (this.bus.sendLimitBytes = bytes));
     for (const name of DIRECTIVES) {
-      config.onChange(name, () => this.#bus.feed({ type: "configured", options: this.#options() }));
+      config.onChange(name, () => this.bus.feed({ type: "configured", options: this.#options() }));
     }
   }
 
@@ -134,32 +133,24 @@ export class Cluster implements ClusterApi {
     return this.#machine.state;
   }
 
-  get bus(): ClusterBus {
-    return this.#bus;
-  }
-
-  /** Rejects with a StartError when the bus port cannot be had. */
+  /** Rejects with a StartError if the bus port cannot be opened. */
   listen(hosts: readonly string[]): Promise<void> {
-    return this.#busPort.listen(hosts, this.parts.busPort);
+    return this.#busPort.listen(hosts, this.#busPortNumber);
   }
 
-  /**
-   * Throws StartError when a new node cannot save who it is.
-   * @param isLoading the data set is not in memory yet: `loaded` tells when it is
-   */
+  /** Throws StartError if nodes.conf cannot be written. If `isLoading`, `loaded` must follow. */
   start(isLoading: boolean): void {
-    if (isLoading) this.#bus.feed({ type: "loading" });
-    const error = this.#bus.perform(this.#machine.start(nowMs()));
+    if (isLoading) this.bus.feed({ type: "loading" });
+    const error = this.bus.perform(this.#machine.start(nowMs()));
     if (error !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${error}`);
     this.#busPort.start(() => this.#beforeTick());
   }
 
-  /** The data set is in memory. */
   loaded(): void {
-    this.#bus.feed({ type: "loaded" });
+    this.bus.feed({ type: "loaded" });
   }
 
-  /** Whether this node is a master, going by what it remembers. */
+  /** The role in the cluster state. It is known at start-up, before replication has started. */
   get isMaster(): boolean {
     return isMaster(this.state.myself);
   }
@@ -168,22 +159,14 @@ export class Cluster implements ClusterApi {
     return this.state.myself.id;
   }
 
-  /** A master that was started anew: its replicas may have what it lost, and are to keep it. */
-  get isRecovering(): boolean {
-    return this.state.recovery !== undefined;
-  }
-
-  /** Whether a node may stand for election in our place. */
   isEligibleCandidate(id: NodeId): boolean {
     return this.isPossibleCandidate(id) && !isBarredFromFailover(this.state.nodes.get(id)!);
   }
 
-  /** Whether nodes.conf says all that is known at this moment. */
   get isOnDisk(): boolean {
     return !this.#isSaveDue && this.#saveError === undefined;
   }
 
-  /** See ClusterState. */
   isPossibleCandidate(id: NodeId): boolean {
     const node = this.state.nodes.get(id);
     return node !== undefined && this.state.isPossibleCandidate(node);
@@ -197,34 +180,11 @@ export class Cluster implements ClusterApi {
     return owner === state.shardMasterOf(state.myself) ? "master" : "other";
   }
 
-  #replicationFacts(): ReplicationFacts {
-    const { migration, pauses, replication, scripting } = this.parts;
-    const { acked } = replication;
-    return {
-      offset: replication.electionOffset,
-      masterLinkUp: replication.isReplicating && !replication.isMasterLinkDown,
-      masterLastSeenAtMs: replication.masterSeenAtMs,
-      // Keys in flight may still be deleted here, and a script that runs may write.
-      writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
-      ...(replication.replica.isLoading && { isLoadingFullSync: true }),
-      ...(acked === undefined ? {} : { acked }),
-    };
-  }
-
-  /** Slots of which somebody may be served keys here. */
-  get servedSlots(): SlotBitmap {
-    const { slots, myself } = this.state;
-    const served = myself.slots.slice();
-    for (const slot of slots.importing.keys()) addSlot(served, slot);
-    return served;
-  }
-
-  /** What nodes.conf says once all is saved. */
   get nodesConf(): string {
     return formatNodesConf(this.#machine.state as ClusterState);
   }
 
-  /** This node has ended: its next start begins with what it once knew. Throws DiskError. */
+  /** Overwrites nodes.conf of a stopped node with an earlier version. Throws DiskError. */
   rewind(nodesConf: string): void {
     const file = new NodesFile(this.#path, this.parts.isDurable);
     file.replace(nodesConf);
@@ -234,46 +194,44 @@ export class Cluster implements ClusterApi {
   stop(): void {
     this.#busPort.stop();
     const reason = this.#isSaveDue || this.#file.isBehind ? this.#save() : undefined;
-    const text = `At shutdown, can't update cluster config file: ${reason}`;
-    if (reason !== undefined) this.#effects.execute({ type: "log", level: "warning", text });
+    if (reason !== undefined) this.parts.log.warn(`At shutdown, can't update cluster config file: ${reason}`);
     this.#file.close();
     this.#lock?.release();
   }
 
   ask(request: ClusterRequest): Answer {
-    // Perhaps there is room again: the client is not to wait for the next try.
+    // The disk may have recovered, so do not make the client wait for the next retry.
     if (this.#saveError !== undefined && request.type !== "publish") this.#save();
-    // Whoever begins anew may serve any slot soon: nothing of it may be left to be deleted.
-    if (request.type === "replicate" || request.type === "reset")
-      this.parts.frame.run(() => this.parts.slotDeletions.finish());
+    // After these requests the node may soon serve any slot, so no deletion may remain pending.
+    if (request.type === "replicate" || request.type === "reset") this.parts.slotEffects.finishDeletions();
     const { answer, effects } = this.#machine.ask(request, nowMs());
-    const error = this.#bus.perform(effects);
+    const error = this.bus.perform(effects);
     return error === undefined ? answer : saveFailedError(error);
   }
 
-  /** Gets ready for requests that clients will have to wait for. */
+  /** Warms up the code and the journal for requests that clients will have to wait for. */
   rehearse(requests: readonly ClusterRequest[]): void {
     dryRun(this.state, requests, nowMs());
     try {
       this.#file.prepare();
     } catch (error) {
-      if (!(error instanceof DiskError)) throw error; // whoever has something to save is told
+      if (!(error instanceof DiskError)) throw error; // the next save reports the error
     }
   }
 
-  /** Whether nodes.conf holds what it should, as far as is known. */
+  /** False if the last save of nodes.conf failed. */
   get isSaved(): boolean {
     return this.#saveError === undefined;
   }
 
-  /** How replication stands has changed in a way that cannot wait for the next tick. */
+  /** Reports a change in replication that cannot wait for the next tick. */
   reportReplication(): void {
-    this.#bus.feed({ type: "replication", facts: this.#replicationFacts() });
+    this.bus.feed({ type: "replication", facts: this.parts.effects.replicationFacts() });
   }
 
   noteImport(slot: number): void {
-    this.parts.exportTracker.noteImport(slot);
-    if (!this.parts.replication.isReplicating || this.state.isLoading) return;
+    this.parts.slotEffects.noteImport(slot);
+    if (!this.parts.role.isReplica || this.state.isLoading) return;
     // The machine is notified once per chunk of the stream, when the offset includes the chunk.
     if (this.#imported.size === 0) queueMicrotask(contained(() => this.#reportImports()));
     this.#imported.add(slot);
@@ -282,37 +240,37 @@ export class Cluster implements ClusterApi {
   #reportImports(): void {
     const slots = [...this.#imported];
     this.#imported.clear();
-    this.#bus.feed({ type: "imported", slots, facts: this.#replicationFacts() });
+    this.bus.feed({ type: "imported", slots, facts: this.parts.effects.replicationFacts() });
   }
 
   queuedBytes(link: LinkId): number {
-    return this.#bus.queuedBytes(link);
+    return this.bus.queuedBytes(link);
   }
 
   closeLink(link: LinkId): void {
-    this.#bus.closeLink(link);
+    this.bus.closeLink(link);
   }
 
   dropMessages(type: number): void {
-    this.#bus.droppedType = TYPES[type];
+    this.bus.droppedType = TYPES[type];
   }
 
   get linksOverLimit(): number {
-    return this.#bus.linksOverLimit;
+    return this.bus.linksOverLimit;
   }
 
-  /** A client has subscribed to something that nobody here was subscribed to. */
+  /** Called for the first local subscription to a channel or pattern. */
   subscribed(key: SubscriptionKey): void {
-    this.#bus.feed({ type: "subscribed", key });
+    this.bus.feed({ type: "subscribed", key });
   }
 
-  /** Why a client that waits for a key waits for nothing. */
+  /** Returns the error for a blocked client whose key is no longer served here. */
   errorForBlockedClient(request: BlockedRequest): ReplyError | undefined {
     const text = refusalText(routeBlocked(this.#machine.state, request));
     return text === undefined ? undefined : new ReplyError(text);
   }
 
-  /** What the last run left; where it cannot be read, the file is free for whoever tries again. */
+  /** Reads nodes.conf. Releases the lock on failure, so that another attempt can take it. */
   #readSaved(): NodesConf {
     try {
       const saved = this.#parseSaved();
@@ -331,15 +289,15 @@ export class Cluster implements ClusterApi {
         throw new StartError(
           `Unrecoverable error: corrupted cluster config file ${this.#path}, ${error.message}`,
         );
-      const path = error instanceof DiskError ? error.path : this.#path; // the journal's, it may be
+      const path = error instanceof DiskError ? error.path : this.#path; // may be the journal
       throw new StartError(`Loading the cluster node config from ${path} failed: ${reasonOf(error)}`);
     }
   }
 
   #beforeTick(): ReplicationFacts {
     const reason = this.#saveWhenDue();
-    if (reason !== undefined) this.#bus.feed({ type: "saveFailed", reason, ofStep: false });
-    return this.#replicationFacts();
+    if (reason !== undefined) this.bus.feed({ type: "saveFailed", reason, ofStep: false });
+    return this.parts.effects.replicationFacts();
   }
 
   #saveWhenDue(): string | undefined {
@@ -359,7 +317,9 @@ export class Cluster implements ClusterApi {
     this.#isSaveDue = true;
   }
 
-  /** @returns why it could not; what was saved before stands then, and it is tried again */
+  /**
+   * Returns the reason if the save fails. The previous content then remains valid, and the save is retried.
+   */
   #save(isJournalOnly = false): string | undefined {
     this.#triedAtMs = monotonicMs();
     try {
@@ -374,16 +334,16 @@ export class Cluster implements ClusterApi {
     this.#isSaveDue = false;
     if (this.#saveError === undefined) return undefined;
     this.#saveError = undefined;
-    this.#bus.feed({ type: "saved" });
+    this.bus.feed({ type: "saved" });
     return undefined;
   }
 
   #options(): ClusterOptions {
     const { config } = this.parts;
     return {
-      port: this.parts.port,
+      port: config.number("port"),
       otherPort: 0,
-      busPort: this.parts.busPort,
+      busPort: this.#busPortNumber,
       announceIp: config.text("cluster-announce-ip"),
       announcePort: config.number("cluster-announce-port"),
       announceOtherPort: 0,
@@ -422,8 +382,8 @@ function lockNodesFile(path: string): FileLock {
 }
 
 /**
- * Our own address is forgotten where this machine does not have it: it was announced in place of the real one and is
- * no more, or the machine has moved. Peers tell us the one they reach us at.
+ * Clears the node's saved IP if this machine does not have it: the address was announced earlier, or the
+ * machine has moved. Peers then report the address at which they reach the node.
  */
 function withoutForeignIp(saved: NodesConf): NodesConf {
   const localAddresses = machineAddresses();

@@ -1,55 +1,40 @@
-// What the cluster machine wants done to the rest of the node: to its role, its keys and its clients. What concerns the bus
-// alone is the bus's affair.
+// Executes the effects of the cluster state machine on the rest of the node, and collects the replication
+// facts that the machine needs. The bus executes its own effects.
 import type { NodeEffect } from "../../cluster/bus/bus.ts";
-import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
-import { soon } from "../../io/clock.ts";
-import { contained } from "../../io/fault-domain.ts";
+import type { ReplicationFacts } from "../../cluster/state.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { Pauses } from "../writes/pauses.ts";
-import type { ImportStaging } from "../migration/atomic/import-staging.ts";
-import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
+import type { Cron } from "../base/cron.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { NodeScripting } from "../execution/scripting/scripting.ts";
 import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { NodeMigration } from "../migration/migrate/migration.ts";
+import type { NodeDatabases } from "../persistence/databases.ts";
+import type { NodePubSub } from "../pubsub/pubsub.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
-import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
-import type { NodePubSub } from "../pubsub/pubsub.ts";
-import type { Cron } from "../base/cron.ts";
-import type { NodeDatabases } from "../persistence/databases.ts";
-import type { Cluster } from "./cluster.ts";
-import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
-import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
-import type { NodeSlotStats } from "./slot-stats.ts";
+import type { Pauses } from "../writes/pauses.ts";
+import type { ClusterView, SlotEffects } from "./slot-effects.ts";
 
-export interface EffectParts {
-  readonly importStaging: ImportStaging;
-  readonly blocking: BlockedKeys;
-  readonly cluster: Cluster | undefined;
+interface EffectParts {
   readonly cron: Cron;
-  readonly exportTracker: ExportTracker;
-  readonly disownedKeys: SlotKeyInvalidator;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
   readonly log: Log;
+  readonly migration: NodeMigration;
   readonly pauses: Pauses;
   readonly pubsub: NodePubSub;
   readonly replication: NodeReplication;
-  readonly scripting: { whenIdle(work: () => void): void };
-  readonly slotDeletions: SlotDeletions;
+  readonly role: NodeRole;
+  readonly scripting: NodeScripting;
+  readonly slotEffects: SlotEffects;
   readonly slotMigrations: NodeSlotMigrations;
-  readonly slotStats: NodeSlotStats;
 }
 
 export class ClusterEffects {
-  /** @param reportReplication has the machine hear how replication stands */
-  constructor(
-    private readonly parts: EffectParts,
-    private readonly reportReplication: () => void,
-  ) {}
+  constructor(private readonly parts: EffectParts) {}
 
-  execute(effect: NodeEffect): void {
-    const { blocking, cluster, cron, databases, frame, log, pauses, pubsub } = this.parts;
-    const { exportTracker, disownedKeys, replication, slotDeletions, slotMigrations, slotStats } = this.parts;
+  execute(effect: NodeEffect, cluster: ClusterView): void {
+    const { cron, databases, frame, log, pauses, pubsub, replication, slotEffects } = this.parts;
     switch (effect.type) {
       case "log":
         return log.write(effect.level, effect.text);
@@ -58,26 +43,24 @@ export class ClusterEffects {
         databases.finishLoad();
         return replication.onDataDiscarded();
       case "deleteSlotKeys":
-        return this.#onSlotsLost(effect.slots);
+        return slotEffects.onSlotsLost(effect.slots, cluster);
       case "disownSlotKeys":
-        disownedKeys.add(effect.slots);
-        return this.#wakeLater();
+        return slotEffects.disown(effect.slots);
+      case "routesChanged":
+        return slotEffects.routesChanged(cluster);
       case "replicateFrom":
-        slotDeletions.cancel();
-        return void replication.replicateFrom(effect.ip, effect.port, effect.sharesHistory);
+        return void replication.transitions.becomeReplica(effect.ip, effect.port, effect.sharesHistory);
       case "promote":
-        replication.promote();
-        slotMigrations.recover(exportTracker.recover());
+        replication.transitions.becomeMaster();
         return cron.wake();
       case "pauseWrites":
         replication.master.leaveOffsetZero();
         pauses.begin("failover", "write", effect.untilMs);
-        slotMigrations.wake(); // the masters are to vote for the replica, not for slots that move
-        // Nothing written after this moment can be acknowledged any more: the offset is final.
-        return this.reportReplication();
+        this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
+        return cluster.reportReplication(); // no later write can be acknowledged, so the offset is final
       case "fenceAcks":
         replication.replica.isFenced = effect.on;
-        return this.reportReplication(); // what was acknowledged so far is all there is
+        return cluster.reportReplication(); // while fenced, the acknowledged offset is final
       case "resumeWrites":
         return pauses.end("failover");
       case "deliver":
@@ -85,46 +68,26 @@ export class ClusterEffects {
       case "subscriptionsKnown":
         return pubsub.onSubscriptionsConfirmed();
       case "epochReserved":
-        return slotMigrations.wake();
-      case "routesChanged":
-        slotMigrations.routesChanged();
-        for (const slot of cluster?.state.slots.importing.keys() ?? []) exportTracker.noteImport(slot);
-        if (cluster !== undefined) this.#deleteServed(cluster.servedSlots);
-        cluster?.routing.routesChanged();
-        slotStats.routesChanged();
-        blocking.redirectMovedKeys();
-        return pubsub.routesChanged();
+        return this.parts.slotMigrations.wake();
       default:
         effect satisfies never;
     }
   }
 
-  /**
-   * Slots have left: their keys go out of sight. Clients that waited for the new owner are told of it before, and are released only
-   * by an effect that follows.
-   */
-  #onSlotsLost(slots: readonly number[]): void {
-    const hide = (): void => {
-      const { cluster, cron, exportTracker } = this.parts;
-      if (cluster?.isMaster !== true) return;
-      const served = cluster.servedSlots;
-      exportTracker.onSlotsLost(slots.filter((slot) => !hasSlot(served, slot)));
-      cron.wake();
+  replicationFacts(): ReplicationFacts {
+    const { migration, pauses, role, scripting } = this.parts;
+    const { replica, state } = this.parts.replication;
+    const facts = {
+      offset: replica.electionOffset,
+      masterLinkUp: replica.machine.isOnline,
+      masterLastSeenAtMs: replica.masterSeenAtMs,
+      // MIGRATE may still delete the keys in flight, and a running script may still write.
+      writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
+      ...(replica.isLoading && { isLoadingFullSync: true as const }),
     };
-    queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));
-  }
-
-  /** What is still to be deleted of slots that may be served here from now on: it is not to be taken for what is written then. */
-  #deleteServed(served: SlotBitmap): void {
-    const { importStaging, frame, slotDeletions } = this.parts;
-    frame.run(() => {
-      slotDeletions.finish(served);
-      importStaging.finishDeletions(served);
-    });
-  }
-
-  /** There is work for the background tasks; clients that waited for the slots' new owner are told first. */
-  #wakeLater(): void {
-    soon(() => this.parts.cron.wake());
+    if (!role.isReplica || state.inSyncReplicas === undefined) return facts;
+    const { requiredAcks, epoch, sessions } = state.inSyncReplicas;
+    const set = { replId: state.history.replId, epoch, requiredAcks, inSyncReplicas: [...sessions.keys()] };
+    return { ...facts, acked: { ...set, isInSync: state.isInSync, isFenced: replica.isFenced } };
   }
 }

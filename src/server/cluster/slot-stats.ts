@@ -5,13 +5,9 @@ import type { ClusterNode } from "../../cluster/node.ts";
 import type { SlotMetric, SlotStats } from "../../commands/cluster/slot-stats.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { SlotCount } from "../../config/lists.ts";
-import type { Cluster } from "./cluster.ts";
+import type { ClusterState } from "../../cluster/state.ts";
 import { BYTES_IN, BYTES_OUT, CPU_US, SlotCounters } from "../base/slot-counters.ts";
 import { SlotMemory, type SlotMemoryParts } from "./slot-memory.ts";
-
-export interface SlotStatsParts extends SlotMemoryParts {
-  readonly cluster: Cluster | undefined;
-}
 
 /** For each metric, its word in `cluster-slot-stats-enabled` and its counter. */
 const METRIC_SOURCES = {
@@ -29,6 +25,8 @@ export interface BlockedRequestCost {
 }
 
 export class NodeSlotStats implements SlotStats {
+  /** Undefined if cluster mode is off. */
+  cluster: { readonly state: Readonly<ClusterState> } | undefined;
   readonly #memory: SlotMemory;
   #enabled: readonly SlotCount[] = [];
   #counters: SlotCounters | undefined;
@@ -36,7 +34,7 @@ export class NodeSlotStats implements SlotStats {
   readonly #owners: (ClusterNode | undefined)[] = [];
   readonly #blockedCosts = new WeakMap<ClientConnection, BlockedRequestCost>();
 
-  constructor(private readonly parts: SlotStatsParts) {
+  constructor(private readonly parts: SlotMemoryParts) {
     this.#memory = new SlotMemory(parts);
   }
 
@@ -67,7 +65,7 @@ export class NodeSlotStats implements SlotStats {
   enable(enabled: readonly SlotCount[]): boolean {
     const before = this.#counters;
     this.#enabled = enabled;
-    const counts = this.parts.cluster !== undefined && enabled.some((count) => count !== "mem");
+    const counts = this.cluster !== undefined && enabled.some((count) => count !== "mem");
     this.#counters = counts ? (before ?? new SlotCounters()) : undefined;
     this.routesChanged();
     return this.#counters !== before;
@@ -79,7 +77,7 @@ export class NodeSlotStats implements SlotStats {
   }
 
   routesChanged(): void {
-    const { cluster } = this.parts;
+    const { cluster } = this;
     if (this.#counters === undefined || cluster === undefined) return;
     const { slots } = cluster.state;
     for (let slot = 0; slot < SLOT_COUNT; slot++) {

@@ -55,7 +55,7 @@ export class Admin implements Administration {
   }
 
   get isReplica(): boolean {
-    return this.node.replication.isReplicating;
+    return this.node.role.isReplica;
   }
 
   microseconds(): number {

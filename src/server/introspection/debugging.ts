@@ -70,12 +70,12 @@ export class NodeDebugging implements Debugging {
 
   changeReplicationId(): void {
     this.node.log.warn("Changing replication IDs after receiving DEBUG CHANGE-REPL-ID");
-    this.node.replication.beginHistory();
+    this.node.replication.state.renewHistory();
   }
 
   propagateToReplicas(parts: readonly Uint8Array[]): void {
     const { master } = this.node.replication;
-    if (master.isMaster && this.node.backlog.wanted) master.propagateControl(parts);
+    if (!this.node.role.isReplica && this.node.backlog.wanted) master.propagateControl(parts);
   }
 
   /** Not within the request: those of the file share its place in memory. */

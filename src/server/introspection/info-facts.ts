@@ -139,7 +139,7 @@ export class NodeFacts implements InfoFacts {
   }
 
   replicas(): readonly ReplicaStatus[] {
-    return this.node.replication.master.replicas.map((link) => replicaStatus(link, nowMs()));
+    return this.node.replication.master.replicas.map(replicaStatus);
   }
 
   keyspace(): ReturnType<InfoFacts["keyspace"]> {

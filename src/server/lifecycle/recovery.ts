@@ -1,10 +1,7 @@
 // Loads the data of the previous run from disk, and recovers the slot migrations that were in progress.
 import type { Config } from "../../config/config.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
-import type { ImportStaging } from "../migration/atomic/import-staging.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
-import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { NodeReplication } from "../replication/replication.ts";
@@ -16,9 +13,6 @@ interface RecoveryParts {
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;
   readonly replication: NodeReplication;
-  readonly importStaging: ImportStaging;
-  readonly exportTracker: ExportTracker;
-  readonly slotMigrations: NodeSlotMigrations;
   readonly slotDeletions: SlotDeletions;
   readonly cluster: Cluster | undefined;
   readonly admin: { resetStatistics(): void };
@@ -37,9 +31,7 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   }
   if (!isMaster) return true;
   // Delete the keys that this node must not have before the cluster sees them.
-  parts.importStaging.recover();
-  const transferred = parts.exportTracker.recover();
-  if (cluster !== undefined) parts.slotMigrations.recover(transferred);
+  replication.transitions.becomeMaster();
   parts.frame.run(() => parts.slotDeletions.finish());
   return true;
 }

@@ -1,6 +1,6 @@
-// FAILOVER: a master and one of its replicas change places, and nothing written is lost. Writes wait until the replica has all there
-// is. Then this node follows it, and its PSYNC says that the replica is to be master: while that is not answered neither of them
-// takes writes, so there are never two masters.
+// FAILOVER swaps the roles of a master and a replica without losing writes. The master pauses writes until
+// the replica has caught up, becomes its replica, and promotes it with `PSYNC ... FAILOVER`. Neither node
+// accepts writes until the reply, so there are never two masters.
 import type { FailoverRequest } from "../../commands/context.ts";
 import { after, soon, type Timer } from "../../io/clock.ts";
 import {
@@ -11,46 +11,49 @@ import {
   FAILOVER_IN_PROGRESS,
   FAILOVER_WITHOUT_REPLICAS,
   NO_FAILOVER,
+  PSYNC_FAILOVER_TO_MASTER,
+  PSYNC_FAILOVER_WRONG_REPLID,
 } from "../../resp/errors.ts";
-import type { ReplicationHost } from "./host.ts";
-import type { ReplicationMaster } from "./master.ts";
 import type { ReplicaLink } from "./replica-link.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { Pauses } from "../writes/pauses.ts";
+import type { AckWaiters } from "./ack-waiters.ts";
+import type { ReplicationMaster } from "./master.ts";
+import type { ReplicationReplica } from "./replica.ts";
+import type { RoleTransitions } from "./role-transitions.ts";
+import type { ReplicationState } from "./state.ts";
 
-/** The node whose place another is to take. */
-interface Master {
+interface FailoverParts {
+  readonly backlog: Backlog;
+  readonly log: Log;
   readonly master: ReplicationMaster;
-  readonly isReplicating: boolean;
-  replicateFrom(host: string, port: number): boolean;
-  promote(): void;
+  readonly pauses: Pauses;
+  readonly replica: ReplicationReplica;
+  readonly role: NodeRole;
+  readonly state: ReplicationState;
+  readonly transitions: RoleTransitions;
+  readonly waiters: AckWaiters;
 }
 
 export class CoordinatedFailover {
-  /** As INFO has it. */
-  state: "no-failover" | "waiting-for-sync" | "failover-in-progress" = "no-failover";
   #target: FailoverRequest["target"];
   #timeout: Timer | undefined;
   #stopWatching: (() => boolean) | undefined;
 
-  constructor(
-    private readonly host: ReplicationHost,
-    private readonly node: Master,
-  ) {}
+  constructor(private readonly parts: FailoverParts) {
+    parts.replica.failoverReplied.on((refusal) => this.#onPsyncReply(refusal));
+  }
 
   get isRunning(): boolean {
-    return this.state !== "no-failover";
+    return this.parts.state.failover !== "no-failover";
   }
 
-  /** This node follows the replica, which does not know yet that it is to be master. */
-  get isAwaitingTarget(): boolean {
-    return this.state === "failover-in-progress";
-  }
-
-  /** Throws a ReplyError when there is nobody to take over, or not now. */
   begin({ target, isForced, timeoutMs }: FailoverRequest): void {
-    const { log, pauses } = this.host;
-    const { isReplicating, master } = this.node;
+    const { log, master, pauses, role, state, waiters } = this.parts;
     if (this.isRunning) throw FAILOVER_IN_PROGRESS;
-    if (isReplicating) throw FAILOVER_OF_REPLICA;
+    if (role.isReplica) throw FAILOVER_OF_REPLICA;
     if (master.replicas.length === 0) throw FAILOVER_WITHOUT_REPLICAS;
     if (isForced && (timeoutMs === 0 || target === undefined)) throw FAILOVER_FORCE_NEEDS_TARGET;
     this.#target = target;
@@ -60,15 +63,16 @@ export class CoordinatedFailover {
       if (link.phase !== "online") throw FAILOVER_OFFLINE;
     }
     log.notice(`FAILOVER requested to ${this.#name}.`);
-    this.state = "waiting-for-sync";
+    state.failover = "waiting-for-sync";
     master.requestAcks();
     pauses.begin("failover", "write", Infinity);
     if (timeoutMs > 0) this.#timeout = after(timeoutMs, () => this.#timedOut(isForced));
-    this.#stopWatching = master.watch(
+    this.#stopWatching = waiters.watch(
       () => this.#syncedCandidate() !== undefined,
       () => {
         const candidate = this.#syncedCandidate();
-        if (candidate === undefined || this.state !== "waiting-for-sync") return; // aborted a moment ago
+        // Aborted in the meantime.
+        if (candidate === undefined || state.failover !== "waiting-for-sync") return;
         this.#target = { host: candidate.ip, port: candidate.port };
         log.notice(`Failover target ${this.#name} is synced, failing over.`);
         this.#switchRoles();
@@ -76,18 +80,27 @@ export class CoordinatedFailover {
     );
   }
 
-  /** FAILOVER ABORT. Throws a ReplyError when none runs. */
   abort(): void {
     if (!this.isRunning) throw NO_FAILOVER;
     this.#abortWith("Failover manually aborted");
   }
 
-  /** The replica has answered: it is our master now, or does not want to be. */
-  onPsyncReply(refusal: string | undefined): void {
+  /** Handles `PSYNC ... FAILOVER` on the target. */
+  takeOver(replId: string): void {
+    const { log, role, state, transitions } = this.parts;
+    if (!role.isReplica) throw PSYNC_FAILOVER_TO_MASTER;
+    // After an interrupted full sync, the ID is still the master's but the data is not.
+    if (replId.toLowerCase() !== state.history.replId || !state.hasHistory) throw PSYNC_FAILOVER_WRONG_REPLID;
+    log.warn("MASTER MODE enabled (failover request from the master)");
+    transitions.becomeMaster();
+  }
+
+  #onPsyncReply(refusal: string | undefined): void {
     if (refusal === undefined) return this.#end();
-    // Not amid what the link does with the answer.
+    // Deferred, because the replica state machine is still executing the effects of this reply.
     soon(() => {
-      if (this.isAwaitingTarget) this.#abortWith(`Failover target rejected psync request: ${refusal}`);
+      if (this.parts.state.failover === "failover-in-progress")
+        this.#abortWith(`Failover target rejected psync request: ${refusal}`);
     });
   }
 
@@ -97,38 +110,39 @@ export class CoordinatedFailover {
 
   #candidates(): readonly ReplicaLink[] {
     const target = this.#target;
-    const { replicas } = this.node.master;
+    const { replicas } = this.parts.master;
     if (target === undefined) return replicas;
     return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
   }
 
   #syncedCandidate(): ReplicaLink | undefined {
-    return this.#candidates().find((link) => this.node.master.isCaughtUp(link));
+    const { end } = this.parts.backlog;
+    return this.#candidates().find(({ phase, ackOffset }) => phase === "online" && ackOffset === end);
   }
 
   #timedOut(isForced: boolean): void {
-    if (this.state !== "waiting-for-sync") return;
+    if (this.parts.state.failover !== "waiting-for-sync") return;
     if (!isForced) return this.#abortWith("Replica never caught up before timeout");
-    this.host.log.warn(`FAILOVER to ${this.#name} time out exceeded, failing over.`);
+    this.parts.log.warn(`FAILOVER to ${this.#name} time out exceeded, failing over.`);
     this.#switchRoles();
   }
 
   #switchRoles(): void {
     this.#stopWaiting();
-    this.state = "failover-in-progress";
-    this.node.replicateFrom(this.#target!.host, this.#target!.port);
+    this.parts.state.failover = "failover-in-progress";
+    this.parts.transitions.becomeReplica(this.#target!.host, this.#target!.port);
   }
 
   #abortWith(reason: string): void {
-    this.host.log.warn(`FAILOVER to ${this.#name} aborted: ${reason}`);
-    if (this.isAwaitingTarget) this.node.promote();
+    this.parts.log.warn(`FAILOVER to ${this.#name} aborted: ${reason}`);
+    if (this.parts.state.failover === "failover-in-progress") this.parts.transitions.becomeMaster();
     this.#end();
   }
 
   #end(): void {
     this.#stopWaiting();
-    this.state = "no-failover";
-    this.host.pauses.end("failover");
+    this.parts.state.failover = "no-failover";
+    this.parts.pauses.end("failover");
   }
 
   #stopWaiting(): void {

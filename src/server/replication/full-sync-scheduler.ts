@@ -5,13 +5,16 @@
 import { monotonicUs, nowMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/write-batch.ts";
 import { randomHex } from "../../io/random.ts";
-import type { History } from "../../replication/history.ts";
-import { type InSyncReplicas, isInSync } from "../../replication/in-sync-replicas.ts";
+import { isInSync } from "../../replication/in-sync-replicas.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
+import { Emitter } from "../base/emitter.ts";
 import { isDataError } from "../persistence/load-errors.ts";
-import { type FullSyncOrigin, FullSync } from "./full-sync.ts";
+import { FullSync, type FullSyncOrigin, type FullSyncParts } from "./full-sync.ts";
 import type { ReplicaLink } from "./replica-link.ts";
-import type { ReplicationHost } from "./host.ts";
+import type { Config } from "../../config/config.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { Snapshots } from "../persistence/snapshots.ts";
 
 /** Time that all snapshots together may take per event-loop iteration. */
 const BUDGET_US = 1000;
@@ -25,23 +28,22 @@ interface Waiter {
   readonly onStarted: (origin: FullSyncOrigin) => void;
 }
 
+interface SchedulerParts extends FullSyncParts {
+  readonly backlog: Backlog;
+  readonly config: Config;
+  readonly role: NodeRole;
+  readonly scripting: { readonly hasPartialWrites: boolean };
+  readonly snapshots: Snapshots;
+}
+
 export class FullSyncScheduler {
+  /** Emitted when there is more RDB data to send. */
+  readonly produced = new Emitter();
   readonly #fullSyncs = new Set<FullSync>();
   readonly #waiting = new Map<ReplicaLink, Waiter>();
   #isScheduled = false;
 
-  constructor(
-    private readonly host: ReplicationHost,
-    private readonly history: History,
-    private readonly parts: {
-      /** The database the stream of our own master is in; undefined = we have no master. */
-      streamDatabase(): number | undefined;
-      /** Whom our own stream has named last, with cluster-write-acks. */
-      inSyncReplicas(): InSyncReplicas | undefined;
-      /** There is more to be sent. */
-      onData(): void;
-    },
-  ) {}
+  constructor(private readonly parts: SchedulerParts) {}
 
   get memoryBytes(): number {
     let total = 0;
@@ -53,7 +55,7 @@ export class FullSyncScheduler {
   request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
-    if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#captureOrigin(NO_KEYS)), [link]);
+    if (link.withoutKeys) return this.#begin(new FullSync(this.parts, this.#captureOrigin(NO_KEYS)), [link]);
     for (const fullSync of this.#fullSyncs)
       if (this.#canJoin(fullSync, link)) return this.#begin(fullSync, [link]);
     this.#beginIfDue();
@@ -103,29 +105,28 @@ export class FullSyncScheduler {
   }
 
   #beginIfDue(): void {
-    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.host.scripting.hasPartialWrites) return;
+    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.parts.scripting.hasPartialWrites) return;
     if (this.#producing().length > 0 && !this.#hasOverdueReplica) return;
-    const { config } = this.host;
+    const { config } = this.parts;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;
     const maxReplicas = config.number("repl-diskless-sync-max-replicas");
     for (const { sinceMs } of this.#waiting.values()) {
       const isDue = nowMs() - sinceMs >= delayMs || (maxReplicas > 0 && this.#waiting.size >= maxReplicas);
       if (!isDue) return;
-      const fullSync = new FullSync(this.host, this.#captureOrigin(this.host.snapshots.source));
+      const fullSync = new FullSync(this.parts, this.#captureOrigin(this.parts.snapshots.source));
       return this.#begin(fullSync, [...this.#waiting.keys()]);
     }
   }
 
   #captureOrigin(source: SnapshotSource): FullSyncOrigin {
-    const { backlog } = this.host;
-    const database = this.parts.streamDatabase();
+    const { backlog, role, state } = this.parts;
     // A master emits SELECT again for the new reader. A replica cannot insert anything into its stream.
-    if (database === undefined) backlog.forgetDatabase();
+    if (!role.isReplica) backlog.forgetDatabase();
     return {
-      replId: this.history.replId,
+      replId: state.history.replId,
       offset: backlog.end,
-      database: database ?? 0,
-      inSyncReplicas: database === undefined ? this.parts.inSyncReplicas() : undefined,
+      database: role.isReplica ? state.streamDatabase : 0,
+      inSyncReplicas: role.isReplica ? undefined : state.commits.inSyncReplicas,
       createdAtMs: nowMs(),
       mark: randomHex(20),
       source,
@@ -136,12 +137,13 @@ export class FullSyncScheduler {
   #canJoin(fullSync: FullSync, link: ReplicaLink): boolean {
     const { replId, offset, inSyncReplicas, source } = fullSync.origin;
     if (isInSync(inSyncReplicas, link.member)) return false; // it may have acknowledged later writes
-    if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.history.replId) return false;
-    return link.rdbOnly || offset >= this.host.backlog.start;
+    if (!fullSync.isJoinable || source === NO_KEYS || replId !== this.parts.state.history.replId)
+      return false;
+    return link.rdbOnly || offset >= this.parts.backlog.start;
   }
 
   #begin(fullSync: FullSync, links: readonly ReplicaLink[]): void {
-    const { backlog, snapshots } = this.host;
+    const { backlog, snapshots } = this.parts;
     const hasKeys = fullSync.origin.source !== NO_KEYS;
     if (!this.#fullSyncs.has(fullSync)) {
       this.#fullSyncs.add(fullSync);
@@ -183,10 +185,10 @@ export class FullSyncScheduler {
         this.#failed(fullSync, error);
         continue;
       }
-      if (fullSync.isDone) this.host.snapshots.remove(fullSync.snapshot);
+      if (fullSync.isDone) this.parts.snapshots.remove(fullSync.snapshot);
     }
     if (due.length === 0) return;
-    this.parts.onData();
+    this.produced.emit();
     this.wake();
   }
 
@@ -198,7 +200,7 @@ export class FullSyncScheduler {
 
   #drop(fullSync: FullSync): void {
     this.#fullSyncs.delete(fullSync);
-    this.host.snapshots.remove(fullSync.snapshot);
+    this.parts.snapshots.remove(fullSync.snapshot);
     fullSync.close();
   }
 }

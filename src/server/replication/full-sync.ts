@@ -10,7 +10,10 @@ import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
 import { Snapshot, type SnapshotSource } from "../../rdb/snapshot.ts";
 import { formatInSyncReplicas, type InSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ReplicaLink } from "./replica-link.ts";
-import type { ReplicationHost } from "./host.ts";
+import type { Memory } from "../../engine/memory.ts";
+import type { Rdb } from "../../engine/rdb.ts";
+import type { NodeFunctions } from "../execution/scripting/functions.ts";
+import type { ReplicationState } from "./state.ts";
 
 /** Bytes of the RDB kept in memory while every replica is reading. */
 export const FULL_SYNC_WINDOW_BYTES = 16 << 20;
@@ -45,6 +48,14 @@ export interface FullSyncOrigin {
   readonly source: SnapshotSource;
 }
 
+export interface FullSyncParts {
+  readonly directory: string;
+  readonly functions: NodeFunctions;
+  readonly memory: Memory;
+  readonly rdb: Rdb;
+  readonly state: ReplicationState;
+}
+
 export class FullSync {
   readonly snapshot: Snapshot;
   readonly bytes = new SharedBytes();
@@ -56,13 +67,10 @@ export class FullSync {
   #spooled: LogReader | undefined;
 
   constructor(
-    private readonly host: Pick<
-      ReplicationHost,
-      "exportTracker" | "functions" | "rdb" | "memory" | "persistence"
-    >,
+    private readonly parts: FullSyncParts,
     readonly origin: FullSyncOrigin,
   ) {
-    const { rdb, memory } = host;
+    const { functions, memory, rdb, state } = parts;
     const { replId, offset, database, inSyncReplicas, createdAtMs } = origin;
     const writer = new RdbWriter(
       (crc, bytes) => rdb.crc64(crc, bytes),
@@ -74,10 +82,10 @@ export class FullSync {
       aofBase: false,
       replication: { database, replId, offset },
       controlRecords: [
-        ...host.exportTracker.controlRecords,
+        ...(state.exports?.controlRecords ?? []),
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
-      libraries: host.functions.serializedLibraries,
+      libraries: functions.serializedLibraries,
     });
   }
 
@@ -166,7 +174,7 @@ export class FullSync {
   #openSizePrefixedReader(): SizePrefixedReader {
     if (this.#spool === undefined) {
       // Before the reader: a disk error must not leave the RDB pinned in memory.
-      this.#spool = new Spool(this.host.persistence.directory);
+      this.#spool = new Spool(this.parts.directory);
       this.#spooled = this.bytes.open("file", 0);
       this.spoolProduced();
     }

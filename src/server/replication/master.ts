@@ -1,9 +1,8 @@
-// The node as a master: replicas come by PSYNC, get a copy where they need one (full-sync-scheduler.ts) and then every change.
-import type { ReplicaSetting } from "../../commands/context.ts";
-import { after, nowMs, soon } from "../../io/clock.ts";
+// The master side: accepts PSYNC and SYNC, and sends the RDB and the backlog to each replica. It also serves
+// the chained replicas of a replica.
+import type { Client, ReplicaSetting } from "../../commands/context.ts";
+import { nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
-import { randomHex } from "../../io/random.ts";
-import type { History } from "../../replication/history.ts";
 import {
   MASTER_CAPABILITY,
   MEMBER_CAPABILITY,
@@ -11,120 +10,86 @@ import {
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import type { Part } from "../../resp/encode.ts";
-import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { ClientConnection } from "../connections/client.ts";
-import { FullSyncScheduler } from "./full-sync-scheduler.ts";
+import { Emitter } from "../base/emitter.ts";
+import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import { ReplicaLink } from "./replica-link.ts";
-import type { ReplicationHost } from "./host.ts";
-import { WriteAcks } from "./write-acks.ts";
+import { WriteAcks, type WriteAcksParts } from "./write-acks.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { Stats } from "../base/stats.ts";
 
-/** Bytes that go to replicas, whoever they are, before everybody else has a turn. */
+/** Bytes sent to all replicas together per event-loop iteration. */
 export const BYTES_PER_ITERATION = 1 << 20;
 
 const encoder = new TextEncoder();
 
-/** What a client waits for that said WAIT or WAITAOF. */
-interface Waiter {
-  readonly hasEnough: () => boolean;
-  /** Tells how much there is, enough or not. */
-  readonly notify: (reply: Reply) => void;
-}
-
-/** A part of this node that waits for replicas, or for our own disk. */
-interface Watcher {
-  readonly isDone: () => boolean;
-  readonly notify: () => void;
+interface MasterParts extends WriteAcksParts {
+  readonly fullSyncs: FullSyncScheduler;
+  readonly log: Log;
+  readonly stats: Stats;
 }
 
 export class ReplicationMaster {
-  /** By client id; also clients that only introduced themselves. */
+  readonly acks: WriteAcks;
+  /** Emitted after each REPLCONF ACK and on each tick. */
+  readonly progressed = new Emitter();
+  /** By client ID. Includes clients that have only sent REPLCONF. */
   readonly #links = new Map<number, ReplicaLink>();
-  readonly #waiters = new Map<ClientConnection, Waiter>();
-  readonly #watchers = new Set<Watcher>();
   #pingedAtMs = 0;
   #lastReplicaAtMs = 0;
-  #isGetAckScheduled = false;
-  readonly #fullSyncs: FullSyncScheduler;
-  readonly acks: WriteAcks;
-  /** Bytes that may still be sent in this turn. */
   #budgetBytes = BYTES_PER_ITERATION;
-  /** They are used up: it goes on in the next. */
   #isBudgetExhausted = false;
 
-  constructor(
-    private readonly host: ReplicationHost,
-    private readonly history: History,
-    /** The database the stream of our own master is in; undefined = we have no master. */
-    private readonly streamDatabase: () => number | undefined,
-  ) {
-    host.conditions.countGoodReplicas = () => this.goodCount;
-    this.#fullSyncs = new FullSyncScheduler(host, history, {
-      streamDatabase,
-      inSyncReplicas: () => this.acks.inSyncReplicas,
-      onData: () => this.flush(),
-    });
-    this.acks = new WriteAcks(host, this);
+  constructor(private readonly parts: MasterParts) {
+    this.acks = new WriteAcks(parts, this);
+    parts.fullSyncs.produced.on(() => this.flush());
+    parts.conditions.countGoodReplicas = () => this.goodCount;
   }
 
-  /** Replicas that count for cluster-write-acks: they follow our stream, and may take our place. */
+  /** Replicas that count for `cluster-write-acks`: they are online and can be promoted. */
   get eligibleReplicas(): readonly ReplicaLink[] {
-    const { cluster } = this.host;
-    if (!this.isMaster || cluster === undefined) return [];
+    const { cluster } = this.parts.state;
+    if (this.parts.role.isReplica || cluster === undefined) return [];
     const counts = ({ member, phase }: ReplicaLink): boolean =>
       phase === "online" && member !== undefined && cluster.isEligibleCandidate(member.id);
     return [...this.#links.values()].filter(counts);
   }
 
-  /** Nobody is followed: the stream is our own. */
-  get isMaster(): boolean {
-    return this.streamDatabase() === undefined;
-  }
-
-  /** What the stream holds beside changes. */
-  propagateControl(parts: readonly Part[]): void {
-    const { backlog } = this.host;
-    const { end } = backlog;
-    backlog.appendBare(parts);
+  /** Appends a command that is not a write to the stream. */
+  propagateControl(command: readonly Part[]): void {
+    const { end } = this.parts.backlog;
+    this.parts.backlog.appendBare(command);
     this.acks.exempt(end);
   }
 
-  /** Replicas that asked for the data, in the order they came. */
+  /** Replicas that have requested a sync, oldest first. */
   get replicas(): readonly ReplicaLink[] {
     return [...this.#links.values()].filter((link) => link.phase !== "handshake");
   }
 
-  get #hasReplicas(): boolean {
-    for (const { phase } of this.#links.values()) if (phase !== "handshake") return true;
-    return false;
-  }
-
-  /** Bytes of copies kept until replicas have taken them. */
   get fullSyncBytes(): number {
-    return this.#fullSyncs.memoryBytes;
+    return this.parts.fullSyncs.memoryBytes;
   }
 
-  isReplica(client: { readonly id: number }): boolean {
-    const phase = this.#links.get(client.id)?.phase ?? "handshake";
-    return phase !== "handshake";
+  isReplica(client: Client): boolean {
+    return connectionOf(client).isReplica;
   }
 
-  /** Whether a client has said that it is the replica of another node, whose address we have got. */
-  isReplicaOfOtherNode(client: { readonly id: number }): boolean {
+  /** Returns true if the client expects another node at this address. */
+  isReplicaOfOtherNode(client: Client): boolean {
     const masterId = this.#links.get(client.id)?.masterId;
-    return masterId !== undefined && masterId !== this.host.cluster?.id;
+    return masterId !== undefined && masterId !== this.parts.state.cluster?.id;
   }
 
-  /** Replicas that acknowledged lately enough for min-replicas-to-write. */
+  /** The number of replicas within `min-replicas-max-lag`, which counts whole seconds. */
   get goodCount(): number {
-    const maxLagMs = this.host.config.number("min-replicas-max-lag") * 1000;
-    const now = nowMs();
-    return this.replicas.filter((link) => link.phase === "online" && now - link.ackAtMs <= maxLagMs + 999)
-      .length;
+    const sinceMs = nowMs() - this.parts.config.number("min-replicas-max-lag") * 1000 - 999;
+    return this.countOnline((link) => link.ackAtMs >= sinceMs);
   }
 
-  learn(client: ClientConnection, fact: ReplicaSetting): void {
-    const link = this.#linkOf(client);
+  applySetting(client: Client, fact: ReplicaSetting): void {
+    const link = this.#linkOf(connectionOf(client));
     switch (fact.type) {
       case "port":
         link.port = fact.port;
@@ -151,9 +116,10 @@ export class ReplicationMaster {
     }
   }
 
-  attach(client: ClientConnection, request: PsyncRequest | undefined, reply: Reply): void {
-    const { host, history } = this;
-    const { backlog, stats } = host;
+  attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {
+    const { backlog, log, stats } = this.parts;
+    const { history } = this.parts.state;
+    const client = connectionOf(caller);
     const link = this.#linkOf(client);
     client.isReplica = true;
     client.onDrained = () => this.#pump(link);
@@ -166,7 +132,7 @@ export class ReplicationMaster {
         reply.simple(link.supportsPsync2 ? `CONTINUE ${history.replId}` : "CONTINUE");
         link.reader = backlog.open("replica", answer.position);
         link.phase = "online";
-        host.log.notice(
+        log.notice(
           `Partial resynchronization request from ${link.ip}:${link.port} accepted. Continuing from offset ${request.offset}.`,
         );
         return link.afterReply(() => {
@@ -177,10 +143,10 @@ export class ReplicationMaster {
       }
       const address = `${link.ip}:${link.port}`;
       if (request.replId === "?") {
-        host.log.notice(`Full resync requested by replica ${address}`);
+        log.notice(`Full resync requested by replica ${address}`);
       } else {
         stats.totals.partialSyncsRefused++;
-        host.log.notice(
+        log.notice(
           `Partial resynchronization not accepted: ${answer.reason}. Starting a full sync with replica ${address}`,
         );
       }
@@ -188,7 +154,7 @@ export class ReplicationMaster {
     stats.totals.fullSyncs++;
     this.#ensureBacklog();
     let isDeferred = false;
-    this.#fullSyncs.request(link, ({ replId, offset }) => {
+    this.parts.fullSyncs.request(link, ({ replId, offset }) => {
       const line = `FULLRESYNC ${replId} ${offset}`;
       if (isDeferred) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
@@ -202,72 +168,64 @@ export class ReplicationMaster {
   }
 
   /**
-   * In a cluster a replica at offset 0 counts as one that is still loading, and is in no CLUSTER SLOTS. Where nothing was
-   * written yet, a PING that does not wait for its time takes it beyond. Who names no port of its own is no node, and only listens.
+   * In a cluster, a replica at offset 0 counts as loading and is not listed in CLUSTER SLOTS. An early PING
+   * moves an empty stream past 0. Not called for a client without a listening port, which is not a node.
    */
   #beginStream(): void {
-    const { backlog, cluster } = this.host;
-    if (cluster === undefined || backlog.end > 0 || !this.isMaster || this.host.pauses.areWritesPaused)
-      return;
+    const { backlog, pauses, role, state } = this.parts;
+    if (state.cluster === undefined || backlog.end > 0 || role.isReplica || pauses.areWritesPaused) return;
     this.#pingedAtMs = nowMs();
     this.propagateControl(["PING"]);
   }
 
   /**
-   * Before a manual failover: a master that never had a replica has keys at offset 0, which is also the offset of a replica without
-   * data. Redis's replicas take equal offsets for equal data.
+   * Called before a manual failover. A master that never had a replica has keys at offset 0, which is also
+   * the offset of an empty replica, and Redis's replicas take equal offsets for equal data.
    */
   leaveOffsetZero(): void {
-    if (this.host.backlog.end > 0) return;
+    if (this.parts.backlog.end > 0) return;
     this.#ensureBacklog();
     this.restartBacklogTtl();
     this.propagateControl(["PING"]);
     this.flush();
   }
 
-  acknowledged(client: ClientConnection, offset: number, syncedOffset = 0): void {
+  handleAck(client: Client, offset: number, syncedOffset = 0): void {
     const link = this.#links.get(client.id);
     if (link === undefined || link.phase === "handshake") return;
     link.ackAtMs = nowMs();
-    // Nobody has more than there is: whoever says so must not make WAIT count what it does not have.
-    const { end } = this.host.backlog;
+    // Ignore an offset beyond the end of the stream: WAIT must not count data that a replica cannot have.
+    const { end } = this.parts.backlog;
     if (offset <= end) link.ackOffset = Math.max(link.ackOffset, offset);
     if (syncedOffset <= end) link.syncedOffset = Math.max(link.syncedOffset, syncedOffset);
     if (link.phase === "awaitingAck" && !link.rdbOnly) {
       link.phase = "online";
-      this.host.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
+      this.parts.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
       this.#pump(link);
     }
     this.acks.acknowledged(link);
-    this.checkWaiters();
+    this.progressed.emit();
   }
 
-  /** Replicas or our own disk have more: it may be enough for some who wait. */
-  checkWaiters(): void {
-    for (const [client, { hasEnough, notify }] of this.#waiters)
-      if (hasEnough()) this.host.blockedClients.unblockWithReply(client, notify);
-    for (const watcher of this.#watchers) if (watcher.isDone()) watcher.notify();
-  }
-
-  /** What is new in the log, and in copies, goes to the replicas. */
+  /** Sends pending RDB and backlog data to the replicas. */
   flush(): void {
     if (this.#isBudgetExhausted) return;
     for (const link of this.#links.values()) if (!this.#pump(link)) return;
   }
 
-  /** Sends a replica what there is for it; false = no more may be sent in this turn. */
+  /** Sends pending data to one replica. Returns false if the budget of this iteration is used up. */
   #pump(link: ReplicaLink): boolean {
     if (this.#isBudgetExhausted) return false;
     const { phase } = link;
     try {
-      this.#budgetBytes -= link.pump(this.host.backlog, this.#budgetBytes);
+      this.#budgetBytes -= link.pump(this.parts.backlog, this.#budgetBytes);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       link.client.close(`full SYNC failed: ${error.message}`);
     }
     if (phase === "transferring") {
-      if (link.phase !== "transferring") this.#fullSyncs.leave(link);
-      this.#fullSyncs.wake();
+      if (link.phase !== "transferring") this.parts.fullSyncs.leave(link);
+      this.parts.fullSyncs.wake();
     }
     if (this.#budgetBytes > 0) return true;
     this.#isBudgetExhausted = true;
@@ -279,97 +237,48 @@ export class ReplicationMaster {
     return false;
   }
 
-  /** As `flush`, beginning behind the one that was last. */
+  /** Like `flush`, but starts after the replica that used up the budget. */
   #flushAfter(id: number): void {
     for (const link of this.#links.values()) if (link.client.id > id && !this.#pump(link)) return;
     for (const link of this.#links.values()) if (link.client.id <= id && !this.#pump(link)) return;
   }
 
-  left(client: ClientConnection): void {
+  onClientClosed(client: ClientConnection): void {
     const link = this.#links.get(client.id);
     if (link === undefined) return;
     this.#links.delete(client.id);
     client.isReplica = false;
     if (link.phase !== "handshake") {
       this.#lastReplicaAtMs = nowMs();
-      this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
+      this.parts.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
-    this.#fullSyncs.leave(link);
-    link.onClosed(this.host.backlog);
+    this.parts.fullSyncs.leave(link);
+    link.onClosed(this.parts.backlog);
     this.acks.refresh();
-    this.host.conditions.replicaLagChanged.emit();
+    this.parts.conditions.replicaLagChanged.emit();
   }
 
-  /** How many replicas that follow the stream have not acknowledged it up to here. */
+  /** Counts the online replicas that have not acknowledged `offset`. */
   countLagging(offset: number): number {
-    return this.replicas.filter((link) => link.phase === "online" && link.ackOffset < offset).length;
+    return this.countOnline((link) => link.ackOffset < offset);
   }
 
-  /**
-   * Calls back once replicas, and the disk where every write waits for it, have all that is logged now, or when time is up.
-   * Never within the batch at hand.
-   * @param run is told whether so many replicas have it as `cluster-write-acks` asks for
-   */
-  whenAcknowledged(withinMs: number, run: (isAcknowledged: boolean) => void): void {
-    const { aof, backlog, changes, config } = this.host;
-    changes.flush();
-    const [offset, logged] = [backlog.end, aof.loggedTo];
-    const needsDisk = config.flag("appendonly") && config.text("appendfsync") === "always";
-    const isDone = (): boolean =>
-      this.countLagging(offset) === 0 &&
-      this.acks.isAcknowledged(offset) &&
-      (!needsDisk || aof.syncedTo >= logged);
-    const notify = (): void => run(this.acks.isAcknowledged(offset));
-    const stop = this.watch(isDone, () => {
-      timer.stop();
-      notify();
-    });
-    const timer = after(withinMs, () => {
-      if (stop()) notify();
-    });
-    if (!isDone()) this.#scheduleGetAck();
-  }
-
-  /**
-   * Calls back, once, when something has come true that replicas' acknowledgements or our own disk decide. Never within the batch
-   * at hand.
-   * @returns ends it; false = it has come true already
-   */
-  watch(isDone: () => boolean, run: () => void): () => boolean {
-    const watcher = {
-      isDone,
-      notify: () => {
-        if (this.#watchers.delete(watcher)) soon(run);
-      },
-    };
-    this.#watchers.add(watcher);
-    if (isDone()) watcher.notify();
-    return () => this.#watchers.delete(watcher);
-  }
-
-  /** Whether a replica that follows the stream has acknowledged all of it. */
-  isCaughtUp({ phase, ackOffset }: ReplicaLink): boolean {
-    return phase === "online" && ackOffset === this.host.backlog.end;
-  }
-
-  /** Every replica must ask anew. */
   dropReplicas(reason: string): void {
     for (const link of this.replicas) link.client.close(reason);
   }
 
-  tick(isMaster: boolean): void {
-    const { host } = this;
-    const { backlog, config } = host;
+  tick(): void {
+    const { backlog, config, log, pauses, role, state } = this.parts;
     const now = nowMs();
     for (const link of this.#links.values()) if (link.phase !== "handshake") this.#check(link, now);
-    this.#fullSyncs.wake();
-    this.checkWaiters(); // the append-only file may have been turned off
-    if (!isMaster) return;
+    this.parts.fullSyncs.wake();
+    this.progressed.emit(); // the AOF may have been turned off
+    if (role.isReplica) return;
     this.acks.refresh();
-    const hasReplicas = this.#hasReplicas;
+    const hasReplicas = this.replicas.length > 0;
     if (!hasReplicas) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
-    if (hasReplicas && !host.pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
+    if (hasReplicas && !pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
       this.#pingedAtMs = now;
       this.propagateControl(["PING"]);
       this.flush();
@@ -381,81 +290,25 @@ export class ReplicationMaster {
       backlogTtlMs > 0 &&
       now - this.#lastReplicaAtMs > backlogTtlMs
     ) {
-      // What is written from here on is in no log: whoever comes back must not think it has everything.
+      // Later writes are not in any backlog, so a returning replica must not resync partially.
       backlog.window = 0;
-      this.history.renew(randomHex(20));
-      host.log.notice(
+      state.renewHistory();
+      log.notice(
         `Replication backlog freed after ${backlogTtlMs / 1000} seconds without connected replicas.`,
       );
     }
   }
 
-  wait(client: ClientConnection, count: number, timeoutMs: number, reply: Reply): void {
-    const offset = client.offsetBeforeRequest(this.host.backlog.end);
-    const replicas = (): number => this.#countOnline((link) => link.ackOffset >= offset);
-    this.#wait(client, timeoutMs, reply, {
-      hasEnough: () => replicas() >= count,
-      notify: (out) => out.integer(replicas()),
-    });
-  }
-
-  waitForFiles(
-    client: ClientConnection,
-    local: boolean,
-    count: number,
-    timeoutMs: number,
-    reply: Reply,
-  ): void {
-    const { aof, backlog, config } = this.host;
-    const offset = client.offsetBeforeRequest(backlog.end);
-    const loggedTo = client.offsetBeforeRequest(aof.loggedTo, client.aofOffset);
-    const lacksAof = (): boolean => local && !config.flag("appendonly");
-    const isSynced = (): boolean => aof.syncedTo >= loggedTo;
-    const replicas = (): number => this.#countOnline((link) => link.syncedOffset >= offset);
-    this.#wait(client, timeoutMs, reply, {
-      hasEnough: () => lacksAof() || ((!local || isSynced()) && replicas() >= count),
-      notify: (out) => {
-        if (lacksAof()) throw WAITAOF_WITHOUT_FILE;
-        out.array(2);
-        out.integer(isSynced() ? 1 : 0);
-        out.integer(replicas());
-      },
-    });
-  }
-
-  #wait(client: ClientConnection, timeoutMs: number, reply: Reply, waiter: Waiter): void {
-    if (waiter.hasEnough() || client.cannotBlock) return waiter.notify(reply);
-    this.#waiters.set(client, waiter);
-    this.host.blockedClients.block(client, timeoutMs, {
-      timedOut: waiter.notify,
-      ended: () => this.#waiters.delete(client),
-    });
-    this.#scheduleGetAck();
-  }
-
-  /**
-   * Replicas are asked how far they are, once for all who began to wait in this turn, and behind the batch at hand: what
-   * its client has seen of the log ends before the question, as the replicas' answers do.
-   */
-  #scheduleGetAck(): void {
-    if (this.#isGetAckScheduled) return;
-    this.#isGetAckScheduled = true;
-    soon(() => {
-      this.#isGetAckScheduled = false;
-      this.requestAcks();
-    });
-  }
-
-  /** Replicas are asked to say at once how far they are, unless nothing may reach the log now. */
+  /** Sends REPLCONF GETACK, unless the stream must not grow now. */
   requestAcks(): void {
-    const { backlog, changes, pauses } = this.host;
-    if (!this.isMaster || !backlog.wanted || pauses.areWritesPaused) return;
+    const { backlog, changes, pauses, role } = this.parts;
+    if (role.isReplica || !backlog.wanted || pauses.areWritesPaused) return;
     changes.flush();
     this.propagateControl(["REPLCONF", "GETACK", "*"]);
     this.flush();
   }
 
-  #countOnline(has: (link: ReplicaLink) => boolean): number {
+  countOnline(has: (link: ReplicaLink) => boolean): number {
     let count = 0;
     for (const link of this.#links.values()) if (link.phase === "online" && has(link)) count++;
     return count;
@@ -464,30 +317,29 @@ export class ReplicationMaster {
   #linkOf(client: ClientConnection): ReplicaLink {
     let link = this.#links.get(client.id);
     if (link === undefined) {
-      link = new ReplicaLink(client, this.host.stats.totals);
+      link = new ReplicaLink(client, this.parts.stats.totals);
       this.#links.set(client.id, link);
     }
     return link;
   }
 
-  /** The backlog is kept although no replica came yet: one may come back. */
   restartBacklogTtl(): void {
     this.#lastReplicaAtMs = this.#pingedAtMs = nowMs();
   }
 
-  /** From now on changes are kept. Those made before are not part of any history others know. */
+  /** Starts the backlog under a new ID, because earlier writes are in no history that a replica knows. */
   #ensureBacklog(): void {
-    const { backlog, config } = this.host;
+    const { backlog, config, state } = this.parts;
     if (backlog.window > 0) return;
-    this.history.renew(randomHex(20));
+    state.renewHistory();
     backlog.window = config.number("repl-backlog-size");
     this.#pingedAtMs = nowMs();
   }
 
-  /** Closes a replica that is silent or takes too little. */
+  /** Closes a replica that has timed out or exceeded its output buffer limit. */
   #check(link: ReplicaLink, now: number): void {
-    const { config, backlog } = this.host;
-    // A replica that loads its copy sends empty lines instead of acknowledgements.
+    const { config, backlog } = this.parts;
+    // A replica that is loading its RDB sends newlines instead of ACKs.
     const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
     const expectsAcks = link.phase === "online" || (link.phase === "awaitingAck" && !link.rdbOnly);
     if (expectsAcks && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {

@@ -1,89 +1,119 @@
-// Puts a full copy in place of the data. A server that holds nothing loads while the copy comes in, once it is more than
-// a moment's work: a small one is put in place in one go, and nobody finds the server loading. A server that holds
-// data keeps it, and serves it where that is allowed, until the copy is complete on disk and known to be good: a master
-// that dies half-way through a copy, or holds what we cannot, must not cost its replica all it had.
+// Replaces a replica's data with the RDB of a full sync. An empty replica loads a large RDB as it arrives,
+// and a small one in one step, so that no client sees LOADING. A replica with data keeps it until the RDB is
+// complete on disk and validated: a master that crashes mid-transfer, or sends data that this node cannot
+// load, must not leave the replica empty.
 import { parseControlRecord } from "../../migration/control-records.ts";
+import { nowMs } from "../../io/clock.ts";
+import { randomHex } from "../../io/random.ts";
+import type { ReplicaEffect } from "../../replication/replica-events.ts";
 import { Spool } from "../../io/disk.ts";
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
-import { databaseRangeError, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
+import {
+  databaseRangeError,
+  codecOf,
+  isDatabase,
+  type KeyspaceParts,
+  KeyspaceSink,
+} from "../../rdb/keyspace-sink.ts";
 import { STAGING_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
-import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { isDataError } from "../persistence/load-errors.ts";
 import { StepPacer } from "../base/step-pacer.ts";
-import { SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
-import type { ReplicationHost } from "./host.ts";
+import { type LoadProgress, SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
+import type { SyncedOffset } from "./synced-offset.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { Conditions } from "../base/conditions.ts";
+import type { Stats } from "../base/stats.ts";
+import type { NodeFunctions } from "../execution/scripting/functions.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { NodeDatabases } from "../persistence/databases.ts";
+import type { NodePersistence } from "../persistence/persistence.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+import type { ReplicationMaster } from "./master.ts";
+import type { ReplicationState } from "./state.ts";
 
-/** A copy up to this size is loaded in one go, some milliseconds, bytes. */
+/** An RDB up to this size is loaded in one step of a few milliseconds. */
 const MAX_BUFFERED_BYTES = 1_048_576;
 
-export interface LoadListener {
-  /** Deletes the data that is being replaced; nothing can be served until `loaded` or `failed`. */
-  replacing(): void;
-  /**
-   * @param database the one the stream goes on in
-   * @param inSyncReplicas as the stream had named them last
-   */
-  loaded(database: number, inSyncReplicas: InSyncReplicas | undefined): void;
-  /** @param hadReplaced what was loaded so far is to be deleted */
-  failed(reason: string, hadReplaced: boolean): void;
+export interface ReplicaLoaderParts {
+  readonly aof: NodeAof;
+  readonly backlog: Backlog;
+  readonly changes: Changes;
+  readonly conditions: Conditions;
+  readonly databases: NodeDatabases;
+  readonly frame: ExecutionFrame;
+  readonly functions: NodeFunctions;
+  readonly keyspace: KeyspaceParts;
+  readonly master: ReplicationMaster;
+  readonly persistence: NodePersistence;
+  readonly state: ReplicationState;
+  readonly stats: Stats;
 }
 
 export class ReplicaLoader {
   readonly #reader: RdbReader;
-  /** Reads what is put aside as it comes, to find out whether it can be loaded. */
+  /** Validates a spooled RDB as it arrives. */
   readonly #checker: RdbReader;
-  /** Where the copy waits until it is complete; undefined = it is loaded as it comes. */
+  /** Stores the RDB until it is complete; undefined if the RDB is loaded as it arrives. */
   #spool: Spool | undefined;
-  /** The beginning of a copy that may yet turn out to be small. */
+  /** The start of an RDB that may still turn out to be small. */
   #buffered: Uint8Array[] | undefined;
   #bufferedBytes = 0;
-  #hasReplaced = false;
+  /** When the old data was deleted; undefined while it is still in place. */
+  #replacedAtMs: number | undefined;
+  readonly #hadData: boolean;
+  /** The master at the start of the transfer, in cluster mode. */
+  readonly #senderId: string | undefined;
   #isOver = false;
   #streamDatabase = 0;
   #inSyncReplicas: InSyncReplicas | undefined;
   #loadedBytes = 0;
-  /** Bytes put aside. */
   #spooledBytes = 0;
   readonly #sink: KeyspaceSink;
   readonly #pacer: StepPacer;
-  /** Undefined = the AOF is off. */
+  /** Undefined if the AOF is off. */
   readonly #aofBase: ReceivedBase | undefined;
 
+  /** @param onEnded receives the reason if the load failed */
   constructor(
-    private readonly host: ReplicationHost,
-    private readonly listener: LoadListener,
-    hasData: boolean,
-    /** Bytes of the copy; undefined = the master does not say. */
-    size: number | undefined,
+    private readonly parts: ReplicaLoaderParts,
+    private readonly transfer: Omit<ReplicaEffect & { type: "rdbStart" }, "type">,
+    private readonly synced: Pick<SyncedOffset, "reset">,
+    private readonly onEnded: (reason?: string) => void,
   ) {
-    this.#pacer = new StepPacer(host.stats, WORK_US);
-    this.#aofBase = host.aof.receiveBase();
-    const codec = codecOf(host.rdb);
-    this.#sink = new KeyspaceSink(host, {
+    const { aof, functions, keyspace, persistence, state, stats } = parts;
+    this.#hadData = keyspace.keys.total() > 0 || state.isInSync;
+    this.#senderId = state.masterId;
+    if (!this.#hadData) state.hasHistory = false;
+    this.#pacer = new StepPacer(stats, WORK_US);
+    this.#aofBase = aof.receiveBase();
+    const codec = codecOf(keyspace.rdb);
+    this.#sink = new KeyspaceSink(keyspace, {
       aux: (name, value) => this.#onAuxField(name, value),
-      library: (code) => host.functions.loadFromRdb(code),
+      library: (code) => functions.loadFromRdb(code),
     });
     this.#reader = new RdbReader(this.#sink, codec);
-    const checkOnly = new KeyspaceSink(host, {
+    const checkOnly = new KeyspaceSink(keyspace, {
       aux: () => {},
       shouldKeep: () => false,
-      library: (code) => host.functions.check(code),
+      library: (code) => functions.check(code),
     });
     this.#checker = new RdbReader(checkOnly, codec);
-    for (const reader of [this.#reader, this.#checker]) reader.expect(size ?? Infinity);
-    if (hasData) this.#attempt(() => (this.#spool = new Spool(host.persistence.directory)));
+    for (const reader of [this.#reader, this.#checker]) reader.expect(transfer.size ?? Infinity);
+    if (this.#hadData) this.#attempt(() => (this.#spool = new Spool(persistence.directory)));
     else this.#buffered = [];
   }
 
-  /** How much of the copy is in memory; its size is known when it was put aside first. */
-  get progress(): Omit<LoadProgress, "sinceMs"> {
+  /** @param announcedBytes the size of the RDB, if the master sent it */
+  progress(announcedBytes: number | undefined): LoadProgress {
     return {
       loadedBytes: this.#loadedBytes,
-      totalBytes: this.#spooledBytes || undefined,
+      totalBytes: this.#spooledBytes || announcedBytes,
       usedMemory: this.#sink.usedMemory,
+      sinceMs: this.#replacedAtMs ?? 0,
     };
   }
 
@@ -100,7 +130,6 @@ export class ReplicaLoader {
     });
   }
 
-  /** The copy is complete. */
   end(): void {
     if (this.#isOver) return;
     const spool = this.#spool;
@@ -119,7 +148,6 @@ export class ReplicaLoader {
     this.#loadStep(new SteppedLoad([{ source: spool, reader }]));
   }
 
-  /** The copy will not be completed. */
   abandon(): void {
     this.#fail("the transfer was aborted");
   }
@@ -129,20 +157,26 @@ export class ReplicaLoader {
     if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);
-    if (!isDatabase(this.host, this.#streamDatabase))
-      throw databaseRangeError(this.host, this.#streamDatabase);
+    if (!isDatabase(this.parts.keyspace, this.#streamDatabase))
+      throw databaseRangeError(this.parts.keyspace, this.#streamDatabase);
   }
 
   #onControlRecord(text: string): void {
     this.#inSyncReplicas ??= parseInSyncReplicas(text);
     const record = parseControlRecord(text);
-    if (record?.type === "leaving") this.host.exportTracker.markLeaving(record.slots, record.target);
+    if (record?.type === "leaving") this.parts.state.exports?.markLeaving(record.slots, record.target);
   }
 
+  /** Deletes the old data. No key is served until the load has ended. */
   #replace(): void {
-    this.#hasReplaced = true;
-    this.host.exportTracker.reset();
-    this.listener.replacing();
+    const { conditions, databases, frame, master, state } = this.parts;
+    this.#replacedAtMs = nowMs();
+    state.exports?.reset();
+    conditions.isLoadingSync.value = true;
+    frame.run(() => databases.discard(true));
+    state.forgetHistory(true);
+    master.dropReplicas("this node is loading a full sync from its own master");
+    state.changed.emit();
   }
 
   #buffer(buffered: Uint8Array[], bytes: Uint8Array): void {
@@ -163,7 +197,6 @@ export class ReplicaLoader {
     this.#reader.feed(bytes);
   }
 
-  /** A step, then whatever else the event loop has to do. */
   #loadStep(load: SteppedLoad): void {
     if (this.#isOver) return;
     let isLoaded = false;
@@ -173,14 +206,30 @@ export class ReplicaLoader {
   }
 
   #finish(): void {
+    const { aof, backlog, changes, conditions, databases, keyspace, persistence, state } = this.parts;
+    const { replId, offset } = this.transfer;
     this.#attempt(() => this.#reader.finish());
     if (this.#isOver) return;
-    if (this.#aofBase !== undefined) this.host.aof.adoptBase(this.#aofBase, this.#reader.version);
+    if (this.#aofBase !== undefined) aof.adoptBase(this.#aofBase, this.#reader.version);
     this.#end();
-    this.listener.loaded(this.#streamDatabase, this.#inSyncReplicas);
+    conditions.isLoadingSync.value = false;
+    state.streamDatabase = this.#streamDatabase;
+    state.inSyncReplicas = this.#inSyncReplicas;
+    changes.sinceSave += keyspace.keys.total(); // the keys are only in memory, so they count for `save`
+    state.hasHistory = replId !== undefined;
+    state.history.renew(replId ?? randomHex(20));
+    // The sender was replaced during the load by a replica that was not in sync (see cluster/roles.ts).
+    const { masterId } = state;
+    const isReplaced = masterId !== undefined && masterId !== this.#senderId;
+    if (isReplaced && this.#inSyncReplicas?.sessions.has(masterId) === false) state.forgetHistory(true);
+    backlog.restart(offset);
+    this.synced.reset();
+    databases.finishLoad();
+    persistence.persistFullSync(!this.#hadData);
+    this.onEnded();
   }
 
-  /** What the input, memory or the disk refuses ends the load. */
+  /** Fails the load if `run` throws because of invalid data, lack of memory or a disk error. */
   #attempt(run: () => void): void {
     try {
       run();
@@ -202,6 +251,12 @@ export class ReplicaLoader {
   #fail(reason: string): void {
     if (this.#isOver) return;
     this.#end();
-    this.listener.failed(reason, this.#hasReplaced);
+    const { conditions, databases, frame, state } = this.parts;
+    conditions.isLoadingSync.value = false;
+    if (this.#replacedAtMs !== undefined) {
+      state.hasHistory = false;
+      frame.run(() => databases.discard(false));
+    }
+    this.onEnded(reason);
   }
 }

@@ -1,5 +1,13 @@
-// What a master reports about each of its replicas, in INFO and in metrics.
+// The replication section of INFO, and the status of each replica for INFO and metrics.
+import type { Config } from "../../config/config.ts";
+import { nowMs } from "../../io/clock.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { ReplicaMachine } from "../../replication/replica.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { Field } from "../../resp/info-fields.ts";
+import type { ReplicationMaster } from "./master.ts";
 import type { ReplicaLink } from "./replica-link.ts";
+import type { ReplicationState } from "./state.ts";
 
 /** Redis's name for each phase of a link. */
 const STATES = {
@@ -21,13 +29,73 @@ export type ReplicaStatus = {
   readonly lag: number;
 };
 
-export const replicaStatus = (
-  { ip, port, phase, ackOffset, ackAtMs }: ReplicaLink,
-  nowMs: number,
-): ReplicaStatus => ({
+const seconds = (sinceMs: number): number => Math.floor((nowMs() - sinceMs) / 1000);
+
+export const replicaStatus = ({ ip, port, phase, ackOffset, ackAtMs }: ReplicaLink): ReplicaStatus => ({
   ip,
   port,
   state: STATES[phase],
   offset: ackOffset,
-  lag: phase === "online" ? Math.floor((nowMs - ackAtMs) / 1000) : 0,
+  lag: phase === "online" ? seconds(ackAtMs) : 0,
 });
+
+export function replicationFields(
+  { failover, history }: ReplicationState,
+  { replicas, goodCount }: ReplicationMaster,
+  machine: ReplicaMachine,
+  backlog: Backlog,
+  config: Config,
+): readonly Field[] {
+  const isReplica = machine.master !== undefined;
+  const isActive = backlog.window > 0;
+  const hasMinimum = config.number("min-replicas-to-write") > 0 && config.number("min-replicas-max-lag") > 0;
+  return [
+    ["role", isReplica ? "slave" : "master"],
+    ...(isReplica ? masterLinkFields(machine, backlog.end, config) : []),
+    ["connected_slaves", replicas.length],
+    ...(hasMinimum ? [["min_slaves_good_slaves", goodCount] satisfies Field] : []),
+    ...replicas.map((link, i): Field => [`slave${i}`, replicaStatus(link)]),
+    ["master_failover_state", failover],
+    ["master_replid", history.replId],
+    ["master_replid2", history.replId2],
+    ["master_repl_offset", backlog.end],
+    ["second_repl_offset", history.secondOffset],
+    ["repl_backlog_active", isActive ? 1 : 0],
+    ["repl_backlog_size", config.number("repl-backlog-size")],
+    ["repl_backlog_first_byte_offset", isActive ? backlog.start + 1 : 0],
+    ["repl_backlog_histlen", isActive ? backlog.end - backlog.start : 0],
+  ];
+}
+
+function masterLinkFields(machine: ReplicaMachine, offset: number, config: Config): Field[] {
+  const fields: Field[] = [
+    ["master_host", fromUnicode(machine.master?.host ?? "")],
+    ["master_port", machine.master?.port ?? 0],
+    ["master_link_status", machine.isOnline ? "up" : "down"],
+    ["master_last_io_seconds_ago", machine.isOnline ? seconds(machine.receivedAtMs) : -1],
+    ["master_sync_in_progress", machine.state === "sync" ? 1 : 0],
+    ["slave_read_repl_offset", offset],
+    ["slave_repl_offset", offset],
+  ];
+  const progress = machine.transferProgress;
+  if (progress !== undefined) {
+    const { received, total } = progress;
+    fields.push(
+      ["master_sync_total_bytes", total ?? 0],
+      ["master_sync_read_bytes", received],
+      ["master_sync_left_bytes", total === undefined ? 0 : total - received],
+      ["master_sync_perc", total === undefined ? "0.00" : ((received / Math.max(total, 1)) * 100).toFixed(2)],
+      ["master_sync_last_io_seconds_ago", seconds(machine.receivedAtMs)],
+    );
+  }
+  if (!machine.isOnline) {
+    const downAtMs = machine.wentDownAtMs;
+    fields.push(["master_link_down_since_seconds", downAtMs === 0 ? -1 : seconds(downAtMs)]);
+  }
+  fields.push(
+    ["slave_priority", config.number("replica-priority")],
+    ["slave_read_only", config.flag("replica-read-only") ? 1 : 0],
+    ["replica_announced", config.flag("replica-announced") ? 1 : 0],
+  );
+  return fields;
+}

@@ -1,141 +1,127 @@
-// cluster-write-acks: replies wait until so many replicas have what they may tell of. Who counts, and how much that is,
-// is replication/in-sync-replicas.ts; which replica may take over then, cluster/failover/write-acks/eligibility.ts.
-//
-// A client's replies come this way from the first time it reads or writes a key. Whoever only asks how the node is never waits.
+// `cluster-write-acks` as a condition of the reply barrier: a reply waits until enough replicas have the data
+// that it may reveal. It applies to a client from its first key access on, so monitoring clients never wait.
+// src/replication/in-sync-replicas.ts decides which replicas count, and
+// src/cluster/failover/write-acks/eligibility.ts decides which of them may be promoted.
 import { nowMs, soon } from "../../io/clock.ts";
 import {
   formatInSyncReplicas,
-  CommitTracker,
+  type CommitTracker,
   type InSyncReplicas,
 } from "../../replication/in-sync-replicas.ts";
+import type { Part } from "../../resp/encode.ts";
+import type { NodeRole } from "../base/role.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { ReplyBarrier, ReplyCondition, ReplyQueue } from "../connections/reply-barrier.ts";
-import type { Cluster } from "../cluster/cluster.ts";
 import { ACKS_WITHOUT_CLUSTER, type Config } from "../../config/config.ts";
 import { ConfigError } from "../../config/kinds.ts";
-import type { Log } from "../../io/serving/log.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Backlog } from "../../replication/backlog.ts";
-import type { ReplicationMaster } from "./master.ts";
+import type { ReplicationState } from "./state.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 
-/** A replica that has nothing new says how far it is as often as this. */
+/** The interval at which an idle replica sends ACKs. */
 const ACK_EVERY_MS = 1000;
 
-export interface WriteAcksHost {
+export interface WriteAcksParts {
   readonly backlog: Backlog;
   readonly changes: Changes;
   readonly clients: Clients;
-  readonly cluster: Cluster | undefined;
   readonly config: Config;
   readonly conditions: Conditions;
-  readonly log: Log;
   readonly pauses: Pauses;
   readonly replyBarrier: ReplyBarrier;
+  readonly role: NodeRole;
+  readonly state: ReplicationState;
 }
 
 export class WriteAcks implements ReplyCondition {
-  /** How many replicas must have a write; 0 = its reply waits for none. */
   #requiredAcks = 0;
   readonly #writes: CommitTracker;
   readonly #replies: ReplyQueue;
   #isScheduled = false;
-  /** Where the log ended when it was first seen with so many writes. */
+  /** The end of the backlog when `loggedWrites` first had this count. */
   #lastWrite = { count: 0, logEnd: 0 };
 
   constructor(
-    private readonly host: WriteAcksHost,
-    private readonly master: Pick<
-      ReplicationMaster,
-      "eligibleReplicas" | "flush" | "isMaster" | "propagateControl"
-    >,
+    private readonly parts: WriteAcksParts,
+    private readonly master: {
+      readonly eligibleReplicas: readonly ReplicaLink[];
+      flush(): void;
+      propagateControl(command: readonly Part[]): void;
+    },
   ) {
-    const { clients, config } = host;
-    this.#replies = host.replyBarrier.acks;
-    this.#writes = new CommitTracker(
-      () => host.cluster?.id,
-      (id) => host.cluster?.isPossibleCandidate(id) === true,
-      () => host.cluster?.state.myself.configEpoch ?? 0,
-    );
+    const { clients, config } = parts;
+    this.#replies = parts.replyBarrier.acks;
+    this.#writes = parts.state.commits;
     this.#requiredAcks = config.number("cluster-write-acks");
-    if (this.#requiredAcks > 0) this.host.conditions.lacksAcksSinceMs.value = nowMs();
+    if (this.#requiredAcks > 0) this.parts.conditions.lacksAcksSinceMs.value = nowMs();
     clients.setAckCondition(this.#requiredAcks > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (requiredAcks) => {
       if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
-      if (this.#requiredAcks === 0) this.#writes.committedOffset = host.backlog.end; // nothing was promised so far
+      // Earlier replies did not wait.
+      if (this.#requiredAcks === 0) this.#writes.committedOffset = parts.backlog.end;
       this.#requiredAcks = requiredAcks;
       clients.setAckCondition(requiredAcks > 0 ? this : undefined);
       this.refresh();
     });
   }
 
-  /** See CommitTracker. */
-  get inSyncReplicas(): InSyncReplicas | undefined {
-    return this.#writes.inSyncReplicas;
+  get #hasTooFewReplicas(): boolean {
+    return this.parts.conditions.lacksAcksSinceMs.value !== undefined;
   }
 
-  /** Writes are refused: their replies would wait for replicas that are not there. */
-  get hasTooFewReplicas(): boolean {
-    return this.host.conditions.lacksAcksSinceMs.value !== undefined;
-  }
-
-  /** Whether replicas have the stream up to there, as many as must. */
+  /** Returns true if the required number of replicas has acknowledged `offset`. */
   isAcknowledged(offset: number): boolean {
     if (this.#requiredAcks === 0) return true;
     const acknowledging = this.master.eligibleReplicas.filter(({ ackOffset }) => ackOffset >= offset);
     return acknowledging.length >= this.#requiredAcks && this.#writes.committedOffset >= offset;
   }
 
-  // --- Replies -------------------------------------------------------------------------------------------------
-
   isMet(): boolean {
-    const isSafe = !this.host.changes.isInsideUnit && this.#isAllAcknowledged();
-    return isSafe || this.host.conditions.areKeysUnavailable.value || !this.master.isMaster;
+    const isSafe = !this.parts.changes.isInsideUnit && this.#isAllAcknowledged();
+    return isSafe || this.parts.conditions.areKeysUnavailable.value || this.parts.role.isReplica;
   }
 
   #isAllAcknowledged(): boolean {
-    if (this.hasTooFewReplicas) this.#exemptExpiries();
-    return this.#writes.committedOffset >= this.host.backlog.end;
+    if (this.#hasTooFewReplicas) this.#exemptExpiries();
+    return this.#writes.committedOffset >= this.parts.backlog.end;
   }
 
   /**
-   * Reads go on without replicas, though keys expire. New writes are refused then, but one that had begun may still come: of a long script,
-   * or of a blocked client.
+   * Keeps expiries from blocking reads while replicas are missing. New writes are rejected then, but a long
+   * script or a blocked client may still complete one, and that write is not exempt.
    */
   #exemptExpiries(): void {
-    const { backlog, changes } = this.host;
+    const { backlog, changes } = this.parts;
     changes.flush();
     if (changes.loggedWrites !== this.#lastWrite.count) {
-      if (changes.isInsideUnit) return; // some of it may not be in the log yet
+      if (changes.isInsideUnit) return; // the unit may not be fully logged yet
       this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
     }
     this.#writes.skipNonWrites(this.#lastWrite.logEnd, backlog.end);
   }
 
-  /** The batch at hand has ended by then, and all that it wrote is logged. */
+  /** Seals the queued replies after the current batch, when all of its writes are logged. */
   onQueued(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     soon(() => {
       this.#isScheduled = false;
-      this.host.changes.flush();
-      this.#replies.seal(this.host.backlog.end);
+      this.parts.changes.flush();
+      this.#replies.seal(this.parts.backlog.end);
       this.#isAllAcknowledged();
       this.#replies.release(this.#writes.committedOffset);
     });
   }
 
-  // --- Replicas ------------------------------------------------------------------------------------------------
-
-  /** The stream has something else than a write from there to its end. */
+  /** Declares that the stream contains no write from `from` to its end. */
   exempt(from: number): void {
-    if (this.#requiredAcks > 0) this.#writes.skipNonWrites(from, this.host.backlog.end);
+    if (this.#requiredAcks > 0) this.#writes.skipNonWrites(from, this.parts.backlog.end);
   }
 
-  /** A replica has more. */
   acknowledged(link: ReplicaLink): void {
     if (this.#requiredAcks === 0) return;
     if (!this.#writes.isAnnounced(link)) this.refresh();
@@ -145,19 +131,20 @@ export class WriteAcks implements ReplyCondition {
   #countAcks(): void {
     if (!this.#writes.updateCommittedOffset(this.master.eligibleReplicas)) return;
     this.#replies.release(this.#writes.committedOffset);
-    if (this.host.conditions.areKeysUnavailable.value) this.#updateAvailability();
+    if (this.parts.conditions.areKeysUnavailable.value) this.#updateAvailability();
   }
 
-  /** Replicas may have come or gone. To be called now and then too. */
+  /** Called periodically, and when a replica connects or disconnects. */
   refresh(): void {
-    const { backlog, changes, cluster, pauses } = this.host;
-    const isOff = this.#requiredAcks === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
-    if (isOff || !this.master.isMaster) return;
+    const { backlog, changes, pauses, state } = this.parts;
+    const isOff =
+      this.#requiredAcks === 0 && this.#writes.inSyncReplicas === undefined && !this.#hasTooFewReplicas;
+    if (isOff || this.parts.role.isReplica) return;
     const replicas = this.master.eligibleReplicas;
     const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, replicas);
     const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
-    // Were this process started anew, it would have to know whom to ask.
-    if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
+    // Announce the in-sync replicas only after nodes.conf is saved: a restarted master needs the list.
+    if (inSyncReplicas !== undefined && mayAnnounce && state.cluster?.isOnDisk === true) {
       this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
       this.#writes.onAnnounced(inSyncReplicas, replicas, backlog.end);
       this.master.flush();
@@ -167,41 +154,40 @@ export class WriteAcks implements ReplyCondition {
   }
 
   #updateAvailability(): void {
-    const { config } = this.host;
-    const timeoutMs = config.number("cluster-node-timeout");
+    const { areKeysUnavailable, lacksAcksSinceMs } = this.parts.conditions;
+    const timeoutMs = this.parts.config.number("cluster-node-timeout");
     const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const responsive = this.master.eligibleReplicas.filter(isResponsive);
     if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
-      this.host.conditions.lacksAcksSinceMs.value = undefined;
-    else this.host.conditions.lacksAcksSinceMs.value ??= nowMs();
-    const isOverdue = nowMs() - (this.host.conditions.lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
-    const hadTimedOut = this.host.conditions.areKeysUnavailable.value;
-    this.host.conditions.areKeysUnavailable.value =
+      lacksAcksSinceMs.value = undefined;
+    else lacksAcksSinceMs.value ??= nowMs();
+    const isOverdue = nowMs() - (lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
+    const hadTimedOut = areKeysUnavailable.value;
+    areKeysUnavailable.value =
       this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isOverdue);
-    if (this.host.conditions.areKeysUnavailable.value && !hadTimedOut)
+    if (areKeysUnavailable.value && !hadTimedOut)
       this.#abandon(
         "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
       );
   }
 
-  /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
+  /** Closes the clients with a queued reply or a blocked request, because the outcome is unknown. */
   #abandon(reason: string): void {
     const outlets = this.#replies.abandon();
     const isWaiting = (client: ClientConnection): boolean =>
       outlets.has(client.connection) || (client.state.kind === "blocked" && client.output.waitsForAcks);
-    for (const client of [...this.host.clients.all()].filter(isWaiting)) client.close(reason);
+    for (const client of [...this.parts.clients.all()].filter(isWaiting)) client.close(reason);
   }
 
-  /** This node follows another from here on, which may lack what clients wait for. */
   onDemoted(): void {
-    this.host.conditions.lacksAcksSinceMs.value = undefined;
-    this.host.conditions.areKeysUnavailable.value = false;
+    this.parts.conditions.lacksAcksSinceMs.value = undefined;
+    this.parts.conditions.areKeysUnavailable.value = false;
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }
 
-  /** This node is a master from here on. @param inSyncReplicas as its own master named them last */
+  /** @param inSyncReplicas the set that the former master announced last */
   onPromoted(inSyncReplicas?: InSyncReplicas): void {
-    const { backlog, changes } = this.host;
+    const { backlog, changes } = this.parts;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
     this.#writes.onPromoted(inSyncReplicas, backlog.end);
     this.refresh();

@@ -37,8 +37,7 @@ export interface SentinelParts {
   readonly pubsub: NodePubSub;
   /** False if the configuration file need not survive a crash. */
   readonly isDurable: boolean;
-  /** Ends the node as a crash would. */
-  simulateCrash(): void;
+  readonly status: { simulateCrash(): void };
 }
 
 export class Sentinel implements SentinelApi {
@@ -123,7 +122,7 @@ export class Sentinel implements SentinelApi {
         return this.#scripts.get(effect.job)?.kill();
       case "crash":
         log.write("warning", "Sentinel CRASH because of SENTINEL simulate-failure");
-        return this.parts.simulateCrash();
+        return this.parts.status.simulateCrash();
       default:
         effect satisfies never;
     }

@@ -28,15 +28,15 @@ export class ReplicaExpiries implements KeyListener {
 
   constructor(private readonly parts: ReplicaExpiriesParts) {
     parts.feed.add(this);
-    parts.config.onChange("replica-read-only", () => this.refresh());
+    parts.config.onChange("replica-read-only", () => this.#refresh());
+    parts.role.changed.on(() => this.#refresh());
   }
 
   get hasWatchedKeys(): boolean {
     return this.isActive;
   }
 
-  /** Call when the role has changed. */
-  refresh(): void {
+  #refresh(): void {
     const { config, feed, role } = this.parts;
     const isOn = role.isReplica && !config.flag("replica-read-only");
     if (isOn === this.isActive) return;

@@ -322,14 +322,22 @@ export class NodeSlotMigrations implements SlotMigrations {
   /**
    * Call after startup or promotion. Slots whose ownership transfer was interrupted are not served until the
    * target reports whether it took them.
-   * @param pendingTransfers the target of each slot
    */
-  recover(pendingTransfers: ReadonlyMap<number, NodeId>): void {
+  recover(): void {
+    this.parts.target.importStaging.recover();
+    const pendingTransfers = this.parts.source.exportTracker.recover();
+    if (this.#attached === undefined) return;
     soon(() => {
       const { state } = this.#cluster;
       const unresolved = new Map([...state.slots.leaving, ...pendingTransfers]);
       for (const [target, slots] of slotsByTarget(unresolved)) this.#resolveOwnership(slots, target);
     });
+  }
+
+  /** Call before the node becomes a replica: its master decides which keys are deleted. */
+  cancelDeletions(): void {
+    this.parts.source.exportTracker.deletions.cancel();
+    this.parts.target.importStaging.cancelDeletions();
   }
 
   #resolveOwnership(slots: readonly number[], target: NodeId): void {

@@ -12,7 +12,7 @@ import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { Pauses } from "../../writes/pauses.ts";
-import type { ReplicationMaster } from "../../replication/master.ts";
+import type { AckWaiters } from "../../replication/ack-waiters.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
 import { JobTimes } from "./job-times.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
@@ -23,7 +23,7 @@ export interface SlotTargetParts {
   readonly importStaging: ImportStaging;
   readonly clients: Clients;
   readonly pauses: Pauses;
-  readonly master: ReplicationMaster;
+  readonly waiters: AckWaiters;
 }
 
 export interface ImportSpec {
@@ -130,7 +130,7 @@ export class SlotTarget {
   }
 
   #applyEffects(effects: readonly ImportEffect[]): void {
-    const { importStaging, master } = this.parts;
+    const { importStaging, waiters } = this.parts;
     const { slots, source } = this.spec;
     for (const effect of effects) {
       switch (effect.type) {
@@ -138,7 +138,7 @@ export class SlotTarget {
           this.#send(effect.line);
           break;
         case "waitForReplicas":
-          master.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
+          waiters.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
             this.handleEvent({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
           );
           break;

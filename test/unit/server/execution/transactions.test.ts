@@ -100,7 +100,7 @@ test("a replica whose link breaks inside a transaction resumes from the MULTI", 
     } else socket.write(Buffer.concat([Buffer.from("+CONTINUE\r\n"), transaction]));
   });
   const node = bareNode(scope);
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
   await eventually(() => master.psyncRequests.length === 2, 5000, "the replica reconnects");
   expect(master.psyncRequests[1]).toBe(`PSYNC ${ID} ${101 + all(["PING"]).length}`);

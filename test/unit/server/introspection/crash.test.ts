@@ -100,7 +100,7 @@ describe("an engine trap crashes the node", () => {
     const master = await startNode();
     const { node, report } = await startNode({ replicaof: `127.0.0.1 ${master.node.port}` });
     await eventually(
-      () => node.replication.isReplicating && !node.replication.isMasterLinkDown,
+      () => node.role.isReplica && !node.conditions.isMasterLinkDown.value,
       5000,
       "the link to the master is up",
     );

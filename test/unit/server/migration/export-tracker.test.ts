@@ -49,17 +49,21 @@ test("a full sync replaces the replica's list of leaving slots with the master's
   replica.exportTracker.markLeaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
-  const fullSync = new FullSync(master, { ...origin, inSyncReplicas: undefined });
+  const fullSync = new FullSync(
+    { ...master, state: master.replication.state },
+    { ...origin, inSyncReplicas: undefined },
+  );
   const reader = fullSync.bytes.open("test", 0)!;
   fullSync.snapshot.complete();
-  const failed = (reason: string): never => {
-    throw new Error(reason);
-  };
+  const { state } = replica.replication;
+  const parts = { ...replica, keyspace: replica, master: replica.replication.master, state };
   const loader = new ReplicaLoader(
-    replica,
-    { replacing: () => {}, loaded: () => {}, failed },
-    false,
-    undefined,
+    parts,
+    { replId, offset: 0, size: undefined },
+    { reset() {} },
+    (reason) => {
+      if (reason !== undefined) throw new Error(reason);
+    },
   );
   for (const bytes of fullSync.bytes.peekAll(reader)) loader.feed(bytes.slice());
   loader.end();

@@ -2,6 +2,7 @@
 // replication ID.
 import { expect, test } from "bun:test";
 import { ClusterEffects } from "../../../../src/server/cluster/effects.ts";
+import { SlotEffects } from "../../../../src/server/cluster/slot-effects.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { startFakeMaster } from "../../../support/fakemaster.ts";
@@ -13,8 +14,13 @@ test("a master that never had a replica does not pause for a manual failover at 
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   expect(new Peer(node).ask("SET", "key", "value")).toBe("+OK\r\n");
   const offsets: number[] = [];
-  const effects = new ClusterEffects(node, () => offsets.push(node.replication.offset));
-  effects.execute({ type: "pauseWrites", untilMs: Date.now() + 60_000 });
+  const effects = new ClusterEffects({ ...node, slotEffects: new SlotEffects(node) });
+  const { routing, state } = node.cluster!;
+  const reportReplication = (): void => void offsets.push(node.replication.offset);
+  effects.execute(
+    { type: "pauseWrites", untilMs: Date.now() + 60_000 },
+    { isMaster: true, reportReplication, routing, state },
+  );
   expect(offsets).toEqual(["*1\r\n$4\r\nPING\r\n".length]);
 });
 
@@ -27,8 +33,8 @@ test("a replica that lost its data in an interrupted full sync rejects PSYNC FAI
   node.replication.resume({ replId, offset: 50, database: 0 }, false);
   const peer = new Peer(node);
   expect(peer.ask("REPLICAOF", "127.0.0.1", master.port)).toBe("+OK\r\n");
-  const { replica } = node.replication;
-  await eventually(() => !replica.hasHistory && replica.machine.state === "connect", 30_000);
+  const { replica, state } = node.replication;
+  await eventually(() => !state.hasHistory && replica.machine.state === "connect", 30_000);
   expect(peer.ask("PSYNC", replId, 101, "FAILOVER")).toStartWith("-ERR PSYNC FAILOVER replid must match");
-  expect(node.replication.isReplicating).toBe(true);
+  expect(node.role.isReplica).toBe(true);
 }, 60_000);

@@ -311,7 +311,7 @@ async function runFaultyMaster(random: Random): Promise<void> {
   };
   const peer = new Peer(node);
   if (random.chance(0.5)) peer.ask("SET", "mine", "before");
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
   const what = `the replica syncs from the correct master after invalid data in ${faultyReply.step}: ${JSON.stringify(Buffer.concat(faultyReply.pieces).subarray(0, 300).toString("latin1"))}`;
   await eventually(

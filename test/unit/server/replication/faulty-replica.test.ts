@@ -31,7 +31,7 @@ const OFFSETS = [
 ];
 
 function request(random: Random, node: Node): readonly Argument[] {
-  const { replId } = node.replication.history;
+  const { replId } = node.replication.state.history;
   const { end } = node.backlog;
   const offset = (): string =>
     random.pick([...OFFSETS, String(end), String(end + 1), String(end + 2), String(random.below(end + 1))]);
@@ -95,7 +95,7 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
       1,
       () => {
         setSystemTime(Date.now() + random.below(3000));
-        node.replication.master.tick(true);
+        node.replication.master.tick();
       },
     ],
   ]);

@@ -94,7 +94,7 @@ async function runUntilIdle(node: Node, peers: readonly Peer[]): Promise<number>
 /** Advances the system clock and runs the master's replication tick. */
 function advanceClock(node: Node, ms: number): void {
   setSystemTime(Date.now() + ms);
-  node.replication.master.tick(true);
+  node.replication.master.tick();
 }
 
 /**

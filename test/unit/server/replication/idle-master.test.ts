@@ -15,7 +15,7 @@ test(
     const { cron, replication, backlog } = node;
     const replica = new Peer(node);
     backlog.window = 1024;
-    expect(replica.ask("PSYNC", replication.history.replId, String(backlog.end + 1))).toStartWith(
+    expect(replica.ask("PSYNC", replication.state.history.replId, String(backlog.end + 1))).toStartWith(
       "+CONTINUE",
     );
     for (const nowMs of [1_000_000, 1_010_000, 1_020_000]) cron.tick(nowMs);

@@ -9,7 +9,7 @@ const scope = fileScope();
 test("writes are rejected as soon as the last replica disconnects", () => {
   const node = bareNode(scope);
   const [client, replica] = [new Peer(node), new Peer(node)];
-  const { history } = node.replication;
+  const { history } = node.replication.state;
   node.backlog.window = 1024;
   expect(replica.ask("PSYNC", history.replId, String(node.backlog.end + 1))).toStartWith("+CONTINUE");
   expect(client.ask("CONFIG", "SET", "min-replicas-to-write", "1")).toStartWith("+OK");

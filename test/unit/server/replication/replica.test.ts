@@ -34,16 +34,16 @@ test.each([
   const node = bareNode(scope);
   const remainingBytes = (): number =>
     whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   await eventually(() => remainingBytes() === 10, 5000, "all but the last 10 bytes have arrived");
   // A small RDB payload is loaded in one step when it is complete, so the node is not loading yet.
   expect(node.conditions.isLoadingSync.value).toBe(whole === LARGE);
-  expect(node.replication.masterSeenAtMs).toBe(0);
-  expect(node.replication.electionOffset).toBe(0);
+  expect(node.replication.replica.masterSeenAtMs).toBe(0);
+  expect(node.replication.replica.electionOffset).toBe(0);
   turns[0]?.();
   await eventually(() => !node.conditions.isLoadingSync.value, 5000, "the full sync is aborted");
-  expect(node.replication.masterSeenAtMs).toBe(0);
-  expect(node.replication.electionOffset).toBe(0);
+  expect(node.replication.replica.masterSeenAtMs).toBe(0);
+  expect(node.replication.replica.electionOffset).toBe(0);
 });
 
 test("a replica with data stores no key of a full sync before the transfer is complete", async () => {
@@ -55,7 +55,7 @@ test("a replica with data stores no key of a full sync before the transfer is co
   const node = bareNode(scope);
   const peer = new Peer(node);
   peer.ask("SET", "own", "x");
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   const received = (): number | undefined => node.replication.replica.machine.transferProgress?.received;
   await eventually(() => received() === rdb.length - 20, 5000, "the first two keys have arrived");
   expect(peer.ask("MGET", "own", "new")).toBe("*2\r\n$1\r\nx\r\n$-1\r\n");
@@ -68,12 +68,12 @@ test("the election offset is reset when the replica switches to a master with a 
   const follow = { type: "replicateFrom", node: ID, ip: "127.0.0.1", sharesHistory: false } as const;
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
   await eventually(() => isOnline(node), 5000, "the full sync completes");
-  expect(node.replication.electionOffset).toBe(100);
+  expect(node.replication.replica.electionOffset).toBe(100);
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
-  expect(node.replication.electionOffset).toBe(100); // Unchanged: the master is the same.
+  expect(node.replication.replica.electionOffset).toBe(100); // Unchanged: the master is the same.
   node.cluster!.bus.perform([{ ...follow, port: second.port }]);
-  expect(node.replication.masterSeenAtMs).toBe(0);
-  expect(node.replication.electionOffset).toBe(0);
+  expect(node.replication.replica.masterSeenAtMs).toBe(0);
+  expect(node.replication.replica.electionOffset).toBe(0);
   await eventually(() => second.psyncRequests.length > 0, 5000, "the second master receives PSYNC");
   expect(second.psyncRequests).toEqual(["PSYNC ? -1"]);
 });
@@ -86,12 +86,12 @@ test("a full sync aborted during loading does not overwrite the previous RDB fil
   expect(peer.ask("SAVE")).toBe("+OK\r\n");
   const before = readFileSync(node.persistence.path);
   const { replication } = node;
-  replication.replicateFrom("127.0.0.1", master.port);
+  replication.transitions.becomeReplica("127.0.0.1", master.port);
   await new Promise<void>((resolve) => {
     const poll = (): unknown => (node.conditions.isLoadingSync.value ? resolve() : setImmediate(poll));
     poll();
   });
-  replication.replicateFrom("127.0.0.1", 1);
+  replication.transitions.becomeReplica("127.0.0.1", 1);
   expect(node.keys.total()).toBe(0);
   node.cron.run();
   await eventually(() => !node.persistence.isSaving, 5000);
@@ -102,10 +102,10 @@ test("a promoted replica keeps its replication ID and backlog for partial resync
   const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const node = bareNode(scope);
   const { replication } = node;
-  replication.replicateFrom("127.0.0.1", master.port);
+  replication.transitions.becomeReplica("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the full sync completes");
-  replication.promote();
-  replication.master.tick(true);
+  replication.transitions.becomeMaster();
+  replication.master.tick();
   const info = new Peer(node).ask("INFO", "replication");
   expect(info).toContain(`\r\nmaster_replid2:${ID}\r\n`);
   expect(info).toContain("\r\nrepl_backlog_active:1\r\n");
@@ -120,7 +120,7 @@ test("PSYNC, SYNC and MONITOR in the master's stream register no replica or moni
     } else socket.write(fullResyncReply(GOOD));
   });
   const node = bareNode(scope);
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
   await eventually(() => master.psyncRequests.length === 2 && isOnline(node), 5000, "the replica reconnects");
   expect(node.replication.master.replicas).toEqual([]);
@@ -134,15 +134,15 @@ test("a replica closes the link and resets its election offset if a write does n
     full.socket = (bytes) => socket.write(bytes);
   });
   const node = bareNode(scope);
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the full sync completes");
   expect(new Peer(node).ask("GET", "old")).toBe("$1\r\no\r\n");
-  const seen = node.replication.masterSeenAtMs;
+  const seen = node.replication.replica.masterSeenAtMs;
   expect(seen).toBeGreaterThan(0);
   node.memory.setF64(STATE_MEMORY_LIMIT, node.memory.bytes.length);
   full.socket(encodeRequest(["SET", "new", Buffer.alloc(40_000_000)]));
   await eventually(() => !isOnline(node), 5000, "the link is closed");
-  expect(node.replication.electionOffset).toBe(0);
+  expect(node.replication.replica.electionOffset).toBe(0);
 });
 
 /** Builds RDB data with one AUX field and one key. */
@@ -166,7 +166,7 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
       socket.write(encodeRequest(["SET", "new", "n"]));
     });
     const node = bareNode(scope);
-    node.replication.replicateFrom("127.0.0.1", master.port);
+    node.replication.transitions.becomeReplica("127.0.0.1", master.port);
     node.replication.start();
     const peer = new Peer(node);
     peer.ask("SELECT", 3);
@@ -200,7 +200,7 @@ test.each([
   node.onShutdown = () => {
     throw new Error("the master shut down the replica");
   };
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   node.replication.start();
   const peer = new Peer(node);
   await eventually(
@@ -215,7 +215,7 @@ test.each([
 test("a transaction received in 50 000 chunks advances the offset only at EXEC", async () => {
   const master = await startFakeMaster(scope, (socket) => void socket.write(fullResyncReply(GOOD)));
   const node = bareNode(scope);
-  node.replication.replicateFrom("127.0.0.1", master.port);
+  node.replication.transitions.becomeReplica("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the full sync completes");
   const { replica } = node.replication;
   const before = node.replication.offset;

@@ -32,7 +32,7 @@ test("WAITAOF rejects invalid arguments, numlocal without an AOF and use on a re
   for (const [args, text] of refused) expect(peer.ask("WAITAOF", ...args)).toBe(`-ERR ${text}\r\n`);
   expect(peer.ask("WAITAOF", 1, 0, 0)).toBe(WITHOUT_FILE);
   expect(peer.ask("WAITAOF", 0, 0, 0)).toBe(found(0, 0));
-  node.replication.replicateFrom("127.0.0.1", 1);
+  node.replication.transitions.becomeReplica("127.0.0.1", 1);
   expect(peer.ask("WAITAOF", 1, 0, 0)).toStartWith("-ERR WAITAOF cannot be used with replica instances.");
 });
 
@@ -66,7 +66,7 @@ test("a client blocked in WAITAOF gets an error when AOF is disabled", () => {
   waiting.ask("SET", "a", "1");
   expect(waiting.ask("WAITAOF", 1, 0, 0)).toBe("");
   other.ask("CONFIG", "SET", "appendonly", "no");
-  node.replication.master.tick(true);
+  node.replication.master.tick();
   expect(waiting.takeOutput()).toBe(WITHOUT_FILE);
 });
 

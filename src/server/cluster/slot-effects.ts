@@ -1,0 +1,90 @@
+// Applies changes of slot ownership to the node's keys and to the clients that wait for them.
+import type { SlotBitmap } from "../../cluster/bus/message.ts";
+import { addSlot, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import { soon } from "../../io/clock.ts";
+import { contained } from "../../io/fault-domain.ts";
+import type { Cron } from "../base/cron.ts";
+import type { NodeScripting } from "../execution/scripting/scripting.ts";
+import type { ExportTracker } from "../migration/atomic/export-tracker.ts";
+import type { ImportStaging } from "../migration/atomic/import-staging.ts";
+import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
+import type { NodeSlotMigrations } from "../migration/atomic/slot-migrations.ts";
+import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
+import type { NodePubSub } from "../pubsub/pubsub.ts";
+import type { ExecutionFrame } from "../writes/frame.ts";
+import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
+import type { NodeSlotStats } from "./slot-stats.ts";
+
+/** The part of the cluster that the effects of its state machine use. */
+export interface ClusterView {
+  readonly state: Readonly<ClusterState>;
+  readonly isMaster: boolean;
+  readonly routing: { routesChanged(): void };
+  reportReplication(): void;
+}
+
+interface SlotEffectsParts {
+  readonly blocking: BlockedKeys;
+  readonly cron: Cron;
+  readonly disownedKeys: SlotKeyInvalidator;
+  readonly exportTracker: ExportTracker;
+  readonly frame: ExecutionFrame;
+  readonly importStaging: ImportStaging;
+  readonly pubsub: NodePubSub;
+  readonly scripting: NodeScripting;
+  readonly slotDeletions: SlotDeletions;
+  readonly slotMigrations: NodeSlotMigrations;
+  readonly slotStats: NodeSlotStats;
+}
+
+export class SlotEffects {
+  constructor(private readonly parts: SlotEffectsParts) {}
+
+  routesChanged({ routing, state }: ClusterView): void {
+    const { blocking, exportTracker, frame, importStaging, slotDeletions } = this.parts;
+    this.parts.slotMigrations.routesChanged();
+    for (const slot of state.slots.importing.keys()) exportTracker.noteImport(slot);
+    // Finish the pending deletions in served slots now, or they would delete newly written keys.
+    const served = servedSlots(state);
+    frame.run(() => {
+      slotDeletions.finish(served);
+      importStaging.finishDeletions(served);
+    });
+    routing.routesChanged();
+    this.parts.slotStats.routesChanged();
+    blocking.redirectMovedKeys();
+    this.parts.pubsub.routesChanged();
+  }
+
+  /** Hides the keys of lost slots, after a later effect has redirected the clients that wait for the slots. */
+  onSlotsLost(slots: readonly number[], cluster: ClusterView): void {
+    const hide = (): void => {
+      if (!cluster.isMaster) return;
+      const served = servedSlots(cluster.state);
+      this.parts.exportTracker.onSlotsLost(slots.filter((slot) => !hasSlot(served, slot)));
+      this.parts.cron.wake();
+    };
+    queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));
+  }
+
+  /** Invalidates the keys in the background, after the waiting clients have been redirected. */
+  disown(slots: readonly number[]): void {
+    this.parts.disownedKeys.add(slots);
+    soon(() => this.parts.cron.wake());
+  }
+
+  noteImport(slot: number): void {
+    this.parts.exportTracker.noteImport(slot);
+  }
+
+  finishDeletions(): void {
+    this.parts.frame.run(() => this.parts.slotDeletions.finish());
+  }
+}
+
+function servedSlots({ myself, slots }: Readonly<ClusterState>): SlotBitmap {
+  const served = myself.slots.slice();
+  for (const slot of slots.importing.keys()) addSlot(served, slot);
+  return served;
+}

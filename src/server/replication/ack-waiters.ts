@@ -1,0 +1,135 @@
+// Clients (WAIT, WAITAOF) and internal callers that wait for replica acknowledgements or for an fsync.
+import type { Client } from "../../commands/context.ts";
+import { after, soon } from "../../io/clock.ts";
+import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import { type ClientConnection, connectionOf } from "../connections/client.ts";
+import type { Config } from "../../config/config.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { Changes } from "../writes/changes.ts";
+import type { ReplicationMaster } from "./master.ts";
+
+interface AckWaitersParts {
+  readonly aof: NodeAof;
+  readonly backlog: Backlog;
+  readonly blockedClients: BlockedClients;
+  readonly changes: Changes;
+  readonly config: Config;
+  readonly master: ReplicationMaster;
+}
+
+interface Waiter<Args extends unknown[]> {
+  readonly isDone: () => boolean;
+  readonly notify: (...args: Args) => void;
+}
+
+export class AckWaiters {
+  readonly #clients = new Map<ClientConnection, Waiter<[reply: Reply]>>();
+  readonly #watchers = new Set<Waiter<[]>>();
+  #isGetAckScheduled = false;
+
+  constructor(private readonly parts: AckWaitersParts) {
+    parts.master.progressed.on(() => this.check());
+  }
+
+  /** Releases the waiters whose condition has become true. */
+  check(): void {
+    for (const [client, { isDone, notify }] of this.#clients)
+      if (isDone()) this.parts.blockedClients.unblockWithReply(client, notify);
+    for (const watcher of this.#watchers) if (watcher.isDone()) watcher.notify();
+  }
+
+  /**
+   * Calls `run` when all online replicas (and the disk, with `appendfsync always`) have everything logged so
+   * far, or on timeout; never inside the current batch. Its argument is true if `cluster-write-acks` is met.
+   */
+  whenAcknowledged(withinMs: number, run: (isAcknowledged: boolean) => void): void {
+    const { aof, backlog, changes, config, master } = this.parts;
+    changes.flush();
+    const [offset, logged] = [backlog.end, aof.loggedTo];
+    const needsDisk = config.flag("appendonly") && config.text("appendfsync") === "always";
+    const isDone = (): boolean =>
+      master.countLagging(offset) === 0 &&
+      master.acks.isAcknowledged(offset) &&
+      (!needsDisk || aof.syncedTo >= logged);
+    const notify = (): void => run(master.acks.isAcknowledged(offset));
+    const stop = this.watch(isDone, () => {
+      timer.stop();
+      notify();
+    });
+    const timer = after(withinMs, () => {
+      if (stop()) notify();
+    });
+    if (!isDone()) this.#scheduleGetAck();
+  }
+
+  /**
+   * Calls `run` once when `isDone` becomes true, never inside the current batch. Returns a function that
+   * cancels the wait, and that returns false if it was too late.
+   */
+  watch(isDone: () => boolean, run: () => void): () => boolean {
+    const watcher = {
+      isDone,
+      notify: () => {
+        if (this.#watchers.delete(watcher)) soon(run);
+      },
+    };
+    this.#watchers.add(watcher);
+    if (isDone()) watcher.notify();
+    return () => this.#watchers.delete(watcher);
+  }
+
+  wait(caller: Client, count: number, timeoutMs: number, reply: Reply): void {
+    const client = connectionOf(caller);
+    const offset = client.offsetBeforeRequest(this.parts.backlog.end);
+    const replicas = (): number => this.parts.master.countOnline((link) => link.ackOffset >= offset);
+    this.#block(client, timeoutMs, reply, {
+      isDone: () => replicas() >= count,
+      notify: (out) => out.integer(replicas()),
+    });
+  }
+
+  waitForAof(caller: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void {
+    const { aof, backlog, config, master } = this.parts;
+    const client = connectionOf(caller);
+    const offset = client.offsetBeforeRequest(backlog.end);
+    const loggedTo = client.offsetBeforeRequest(aof.loggedTo, client.aofOffset);
+    const lacksAof = (): boolean => local && !config.flag("appendonly");
+    const isSynced = (): boolean => aof.syncedTo >= loggedTo;
+    const replicas = (): number => master.countOnline((link) => link.syncedOffset >= offset);
+    this.#block(client, timeoutMs, reply, {
+      isDone: () => lacksAof() || ((!local || isSynced()) && replicas() >= count),
+      notify: (out) => {
+        if (lacksAof()) throw WAITAOF_WITHOUT_FILE;
+        out.array(2);
+        out.integer(isSynced() ? 1 : 0);
+        out.integer(replicas());
+      },
+    });
+  }
+
+  #block(client: ClientConnection, timeoutMs: number, reply: Reply, waiter: Waiter<[Reply]>): void {
+    if (waiter.isDone() || client.cannotBlock) return waiter.notify(reply);
+    this.#clients.set(client, waiter);
+    this.parts.blockedClients.block(client, timeoutMs, {
+      timedOut: waiter.notify,
+      ended: () => this.#clients.delete(client),
+    });
+    this.#scheduleGetAck();
+  }
+
+  /**
+   * Sends one GETACK for all new waiters, after the current batch. The offset that a client waits for must
+   * end before the GETACK, as the offset in a replica's ACK does.
+   */
+  #scheduleGetAck(): void {
+    if (this.#isGetAckScheduled) return;
+    this.#isGetAckScheduled = true;
+    soon(() => {
+      this.#isGetAckScheduled = false;
+      this.parts.master.requestAcks();
+    });
+  }
+}

@@ -1,0 +1,77 @@
+// The state that the master side and the replica side share, and the interfaces to the higher layers.
+import type { NodeId } from "../../cluster/bus/message.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import type { Client } from "../../commands/context.ts";
+import { randomHex } from "../../io/random.ts";
+import { History } from "../../replication/history.ts";
+import { CommitTracker, type InSyncReplicas, isInSync } from "../../replication/in-sync-replicas.ts";
+import { Emitter } from "../base/emitter.ts";
+
+export interface ClusterMembership {
+  readonly id: NodeId;
+  readonly state: Readonly<ClusterState>;
+  /** True if nodes.conf contains the current state. */
+  readonly isOnDisk: boolean;
+  /** See ClusterState. */
+  isPossibleCandidate(id: NodeId): boolean;
+  /** Returns true if the node is a possible candidate and is not barred from failover. */
+  isEligibleCandidate(id: NodeId): boolean;
+}
+
+/** The slots that are being exported. A full sync transfers this list with the data. */
+export interface SlotExports {
+  readonly controlRecords: readonly string[];
+  markLeaving(slots: readonly number[], target: NodeId): void;
+  reset(): void;
+}
+
+export class ReplicationState {
+  /** Undefined if cluster mode is off. */
+  cluster: ClusterMembership | undefined;
+  exports: SlotExports | undefined;
+  /** Emitted when the role, the master link or the loading state may have changed. */
+  readonly changed = new Emitter();
+  /** Emitted for each control record in the master's stream that is not about replication. */
+  readonly controlRecordReceived = new Emitter<[client: Client, text: string]>();
+
+  readonly history = new History(randomHex(20));
+  /** False if `history` does not describe this replica's data, for example after a failed full sync. */
+  hasHistory = true;
+  /** On a replica, the database that is selected in the master's stream. */
+  streamDatabase = 0;
+  /** On a replica, the set that the master announced last; undefined if it requires no acknowledgements. */
+  inSyncReplicas: InSyncReplicas | undefined;
+  /** On a master, the in-sync replicas and the offset that they have acknowledged. */
+  readonly commits = new CommitTracker(
+    () => this.cluster?.id,
+    (id) => this.cluster?.isPossibleCandidate(id) === true,
+    () => this.cluster?.state.myself.configEpoch ?? 0,
+  );
+  /** Identifies this process: a restarted replica may have lost writes that it acknowledged. */
+  readonly session = randomHex(4);
+  /** The state of the FAILOVER command, as INFO prints it. */
+  failover: "no-failover" | "waiting-for-sync" | "failover-in-progress" = "no-failover";
+
+  /** The node ID of this replica's master, in cluster mode. */
+  get masterId(): NodeId | undefined {
+    return this.cluster?.state.myself.masterId ?? undefined;
+  }
+
+  /** True if this replica has every write for which its master may have counted it. */
+  get isInSync(): boolean {
+    const { cluster, session } = this;
+    return cluster !== undefined && isInSync(this.inSyncReplicas, { id: cluster.id, session });
+  }
+
+  /** Starts a history that no other node shares. */
+  renewHistory(): void {
+    this.history.renew(randomHex(20));
+  }
+
+  /** Records that the data no longer matches its history. */
+  forgetHistory(isReplica: boolean): void {
+    this.inSyncReplicas = undefined;
+    if (isReplica) this.hasHistory = false;
+    else this.renewHistory();
+  }
+}
