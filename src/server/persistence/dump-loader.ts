@@ -38,23 +38,24 @@ export interface LoadOptions {
 export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
   config.flag("rdbchecksum") && !rdb.skipsChecksums;
 
-export class DumpLoad implements DataLoad {
+class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   readonly #startedAtMs = nowMs();
-  readonly #listener: DumpLoadListener;
+  readonly #auxFields = new Map<string, string>();
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;
+  #expired = 0;
+  #isHistoryReported = false;
   #progressLoggedAtMs = this.#startedAtMs;
 
   /** Throws DiskError. */
   constructor(
     private readonly path: string,
-    parts: KeyspaceParts,
+    private readonly keyspace: KeyspaceParts,
     private readonly options: LoadOptions,
   ) {
-    this.#listener = new DumpLoadListener(parts, options, this.#startedAtMs);
-    this.#sink = new KeyspaceSink(parts, this.#listener);
+    this.#sink = new KeyspaceSink(keyspace, this);
     // A backup from `redis-cli --rdb -` ends with the replication EOF mark, so ignore trailing bytes.
-    const reader = new RdbReader(this.#sink, codecOf(parts.rdb), options.verifiesChecksum, () => {});
+    const reader = new RdbReader(this.#sink, codecOf(keyspace.rdb), options.verifiesChecksum, () => {});
     this.#load = new SteppedLoad([{ source: new InputFile(path), reader }]);
   }
 
@@ -64,7 +65,7 @@ export class DumpLoad implements DataLoad {
   }
 
   get loaded(): Loaded {
-    return { keys: this.#sink.keys, expired: this.#listener.expired };
+    return { keys: this.#sink.keys, expired: this.#expired };
   }
 
   step(budgetUs?: number): boolean {
@@ -87,66 +88,10 @@ export class DumpLoad implements DataLoad {
     this.#load.close();
   }
 
-  #logProgress(): void {
-    if (nowMs() - this.#progressLoggedAtMs < PROGRESS_INTERVAL_MS) return;
-    this.#progressLoggedAtMs = nowMs();
-    const { loadedBytes, totalBytes } = this.#load;
-    this.options.notice(`Loading ${this.path}: ${Math.floor((loadedBytes / totalBytes) * 100)}%`);
-  }
-}
-
-/** Returns undefined if the file does not exist. Throws StartError if it cannot be opened. */
-export function openDump(path: string, parts: KeyspaceParts, options: LoadOptions): DumpLoad | undefined {
-  try {
-    return exists(path) ? new DumpLoad(path, parts, options) : undefined;
-  } catch (error) {
-    if (error instanceof DiskError) throw cannotLoad(path, error.message);
-    throw error;
-  }
-}
-
-/** Large enough for the RDB's aux fields. */
-const HEAD_BYTES = 4096;
-
-/** Returns the fingerprint of the AOF that this RDB file supersedes, if it is present and readable. */
-export function readAofFingerprint(path: string): string | undefined {
-  let mark: string | undefined;
-  const stop = (): never => {
-    throw new RdbError("end of the RDB header");
-  };
-  const aux = (name: string, value: string): void => {
-    if (name === NEWER_THAN) mark = value;
-  };
-  try {
-    const file = new InputFile(path);
-    try {
-      const codec = { longestString: HEAD_BYTES, crc64: () => 0n, decompress: () => undefined };
-      const head = file.read(HEAD_BYTES) ?? new Uint8Array(0);
-      new RdbReader({ aux, string: stop, collection: stop }, codec, false).feed(head);
-    } finally {
-      file.close();
-    }
-  } catch (error) {
-    if (!(error instanceof DiskError || error instanceof RdbError)) throw error;
-  }
-  return mark;
-}
-
-class DumpLoadListener implements KeyspaceSinkOptions {
-  expired = 0;
-  readonly #auxFields = new Map<string, string>();
-  #isHistoryReported = false;
-
-  constructor(
-    private readonly parts: KeyspaceParts,
-    private readonly options: LoadOptions,
-    private readonly startedAtMs: number,
-  ) {}
-
   /** A replica keeps expired keys. */
   get keepsFromMs(): number | undefined {
     if (this.options.keeps !== undefined) return undefined;
-    return this.options.isMaster ? this.startedAtMs : 0;
+    return this.options.isMaster ? this.#startedAtMs : 0;
   }
 
   aux(name: string, value: string): void {
@@ -162,8 +107,8 @@ class DumpLoadListener implements KeyspaceSinkOptions {
   shouldKeep(entry: RdbKey): boolean {
     const { expireAtMs, database, key } = entry;
     if (this.options.keeps?.(entry) === false) return false;
-    if (!this.options.isMaster || expireAtMs === undefined || expireAtMs >= this.startedAtMs) return true;
-    this.expired++;
+    if (!this.options.isMaster || expireAtMs === undefined || expireAtMs >= this.#startedAtMs) return true;
+    this.#expired++;
     this.options.expired(database, key);
     return false;
   }
@@ -174,9 +119,53 @@ class DumpLoadListener implements KeyspaceSinkOptions {
     const offset = Number(this.#auxFields.get("repl-offset") ?? NaN);
     const database = Number(this.#auxFields.get("repl-stream-db") ?? NaN);
     if (this.#isHistoryReported || replId === undefined || !isReplId(replId)) return;
-    if (!isOffset(offset) || !isDatabase(this.parts, database)) return;
+    if (!isOffset(offset) || !isDatabase(this.keyspace, database)) return;
     this.#isHistoryReported = true;
     const staging = stagingDatabase(this.#auxFields.get(STAGING_STREAM_FIELD));
     this.options.onHistory({ replId, offset, database: staging ?? database });
   }
+
+  #logProgress(): void {
+    if (nowMs() - this.#progressLoggedAtMs < PROGRESS_INTERVAL_MS) return;
+    this.#progressLoggedAtMs = nowMs();
+    const { loadedBytes, totalBytes } = this.#load;
+    this.options.notice(`Loading ${this.path}: ${Math.floor((loadedBytes / totalBytes) * 100)}%`);
+  }
+}
+
+/** Returns undefined if the file does not exist. Throws StartError if it cannot be opened. */
+export function openDump(path: string, parts: KeyspaceParts, options: LoadOptions): DataLoad | undefined {
+  try {
+    return exists(path) ? new DumpLoad(path, parts, options) : undefined;
+  } catch (error) {
+    if (error instanceof DiskError) throw cannotLoad(path, error.message);
+    throw error;
+  }
+}
+
+/** Large enough for the RDB's aux fields. */
+const HEAD_BYTES = 4096;
+
+/** Returns the fingerprint of the AOF that this RDB file supersedes, if it is present and readable. */
+export function readAofFingerprint(path: string): string | undefined {
+  let fingerprint: string | undefined;
+  const stop = (): never => {
+    throw new RdbError("end of the RDB header");
+  };
+  const aux = (name: string, value: string): void => {
+    if (name === NEWER_THAN) fingerprint = value;
+  };
+  try {
+    const file = new InputFile(path);
+    try {
+      const codec = { longestString: HEAD_BYTES, crc64: () => 0n, decompress: () => undefined };
+      const head = file.read(HEAD_BYTES) ?? new Uint8Array(0);
+      new RdbReader({ aux, string: stop, collection: stop }, codec, false).feed(head);
+    } finally {
+      file.close();
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError || error instanceof RdbError)) throw error;
+  }
+  return fingerprint;
 }

@@ -118,10 +118,6 @@ export class NodePersistence implements Persistence {
 
   save(isRequested = true): boolean {
     if (isRequested) this.saves++;
-    return this.#saveBlocking();
-  }
-
-  #saveBlocking(): boolean {
     try {
       this.#startSnapshot().writeBlocking();
     } catch (error) {
@@ -165,8 +161,8 @@ export class NodePersistence implements Persistence {
    */
   persistFullSync(wasEmpty: boolean): void {
     const { config, log } = this.parts;
-    const how = config.value("repl-diskless-load");
-    const keepsFile = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
+    const disklessLoad = config.value("repl-diskless-load");
+    const keepsFile = disklessLoad === "disabled" || (disklessLoad === "on-empty-db" && !wasEmpty);
     // With the AOF on, startup loads its new base instead. A temporary directory is never loaded again.
     if (!keepsFile || config.flag("appendonly") || !this.parts.dataDirectory.isDurable || this.path === "")
       return;
@@ -225,7 +221,7 @@ export class NodePersistence implements Persistence {
    * @param changes those of FLUSHALL, which are added to `sinceSave` after this call
    */
   saveFlushed(changes: number): void {
-    if (this.hasSavePoints && this.#saveBlocking()) this.parts.changes.sinceSave -= changes;
+    if (this.hasSavePoints && this.save(false)) this.parts.changes.sinceSave -= changes;
   }
 
   /** Starts a save that is due, but never with part of a script's writes. */
@@ -254,7 +250,7 @@ export class NodePersistence implements Persistence {
   beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config, snapshotFile } = this.parts;
     this.#name.resolve(this.hasSavePoints);
-    aof.files.resolveName(false);
+    aof.files.fileName.resolve(false);
     if (this.hasSavePoints && this.path !== "") this.#lockAtStartup();
     // If no AOF exists yet, the RDB file supplies its first dataset.
     this.#load =
@@ -329,12 +325,12 @@ export class NodePersistence implements Persistence {
   }
 
   /** Returns undefined if the file does not exist. Throws StartError. */
-  #loadBlocking(how: Partial<LoadOptions>): Loaded | undefined {
+  #loadBlocking(overrides: Partial<LoadOptions>): Loaded | undefined {
     const options = this.#loadOptions(!this.parts.role.isReplica);
     const load = openDump(this.path, this.parts.snapshotFile.keyspace, {
       ...options,
       onHistory: () => {},
-      ...how,
+      ...overrides,
     });
     while (load?.step() === false);
     return load?.loaded;

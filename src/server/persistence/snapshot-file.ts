@@ -116,10 +116,7 @@ export class SnapshotFile {
       this.abandon();
       ended(problem);
     };
-    this.parts.snapshots.add(this.#snapshot, {
-      onFailed: fail,
-      isWaitedFor: () => {}, // the steps continue anyway
-    });
+    this.parts.snapshots.add(this.#snapshot, { onFailed: fail });
     const pacer = new StepPacer(this.parts.stats, WORK_US);
     const step = (): void => {
       if (this.#isFinished) return;

@@ -29,7 +29,7 @@ export interface SnapshotOwner {
   /** The snapshot could not write a key in time and was removed. */
   onFailed(error: unknown): void;
   /** A postponed write is waiting for the snapshot's next step. */
-  isWaitedFor(): void;
+  onWriteWaiting?(): void;
 }
 
 export class Snapshots {
@@ -135,7 +135,7 @@ export class Snapshots {
         if (isBlocking) snapshot.prepareSync(slot, key);
         else if (!snapshot.prepare(slot, key)) {
           mayChange = false;
-          owner.isWaitedFor();
+          owner.onWriteWaiting?.();
         }
       } catch (error) {
         this.#fail(snapshot, owner, error);

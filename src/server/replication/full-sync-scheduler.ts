@@ -150,7 +150,7 @@ export class FullSyncScheduler {
       if (hasKeys)
         snapshots.add(fullSync.snapshot, {
           onFailed: (error) => this.#failed(fullSync, error),
-          isWaitedFor: () => this.wake(),
+          onWriteWaiting: () => this.wake(),
         });
     }
     for (const link of links) {

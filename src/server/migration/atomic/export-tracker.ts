@@ -78,16 +78,12 @@ export class ExportTracker {
       return nonEmpty;
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
-      this.#deleteAtOnce(nonEmpty);
+      // There is no memory for the staging database's hashtables, so delete the keys in place.
+      const deletions = new SlotDeletions(this.parts, 0);
+      deletions.add(nonEmpty);
+      deletions.finish();
       return [];
     }
-  }
-
-  /** The fallback if there is no memory for the staging database's hashtables. */
-  #deleteAtOnce(slots: readonly number[]): void {
-    const deletions = new SlotDeletions(this.parts, 0);
-    deletions.add(slots);
-    deletions.finish();
   }
 
   /** A full sync replaces the dataset and supplies its own list of leaving slots. */

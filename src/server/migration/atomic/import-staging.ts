@@ -18,7 +18,7 @@ import { monotonicUs } from "../../../io/clock.ts";
 import { formatControlRecord, parseControlRecord } from "../../../migration/control-records.ts";
 import { RequestSink } from "../../../rdb/as-requests.ts";
 import { codecOf, KeyspaceSink } from "../../../rdb/keyspace-sink.ts";
-import { RdbReader, type RdbKey, type RdbPiece, type RdbSink } from "../../../rdb/reader.ts";
+import { RdbReader, type RdbKey, type RdbSink } from "../../../rdb/reader.ts";
 import type { LongRequest } from "../../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
@@ -46,19 +46,6 @@ interface ImportStagingParts extends SlotDeletionsParts {
   readonly eviction: Eviction;
   readonly frame: ExecutionFrame;
   readonly snapshots: Snapshots;
-}
-
-/** Loads the RDB of the imported slots from chunks of any size. */
-export interface ImportSnapshotLoader {
-  /** Throws RdbError or OUT_OF_MEMORY. The caller must then abandon the loader and discard the keys. */
-  feed(bytes: Uint8Array): void;
-  readonly done: boolean;
-  /**
-   * True if the next bytes extend a large value that a running snapshot must write first. Poll it in each
-   * event-loop iteration. Feeding anyway writes the value synchronously.
-   */
-  readonly mustWait: boolean;
-  abandon(): void;
 }
 
 export class ImportStaging {
@@ -116,7 +103,7 @@ export class ImportStaging {
       this.apply(stream, request);
       if (stream.isFinishing) throw OUT_OF_MEMORY;
     };
-    return new SnapshotLoader(this.parts, run, onRest);
+    return new ImportSnapshotLoader(this.parts, run, onRest);
   }
 
   /** Suspends expiry during `work`: the source decides when an imported key expires. */
@@ -203,11 +190,11 @@ export class ImportStaging {
 }
 
 /**
- * While the log has no reader, the engine loads nearly all keys by itself. Otherwise each key is propagated.
- * A value that spans chunks is always buffered, because a reader may attach meanwhile, unless it is a large
- * collection.
+ * Loads the RDB of the imported slots from chunks of any size. While the log has no reader, the engine loads
+ * nearly all keys by itself. Otherwise each key is propagated. A value that spans chunks is always buffered,
+ * because a reader may attach meanwhile, unless it is a large collection.
  */
-class SnapshotLoader implements ImportSnapshotLoader {
+export class ImportSnapshotLoader {
   readonly #keyspace: KeyspaceSink;
   readonly #reader: RdbReader;
   /** The bytes after the RDB in the current chunk. */
@@ -240,6 +227,10 @@ class SnapshotLoader implements ImportSnapshotLoader {
     return this.#reader.done;
   }
 
+  /**
+   * True if the next bytes extend a large value that a running snapshot must write first. Poll it in each
+   * event-loop iteration. Feeding anyway writes the value synchronously.
+   */
   get mustWait(): boolean {
     return (
       this.#reader.isInsideValue &&
@@ -248,6 +239,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
     );
   }
 
+  /** Throws RdbError or OUT_OF_MEMORY. The caller must then abandon the loader and discard the keys. */
   feed(bytes: Uint8Array): void {
     const { changes, eviction, frame } = this.parts;
     const { keys } = this.parts.keyspace;
@@ -277,15 +269,12 @@ class SnapshotLoader implements ImportSnapshotLoader {
   }
 
   #sink(requests: RequestSink): RdbSink {
-    const { changes } = this.parts;
-    const piece = (bytes: Uint8Array): RdbPiece | undefined =>
-      changes.isLogged ? undefined : this.#keyspace.piece(bytes);
     return {
       aux: (name, value) => requests.aux(name, value),
       string: (keyInfo, value) => requests.string(keyInfo, value),
       text: (keyInfo, length) => requests.text(keyInfo, length),
       collection: (keyInfo, type) => requests.collection(keyInfo, type),
-      piece,
+      piece: (bytes) => (this.parts.changes.isLogged ? undefined : this.#keyspace.piece(bytes)),
     };
   }
 }

@@ -1,7 +1,7 @@
 // Manages this node's atomic slot migrations, as source and as target. One connection from the source to the
 // target carries a migration:
 //
-//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK or an error; empty lines while the target prepares
+//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK or an error; empty lines until then
 //   the keys as an RDB, then their changes as commands, and among these:
 //     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up
 //     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch, -EPOCH (needs another one) or an error
@@ -119,11 +119,8 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   migrate(client: Client, requests: readonly SlotMove[]): void {
-    this.#begin(
-      client,
-      requests.map(({ ranges, node }) => this.#createExport(randomHex(20), ranges, node)),
-      (reply) => reply.ok(),
-    );
+    const sources = requests.map(({ ranges, node }) => this.#createExport(randomHex(20), ranges, node));
+    this.#begin(client, sources, (reply) => reply.ok());
   }
 
   import(client: Client, ranges: readonly SlotRange[]): void {
@@ -241,14 +238,9 @@ export class NodeSlotMigrations implements SlotMigrations {
     return this.#createSource({ id, ranges, slots, target });
   }
 
-  #createSource(move: ExportSpec, phase?: ExportPhase): SlotSource {
-    const source: SlotSource = new SlotSource(
-      this.parts.source,
-      this.#cluster,
-      move,
-      () => this.#onPhaseChanged(source),
-      phase,
-    );
+  #createSource(spec: ExportSpec, phase?: ExportPhase): SlotSource {
+    const onChanged = (): void => this.#onPhaseChanged(source);
+    const source = new SlotSource(this.parts.source, this.#cluster, spec, onChanged, phase);
     return source;
   }
 
@@ -272,16 +264,16 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** Takes over the client's connection for an import. */
   #beginImport(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
     const slots = slotsIn(ranges);
-    this.parts.blockedClients.block(client, 0, {});
+    const { blockedClients } = this.parts;
+    blockedClients.block(client, 0, {});
     const { connection } = client;
     const flushes = this.#flushes;
+    const refuse = (text: string): void => blockedClients.unblockWithError(client, new ReplyError(text));
     const begin = (): void => {
       if (connection.isClosed) return;
-      if (this.#flushes > flushes)
-        return this.parts.blockedClients.unblockWithError(client, new ReplyError(FLUSHED));
+      if (this.#flushes > flushes) return refuse(FLUSHED);
       const refusal = checkCanImport(this.#cluster.state, slots, source);
-      if (refusal !== undefined)
-        return this.parts.blockedClients.unblockWithError(client, new ReplyError(refusal.error));
+      if (refusal !== undefined) return refuse(refusal.error);
       // The slots belong to this source, so it has abandoned any earlier export of them.
       this.#abortImports(slots, {
         type: "closed",
@@ -292,13 +284,9 @@ export class NodeSlotMigrations implements SlotMigrations {
         return void after(CLEAR_INTERVAL_MS, begin);
       }
       this.parts.target.clients.remove(client);
-      const target: SlotTarget = new SlotTarget(
-        this.parts.target,
-        this.#cluster,
-        { id, ranges, slots, source },
-        connection,
-        () => this.#onPhaseChanged(target),
-      );
+      const spec = { id, ranges, slots, source };
+      const onChanged = (): void => this.#onPhaseChanged(target);
+      const target = new SlotTarget(this.parts.target, this.#cluster, spec, connection, onChanged);
       this.#targets.add(target);
       this.#ensureTimer();
     };
@@ -345,8 +333,8 @@ export class NodeSlotMigrations implements SlotMigrations {
     if (!isAlreadyLeaving && "error" in this.#cluster.ask({ type: "freezeSlots", slots, node: target }))
       return;
     this.parts.source.exportTracker.markLeaving(slots, target);
-    const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
-    this.#launch([this.#createSource(move, "unconfirmed")]);
+    const spec = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
+    this.#launch([this.#createSource(spec, "unconfirmed")]);
   }
 
   #onPhaseChanged(migration: SlotSource | SlotTarget): void {
@@ -374,16 +362,15 @@ export class NodeSlotMigrations implements SlotMigrations {
   #resolveStartRequests(source: SlotSource): void {
     const { phase, message } = source.machine;
     if (phase === "connecting" || phase === "starting") return;
+    const { blockedClients } = this.parts;
+    const error = `ERR ${message || "the slot migration was cancelled"}`;
     for (const startRequest of this.#startRequests) {
       if (!startRequest.unconfirmed.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")
-        this.parts.blockedClients.unblockWithError(
-          startRequest.client,
-          new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
-        );
+        blockedClients.unblockWithError(startRequest.client, new ReplyError(error));
       else if (startRequest.unconfirmed.size === 0) {
         this.#startRequests.delete(startRequest);
-        this.parts.blockedClients.unblockWithReply(startRequest.client, startRequest.writeReply);
+        blockedClients.unblockWithReply(startRequest.client, startRequest.writeReply);
       }
     }
   }
@@ -392,33 +379,21 @@ export class NodeSlotMigrations implements SlotMigrations {
     const { id, ranges } = migration.spec;
     const { id: self } = this.#cluster.state.myself;
     const { times, machine } = migration;
-    const shared = { id, ranges, ...times, message: toUnicode(machine.message), retries: 0 };
     const endedAtMs = machine.isOver ? times.updatedAtMs : undefined;
+    const job = { id, ranges, ...times, endedAtMs, message: toUnicode(machine.message), retries: 0 };
     if (migration instanceof SlotSource) {
-      const { keysSent, backlogBytes } = migration;
-      return {
-        ...shared,
-        operation: "export",
-        source: self,
-        target: migration.spec.target,
-        endedAtMs,
-        phase: EXPORT_PHASES[migration.machine.phase],
-        keysSent,
-        backlogBytes,
-        pauseMs: migration.machine.pauseMs,
-      };
+      const { keysSent, backlogBytes, spec } = migration;
+      const { phase, pauseMs } = migration.machine;
+      const progress = { phase: EXPORT_PHASES[phase], keysSent, backlogBytes, pauseMs };
+      return { ...job, ...progress, operation: "export", source: self, target: spec.target };
     }
-    return {
-      ...shared,
-      operation: "import",
-      source: migration.spec.source,
-      target: self,
-      endedAtMs,
+    const progress = {
       phase: IMPORT_PHASES[migration.machine.phase],
       keysSent: 0,
       backlogBytes: 0,
       pauseMs: 0,
     };
+    return { ...job, ...progress, operation: "import", source: migration.spec.source, target: self };
   }
 
   /** Clears the leaving mark once the exported keys are deleted, or a new master is responsible for them. */

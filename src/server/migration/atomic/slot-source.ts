@@ -152,6 +152,7 @@ export class SlotSource {
   }
 
   #applyEffects(effects: readonly ExportEffect[]): void {
+    const { slots, target } = this.spec;
     for (const effect of effects) {
       switch (effect.type) {
         case "connect":
@@ -170,7 +171,7 @@ export class SlotSource {
           break;
         case "announce":
           if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
-          this.parts.exportTracker.markLeaving(this.spec.slots, this.spec.target);
+          this.parts.exportTracker.markLeaving(slots, target);
           this.#isAnnounced = true;
           this.#dryRunTransfer();
           break;
@@ -181,18 +182,13 @@ export class SlotSource {
           this.#resumeSlots(effect.isInDoubt);
           break;
         case "give":
-          this.cluster.ask({
-            type: "giveSlots",
-            slots: this.spec.slots,
-            node: this.spec.target,
-            epoch: effect.epoch,
-          });
+          this.cluster.ask({ type: "giveSlots", slots, node: target, epoch: effect.epoch });
           this.tick();
           break;
         case "ended":
           this.#freeBuffers();
           if (this.#isAnnounced && this.machine.phase !== "done")
-            this.parts.exportTracker.clearLeaving(this.spec.slots);
+            this.parts.exportTracker.clearLeaving(slots);
           break;
         default:
           effect satisfies never;
@@ -242,15 +238,12 @@ export class SlotSource {
       begin: (database, slot) => (this.#isMigrating[slot] === 1 ? source.begin(database, slot) : undefined),
     };
     const writer = new RdbWriter(undefined, (bytes) => this.#rdb.write(bytes));
-    const snapshot = new Snapshot(slotSource, writer, {
-      createdAtMs: nowMs(),
-      usedMemory: 0,
-      aofBase: false,
-    });
+    const origin = { createdAtMs: nowMs(), usedMemory: 0, aofBase: false };
+    const snapshot = new Snapshot(slotSource, writer, origin);
     this.#snapshot = snapshot;
     snapshots.add(snapshot, {
       onFailed: (error) => soon(() => this.stop("failed", dataErrorText(error))),
-      isWaitedFor: () => this.#schedule(),
+      onWriteWaiting: () => this.#schedule(),
     });
     this.#schedule();
   }

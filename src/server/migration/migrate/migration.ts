@@ -111,25 +111,18 @@ export class NodeMigration implements Migration {
   #end({ client, keys }: MigrateJob, database: number, request: MigrateRequest, outcome: Outcome): void {
     const { parts } = this;
     const { error } = outcome;
+    const resume = (): void => {
+      client.recordLogOffsets(parts.logs); // for WAIT, the deletion counts as the client's own write
+      client.resume();
+    };
     parts.frame.run(() => {
       if (error !== undefined) keys.keepUnacknowledged(outcome.acknowledged);
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
       this.#removeFromFlight(keys);
-      if (error === undefined)
-        parts.blockedClients.unblockWithReply(
-          client,
-          (reply) => reply.ok(),
-          () => this.#resume(client),
-        );
+      if (error === undefined) parts.blockedClients.unblockWithReply(client, (reply) => reply.ok(), resume);
       else parts.blockedClients.unblockWithError(client, error);
       this.#onKeysSettled();
     });
-  }
-
-  /** For WAIT, the deletion counts as the client's own write. */
-  #resume(client: ClientConnection): void {
-    client.recordLogOffsets(this.parts.logs);
-    client.resume();
   }
 
   #delete(client: ClientConnection, database: number, keys: MovingKeys, replyCount: number): void {

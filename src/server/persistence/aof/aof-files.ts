@@ -44,26 +44,17 @@ export class AofFiles {
   #manifest = NO_FILES;
   /** The directory from which `#manifest` was read. */
   #manifestDirectory: string | undefined;
-
   /** The base is a single-file AOF that is still in its old location. */
   #isLegacy = false;
-
   readonly #fileLock: DataFileLock;
-  readonly #fileName: DataFileName;
+  readonly fileName: DataFileName;
 
   constructor(private readonly parts: DataFileParts) {
     this.#fileLock = new DataFileLock(parts.dataDirectory, "appendfilename");
-    this.#fileName = new DataFileName(
-      parts,
-      "appendfilename",
-      (name) =>
-        exists(absolute(`${name}.manifest`, this.directory)) ||
-        exists(absolute(name, parts.dataDirectory.path)),
-    );
-  }
-
-  resolveName(willWrite: boolean): void {
-    this.#fileName.resolve(willWrite);
+    const hasData = (name: string): boolean =>
+      exists(absolute(`${name}.manifest`, this.directory)) ||
+      exists(absolute(name, parts.dataDirectory.path));
+    this.fileName = new DataFileName(parts, "appendfilename", hasData);
   }
 
   get manifest(): AofManifest {
@@ -93,7 +84,7 @@ export class AofFiles {
   loadManifest(): void {
     if (this.#manifestDirectory === this.directory) return;
     this.#isLegacy = false;
-    this.resolveName(true);
+    this.fileName.resolve(true);
     this.#fileLock.acquireForReading(this.#legacyPath);
     this.#manifest = this.#read();
     this.#manifestDirectory = this.directory;
@@ -174,13 +165,10 @@ export class AofFiles {
 
   /** Deletes the incomplete base files that a killed process left. Throws DiskError. */
   removeTemporaryFiles(): void {
-    for (const file of listDirectory(this.directory)) {
-      if (
-        file.startsWith(toUnicode(this.name)) &&
-        TEMPORARY_BASE.test(file.slice(toUnicode(this.name).length))
-      )
+    const prefix = toUnicode(this.name);
+    for (const file of listDirectory(this.directory))
+      if (file.startsWith(prefix) && TEMPORARY_BASE.test(file.slice(prefix.length)))
         problemOf(() => remove(absolute(file, this.directory)));
-    }
   }
 
   get hasDirectoryChanged(): boolean {
@@ -210,7 +198,8 @@ export class AofFiles {
       this.save(withoutHistory(this.#manifest));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      log.warn(`Error trying to write the AOF manifest file: ${error.reason}`); // listing deleted files is harmless
+      // A manifest that lists deleted files is harmless.
+      log.warn(`Error trying to write the AOF manifest file: ${error.reason}`);
     }
   }
 

@@ -3,17 +3,10 @@
 import { nowMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
-import { type AofPart, partsOf } from "../../../log/aof-manifest.ts";
+import { partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { cannotLoad, isDataError } from "../load-errors.ts";
-import {
-  type DataLoad,
-  type DataReader,
-  type Loaded,
-  type LoadProgress,
-  secondsSince,
-  SteppedLoad,
-} from "../stepped-load.ts";
+import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "../stepped-load.ts";
 import type { AofFiles } from "./aof-files.ts";
 import { AofCommandError, AofReplay, type AofReplayParts } from "./aof-replay.ts";
 
@@ -35,14 +28,14 @@ export class AofLoad implements DataLoad {
     const listed = partsOf(files.manifest);
     this.#files = listed.map((part) => {
       const kind = part === files.manifest.base ? "base" : "incr";
-      return new FileReader(files.pathOf(part), part, kind, parts);
+      return new FileReader(files.pathOf(part), `${kind} file ${toUnicode(part.name)}`, parts);
     });
     const opened: InputFile[] = [];
     try {
       for (const { path } of this.#files) opened.push(new InputFile(path));
     } catch (error) {
       for (const file of opened) file.close();
-      throw diskErrorToStartError(error);
+      throw error instanceof DiskError ? toStartError(error.path, error) : error;
     }
     const last = opened.findLastIndex(({ sizeBytes }) => sizeBytes > 0);
     const firstTruncatable = Math.min(1, listed.length - 1); // a base with increments was complete
@@ -52,12 +45,12 @@ export class AofLoad implements DataLoad {
 
   get progress(): LoadProgress {
     const { loadedBytes, totalBytes } = this.#load;
-    const usedMemory = this.#files[0]?.replay.usedMemory ?? 0;
+    const usedMemory = this.#files[0]?.usedMemory ?? 0;
     return { sinceMs: this.#startedAtMs, loadedBytes, totalBytes, usedMemory };
   }
 
   get loaded(): Loaded {
-    return { keys: this.#files.reduce((sum, { replay }) => sum + replay.keys, 0), expired: 0 };
+    return { keys: this.#files.reduce((sum, { keys }) => sum + keys, 0), expired: 0 };
   }
 
   step(budgetUs?: number): boolean {
@@ -66,7 +59,7 @@ export class AofLoad implements DataLoad {
       this.files.migrateLegacyFile();
     } catch (error) {
       this.close();
-      throw diskErrorToStartError(error);
+      throw error instanceof DiskError ? toStartError(error.path, error) : error;
     }
     this.parts.log.notice(`DB loaded from append only file: ${secondsSince(this.#startedAtMs)} seconds`);
     return true;
@@ -78,43 +71,31 @@ export class AofLoad implements DataLoad {
 }
 
 /** Reads one file and converts its errors to StartErrors that name it. */
-class FileReader implements DataReader {
-  readonly replay: AofReplay;
+class FileReader extends AofReplay {
   /** All later files are empty. */
   isLast = false;
   #startedAtMs: number | undefined;
 
   constructor(
     readonly path: string,
-    private readonly part: AofPart,
-    private readonly kind: "base" | "incr",
-    private readonly parts: AofReplayParts,
+    private readonly label: string,
+    parts: AofReplayParts,
   ) {
-    this.replay = new AofReplay(parts, (validBytes) => this.#onTruncated(validBytes));
+    super(parts);
   }
 
-  expect(bytes: number): void {
-    this.replay.expect(bytes);
-  }
-
-  feed(bytes: Uint8Array): void {
+  override feed(bytes: Uint8Array): void {
     this.#startedAtMs ??= nowMs();
-    this.#attempt(() => this.replay.feed(bytes));
+    this.#attempt(() => super.feed(bytes));
   }
 
-  finish(): void {
-    this.#attempt(() => this.replay.finish());
+  override finish(): void {
+    this.#attempt(() => super.finish());
     const seconds = secondsSince(this.#startedAtMs ?? nowMs());
-    this.parts.log.notice(
-      `DB loaded from ${this.kind} file ${toUnicode(this.part.name)}: ${seconds} seconds`,
-    );
+    this.parts.log.notice(`DB loaded from ${this.label}: ${seconds} seconds`);
   }
 
-  abandon(): void {
-    this.replay.abandon();
-  }
-
-  #onTruncated(validBytes: number): void {
+  protected onTruncated(validBytes: number): void {
     const { config, log } = this.parts;
     const location = `${this.path}, at byte ${validBytes}`;
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
@@ -136,10 +117,6 @@ class FileReader implements DataReader {
     }
   }
 }
-
-/** Other errors were already converted by FileReader. */
-const diskErrorToStartError = (error: unknown): unknown =>
-  error instanceof DiskError ? toStartError(error.path, error) : error;
 
 function toStartError(path: string, error: unknown): unknown {
   // Suggest no repair: `redis-check-aof --fix` deletes everything after the offset, even if it merely does

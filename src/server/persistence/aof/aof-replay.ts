@@ -35,7 +35,7 @@ export interface AofReplayParts {
 /** A well-formed AOF that contains a command that this node cannot run. */
 export class AofCommandError extends AofError {}
 
-export class AofReplay implements DataReader {
+export abstract class AofReplay implements DataReader {
   #head = new Uint8Array(0);
   #fedBytes = 0;
   #inputBytes = Infinity;
@@ -46,11 +46,10 @@ export class AofReplay implements DataReader {
   /** The first command that cannot run here, and its distance from the end of the input. */
   #unsupported: { readonly what: string; readonly bytesBeforeEnd: number } | undefined;
 
-  /** @param onTruncated receives the length of the valid prefix if the file ends inside a command or MULTI */
-  constructor(
-    private readonly parts: AofReplayParts,
-    private readonly onTruncated: (validBytes: number) => void,
-  ) {}
+  constructor(protected readonly parts: AofReplayParts) {}
+
+  /** The file ends inside a command or a transaction, after a valid prefix of `validBytes`. */
+  protected abstract onTruncated(validBytes: number): void;
 
   /** The RDB's `used-mem` field. */
   get usedMemory(): number {

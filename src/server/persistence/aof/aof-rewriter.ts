@@ -109,7 +109,7 @@ export class AofRewriter {
     const { log } = this.parts;
     this.#running = undefined;
     this.lastSeconds = file.seconds;
-    // While the AOF is off, an RDB save that started later has newer data but would look older than this base.
+    // While the AOF is off, a later RDB save has newer data but would look older than this base.
     const isStale =
       problem === undefined &&
       this.rotation.state === "off" &&

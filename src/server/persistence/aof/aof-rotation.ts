@@ -17,7 +17,7 @@ import type { AofFiles } from "./aof-files.ts";
 import type { AofWriter } from "./aof-writer.ts";
 import type { WriteBarrier } from "./write-barrier.ts";
 
-/** "waiting": the first base is missing, and changes go to an increment that the manifest does not list yet. */
+/** "waiting": the first base is missing, and changes go to an increment that is not in the manifest yet. */
 export type AofState = "off" | "waiting" | "on";
 
 interface AofRotationParts {

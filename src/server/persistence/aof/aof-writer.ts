@@ -101,9 +101,8 @@ export class AofWriter {
   }
 
   set policy(policy: SyncPolicy) {
-    if (this.#policy === "always")
-      this.finish(); // buffered replies still need their fsync
-    else if (policy === "always" && this.#isPreviousSyncing) this.finish(); // a commit syncs only the current file
+    // Buffered replies still need their fsync, and a commit under `always` syncs only the current file.
+    if (this.#policy === "always" || (policy === "always" && this.#isPreviousSyncing)) this.finish();
     this.#policy = policy;
     this.#registerCondition();
   }
@@ -189,14 +188,8 @@ export class AofWriter {
   /** Writes the pending records, unless the write must be delayed. */
   write(): void {
     const file = this.#file;
-    if (
-      file === undefined ||
-      this.stream.length === 0 ||
-      this.host.writeError.value !== undefined ||
-      this.#shouldPostponeWrite(file)
-    )
-      return;
-    this.#tryToWrite(file);
+    if (file === undefined || this.stream.length === 0 || this.host.writeError.value !== undefined) return;
+    if (!this.#shouldPostponeWrite(file)) this.#tryToWrite(file);
   }
 
   /** Retries delayed and failed writes, and starts the fsync of `everysec`. */
@@ -229,7 +222,7 @@ export class AofWriter {
     try {
       file.append(stream.pieces());
     } finally {
-      stream.markWritten(file.sizeBytes - before); // a failed write may leave bytes that could not be truncated
+      stream.markWritten(file.sizeBytes - before); // a failed write may have left some bytes
       this.host.recordLatency("aof-write", this.host.nowMs() - beganAtMs);
     }
   }

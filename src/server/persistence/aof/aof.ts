@@ -290,7 +290,7 @@ export class NodeAof implements AppendOnly {
     throw new ConfigError("Unable to turn on AOF. Check server logs.");
   }
 
-  /** Schedules the first rewrite. Opens an increment now, so that the transaction's reply waits for the disk. */
+  /** Schedules the first rewrite. Opens an increment now, so that the reply waits for the disk. */
   #startAfterTransaction(): boolean {
     const { log } = this.parts;
     log.warn(
@@ -345,7 +345,7 @@ export class NodeAof implements AppendOnly {
     return new ReceivedBase(files.pathOf({ name: `${files.name}.received.base.rdb` }), files.isDurable);
   }
 
-  /** Makes the received RDB the base. It must equal the loaded dataset. On failure, `resume` writes a base. */
+  /** Makes the received RDB, which must equal the dataset, the base. On failure, `resume` writes a base. */
   adoptBase(received: ReceivedBase, rdbVersion: number): void {
     const { files, rewriter, rotation } = this;
     if (!rotation.isInterrupted) return;

@@ -71,7 +71,7 @@ class SimulatedFullSync {
     const onFailed = (error: unknown): never => {
       throw error;
     };
-    node.snapshots.add(this.snapshot, { onFailed, isWaitedFor: none });
+    node.snapshots.add(this.snapshot, { onFailed });
   }
 
   /** Loads the snapshot and the stream into a new node and checks that both nodes have the same data. */

@@ -283,7 +283,7 @@ test("adding to a large staged value waits for a snapshot that has not written t
     usedMemory: 0,
     aofBase: false,
   });
-  node.snapshots.add(snapshot, { onFailed: () => {}, isWaitedFor: () => {} });
+  node.snapshots.add(snapshot, { onFailed: () => {} });
   expect(loader.mustWait).toBe(true);
   while (loader.mustWait) snapshot.step(() => false);
   loader.feed(rdb.subarray(half));

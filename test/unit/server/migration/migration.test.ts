@@ -63,7 +63,7 @@ test("a snapshot started while a key is in flight contains the key, even if MIGR
   const writer = new RdbWriter(undefined, (piece) => void pieces.push(piece.slice()));
   const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
   const snapshot = new Snapshot(node.snapshots.source, writer, origin);
-  node.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined(), isWaitedFor: () => {} });
+  node.snapshots.add(snapshot, { onFailed: (error) => expect(error).toBeUndefined() });
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
   expect(node.keys.size(0)).toBe(0);
