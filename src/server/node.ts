@@ -1,5 +1,6 @@
 // One node. Constructs the modules layer by layer and connects them. No module imports this file.
 import { EXPIRED_ALIVE, STATE_KEEP_EXPIRED } from "../../assembly/abi.ts";
+import type { Administration } from "../commands/administration.ts";
 import { commandTable } from "../commands/families.ts";
 import type { CommandTable } from "../commands/table.ts";
 import { ReplyArena } from "../engine/arena.ts";
@@ -14,7 +15,17 @@ import { randomFraction, randomWords } from "../io/random.ts";
 import { MutationLog } from "../log/mutation-log.ts";
 import { Backlog } from "../replication/backlog.ts";
 import { Reply } from "../resp/reply.ts";
-import { Admin } from "./introspection/admin.ts";
+import { configAdmin } from "./introspection/configure.ts";
+import { controlAdmin } from "./introspection/control.ts";
+import { NodeDebugging } from "./introspection/debugging.ts";
+import { Info } from "./introspection/info.ts";
+import { memoryAdmin } from "./introspection/memory.ts";
+import { memoryFields } from "./introspection/sections/memory.ts";
+import { peerSections } from "./introspection/sections/peers.ts";
+import { persistenceFields } from "./introspection/sections/persistence.ts";
+import { processSections } from "./introspection/sections/process.ts";
+import { latencyOf, seriesSections } from "./introspection/sections/series.ts";
+import { resetStatistics, statsFields } from "./introspection/sections/stats.ts";
 import { ImportInvalidations } from "./migration/atomic/import-invalidations.ts";
 import { BlockedKeys } from "./pubsub/blocked-keys.ts";
 import { Changes } from "./writes/changes.ts";
@@ -65,7 +76,6 @@ import { LatencyMonitor } from "./base/latency-monitor.ts";
 import { Pauses } from "./writes/pauses.ts";
 import { MetricsPort } from "./introspection/metrics/port.ts";
 import { NodeAof } from "./persistence/aof/aof.ts";
-import type { LoadProgress } from "./persistence/stepped-load.ts";
 import { NodePersistence } from "./persistence/persistence.ts";
 import { AckWaiters } from "./replication/ack-waiters.ts";
 import { CoordinatedFailover } from "./replication/coordinated-failover.ts";
@@ -172,7 +182,7 @@ export class Node {
   readonly busPort: number;
 
   readonly dispatcher: Dispatcher;
-  readonly admin: Admin;
+  readonly admin: Administration & { readonly debugging: NodeDebugging };
   readonly shutdown: Shutdown;
   /** Runs all of the node's timer and socket callbacks. */
   readonly domain: FaultDomain;
@@ -391,8 +401,50 @@ export class Node {
     this.#scheduleTasks();
 
     // introspection
-    this.admin = new Admin(this);
-    this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
+    const { defrag, expiry, idleMemory, ports, sentinel, shutdown } = this;
+    const buffers = { backlog, clients, scripting, functions, aof, master, cluster };
+    const memoryUsage = memoryAdmin({ ...buffers, config, memory, keys, stats, defrag, idleMemory });
+    const counters = { stats, keys, changes, eviction, defrag, tracking, pubsub, migration };
+    const series = { config, table, stats, keys };
+    const info = new Info(config, {
+      ...processSections(config, shutdown),
+      ...peerSections({ config, clients, blockedClients, tracking, replication, cluster, sentinel }),
+      ...seriesSections(series),
+      Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
+      Persistence: () => persistenceFields({ conditions, changes, persistence, aof, replica }),
+      Stats: () => statsFields(counters),
+    });
+    const sampled = { ...series, info, master, cluster };
+    this.metrics = new MetricsPort({ config, directory, domain, log }, () => collectSamples(sampled));
+    const switches = { memory, rdb, cron, clients, expiry, scripting, aof, cluster };
+    const actions = {
+      log,
+      status,
+      conditions,
+      role,
+      backlog,
+      blockedClients,
+      snapshots,
+      databases,
+      replication,
+    };
+    this.admin = {
+      ...memoryUsage,
+      ...configAdmin({ config, log, reply, clients, ports, metrics: this.metrics, blockedClients }),
+      ...controlAdmin({ log, clients, pauses, blockedClients, scripting, shutdown }),
+      slowlog,
+      latencyMonitor,
+      persistence,
+      appendOnly: aof,
+      debugging: new NodeDebugging({ ...switches, ...actions }),
+      get isReplica() {
+        return role.isReplica;
+      },
+      info: (sections) => info.render(sections),
+      latencyOf: (id) => latencyOf(stats, id),
+      resetStatistics: () => resetStatistics({ ...counters, memory, aof, slotStats }),
+    };
+    config.watch("latency-tracking", (isOn) => (stats.tracksLatency = isOn));
 
     const modules = { pubsub, tracking, blocking, transactions, scripting, functions, restores, slotStats };
     context.server = {
@@ -500,10 +552,6 @@ export class Node {
     this.status.exitOnDiskError(reason);
   }
 
-  get clusterEnabled(): boolean {
-    return this.cluster !== undefined;
-  }
-
   get databaseCount(): number {
     return this.config.number("databases");
   }
@@ -511,11 +559,6 @@ export class Node {
   /** Number of databases that loaded data may use. */
   get loadedDatabases(): number {
     return this.config.flag("cluster-enabled") ? 1 : this.databaseCount;
-  }
-
-  /** Progress of the current load, from disk or from the master. */
-  get loading(): LoadProgress | undefined {
-    return this.persistence.loading ?? this.replication.replica.loading;
   }
 
   get isLoading(): boolean {

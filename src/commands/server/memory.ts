@@ -74,7 +74,7 @@ function buffersIn(memory: MemoryStats): readonly StatField[] {
     ["clients.slaves", memory.replicaBuffers],
     ["clients.normal", memory.clientBuffers],
     ["cluster.links", memory.clusterLinks],
-    ["aof.buffer", 0],
+    ["aof.buffer", memory.aofBuffer],
     ["lua.caches", 0],
     ["functions.caches", 0],
   ];

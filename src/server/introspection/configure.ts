@@ -6,7 +6,27 @@ import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import { connectionOf } from "../connections/client.ts";
-import type { Node } from "../node.ts";
+import { rewriteConfiguration } from "../../config/rewrite.ts";
+import { DiskError, readBeforeRewrite } from "../../io/disk.ts";
+import { rewriteFile } from "../../io/files/rewrite-file.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import type { Config } from "../../config/config.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { Clients } from "../connections/clients.ts";
+import type { Ports } from "../connections/ports.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { MetricsPort } from "./metrics/port.ts";
+
+export interface ConfigParts {
+  readonly config: Config;
+  readonly log: Log;
+  readonly reply: Reply;
+  readonly clients: Clients;
+  readonly ports: Ports;
+  readonly metrics: MetricsPort;
+  readonly blockedClients: BlockedClients;
+}
 
 type Answer = Parameters<Administration["configure"]>[2];
 
@@ -24,9 +44,38 @@ interface ListenAddresses {
   readonly metricsPort: number;
 }
 
+export function configAdmin(
+  parts: ConfigParts,
+): Pick<Administration, "config" | "configure" | "rewriteConfig"> {
+  const { clients, config } = parts;
+  config.onChange("requirepass", (password) => {
+    // Without a password, every connected client is the default user.
+    if (password === "") for (const client of clients.all()) client.authenticated = true;
+  });
+  return {
+    config,
+    configure: (...args) => configure(parts, ...args),
+    rewriteConfig: (includesDefaults = false) => rewrite(parts, includesDefaults),
+  };
+}
+
+function rewrite({ config, log }: ConfigParts, includesDefaults: boolean): string | undefined {
+  const { file } = config;
+  if (file === undefined) return "The server is running without a config file";
+  try {
+    const old = readBeforeRewrite(file);
+    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults })));
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    log.warn(`CONFIG REWRITE failed: ${error.reason}`);
+    return `Rewriting config file: ${error.reason}`;
+  }
+}
+
 /** Sets all pairs or none, and has `answer` write the reply, now or later. */
-export function configure(node: Node, client: Client, pairs: ConfigPairs, answer: Answer): void {
-  const { config, log, blockedClients } = node;
+function configure(parts: ConfigParts, client: Client, pairs: ConfigPairs, answer: Answer): void {
+  const { config, log, blockedClients } = parts;
   const before: ListenAddresses = {
     hosts: config.value("bind"),
     port: config.number("port"),
@@ -44,10 +93,10 @@ export function configure(node: Node, client: Client, pairs: ConfigPairs, answer
       for (const warning of config.ignoredDirectiveWarnings(pairs.map(([name]) => name))) log.warn(warning);
     return refused;
   };
-  if (JSON.stringify(next) === JSON.stringify(before)) return answer(node.reply, set());
+  if (JSON.stringify(next) === JSON.stringify(before)) return answer(parts.reply, set());
   const argument = pairs.map(([name]) => name.toLowerCase()).find((name) => name in LISTEN_ERRORS)!;
   if (client.cannotBlock)
-    return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
+    return answer(parts.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
   blockedClients.block(connection, 0, {});
   const respond = (refused?: ConfigSetError): void =>
@@ -62,13 +111,17 @@ export function configure(node: Node, client: Client, pairs: ConfigPairs, answer
     if (refused === undefined) return respond();
     // Another of the directives cannot be set: the ports move back.
     const onReverted = contained(() => respond(refused));
-    rebind(node, next, before).then(onReverted, failed(refused));
+    rebind(parts, next, before).then(onReverted, failed(refused));
   });
-  rebind(node, before, next).then(onRebound, failed({ argument, reason: LISTEN_ERRORS[argument] }));
+  rebind(parts, before, next).then(onRebound, failed({ argument, reason: LISTEN_ERRORS[argument] }));
 }
 
 /** Listens in other places, or goes on where it did and rejects. */
-async function rebind({ metrics, ports }: Node, from: ListenAddresses, to: ListenAddresses): Promise<void> {
+async function rebind(
+  { metrics, ports }: ConfigParts,
+  from: ListenAddresses,
+  to: ListenAddresses,
+): Promise<void> {
   const hostsChanged = from.hosts.join(" ") !== to.hosts.join(" ");
   const rebindMetrics = async ({ hosts, metricsPort }: ListenAddresses): Promise<void> => {
     if (hostsChanged || from.metricsPort !== to.metricsPort) await metrics.move(hosts, metricsPort);

@@ -3,22 +3,57 @@ import { STATE_LIST_PACKED_THRESHOLD } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { blockMs, soon } from "../../io/clock.ts";
-import { MEMORY_CEILING } from "../../engine/memory.ts";
+import { type Memory, MEMORY_CEILING } from "../../engine/memory.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { connectionOf } from "../connections/client.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { Node } from "../node.ts";
+import type { Rdb } from "../../engine/rdb.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import type { Conditions } from "../base/conditions.ts";
+import type { Cron } from "../base/cron.ts";
+import type { NodeRole } from "../base/role.ts";
+import type { NodeStatus } from "../base/status.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Clients } from "../connections/clients.ts";
+import type { NodeScripting } from "../execution/scripting/scripting.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { NodeDatabases } from "../persistence/databases.ts";
+import type { Snapshots } from "../persistence/snapshots.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { NodeReplication } from "../replication/replication.ts";
+import type { ActiveExpiry } from "../writes/active-expiry.ts";
+
+export interface DebugParts {
+  readonly log: Log;
+  readonly memory: Memory;
+  readonly rdb: Rdb;
+  readonly status: NodeStatus;
+  readonly conditions: Conditions;
+  readonly cron: Cron;
+  readonly clients: Clients;
+  readonly expiry: ActiveExpiry;
+  readonly blockedClients: BlockedClients;
+  readonly scripting: NodeScripting;
+  readonly snapshots: Snapshots;
+  readonly aof: NodeAof;
+  readonly databases: NodeDatabases;
+  readonly backlog: Backlog;
+  readonly role: NodeRole;
+  readonly replication: NodeReplication;
+  readonly cluster: Cluster | undefined;
+}
 
 /** Elements cannot be longer. */
 const MAX_PACKED_THRESHOLD_BYTES = 2n ** 32n - 2n ** 20n;
 
 export class NodeDebugging implements Debugging {
-  constructor(private readonly node: Node) {}
+  constructor(private readonly parts: DebugParts) {}
 
   /** Undoes every DEBUG subcommand that changes how the node behaves. */
   restoreDefaults(): void {
-    const { cluster, memory, rdb, scripting } = this.node;
+    const { cluster, memory, rdb, scripting } = this.parts;
     this.expiresActively = true;
     this.isCronPaused = false;
     this.delayAppends(0);
@@ -30,74 +65,74 @@ export class NodeDebugging implements Debugging {
   }
 
   get isLoading(): boolean {
-    return this.node.isLoading;
+    return this.parts.conditions.isLoading;
   }
 
   get expiresActively(): boolean {
-    return this.node.expiry.isEnabled;
+    return this.parts.expiry.isEnabled;
   }
 
   set expiresActively(isOn: boolean) {
-    this.node.expiry.isEnabled = isOn;
+    this.parts.expiry.isEnabled = isOn;
   }
 
   get isCronPaused(): boolean {
-    return this.node.cron.isPaused;
+    return this.parts.cron.isPaused;
   }
 
   set isCronPaused(isPaused: boolean) {
-    this.node.cron.isPaused = isPaused;
+    this.parts.cron.isPaused = isPaused;
   }
 
   delayAppends(ms: number): void {
-    this.node.aof.writer.writeDelayMs = ms;
+    this.parts.aof.writer.writeDelayMs = ms;
   }
 
   setReplyPeakResetInterval(everyMs?: number): void {
-    this.node.clients.peakResetMs = everyMs;
+    this.parts.clients.peakResetMs = everyMs;
   }
 
   beforeWrite(key: Uint8Array): void {
-    this.node.snapshots.prepare(key, true);
+    this.parts.snapshots.prepare(key, true);
   }
 
   setPackedThreshold(text: string): boolean {
     const bytes = parseMemory(text);
     if (bytes === undefined || bytes > MAX_PACKED_THRESHOLD_BYTES) return false;
-    this.node.memory.setU32(STATE_LIST_PACKED_THRESHOLD, Number(bytes));
+    this.parts.memory.setU32(STATE_LIST_PACKED_THRESHOLD, Number(bytes));
     return true;
   }
 
   changeReplicationId(): void {
-    this.node.log.warn("Changing replication IDs after receiving DEBUG CHANGE-REPL-ID");
-    this.node.replication.state.renewHistory();
+    this.parts.log.warn("Changing replication IDs after receiving DEBUG CHANGE-REPL-ID");
+    this.parts.replication.state.renewHistory();
   }
 
   propagateToReplicas(parts: readonly Uint8Array[]): void {
-    const { master } = this.node.replication;
-    if (!this.node.role.isReplica && this.node.backlog.wanted) master.propagateControl(parts);
+    const { master } = this.parts.replication;
+    if (!this.parts.role.isReplica && this.parts.backlog.wanted) master.propagateControl(parts);
   }
 
   /** Not within the request: those of the file share its place in memory. */
   reloadAppendOnly(client: Client): void {
-    const { node } = this;
+    const { blockedClients, databases, log, status } = this.parts;
     const connection = connectionOf(client);
-    node.blockedClients.block(connection, 0, {});
+    blockedClients.block(connection, 0, {});
     soon(() => {
       try {
-        node.databases.reloadAof();
+        databases.reloadAof();
       } catch (error) {
         if (!(error instanceof StartError)) throw error;
-        return node.exitOnDiskError(error.message);
+        return status.exitOnDiskError(error.message);
       }
-      node.log.warn("Append Only File loaded by DEBUG LOADAOF");
-      node.blockedClients.unblockWithReply(connection, (reply) => reply.ok());
+      log.warn("Append Only File loaded by DEBUG LOADAOF");
+      blockedClients.unblockWithReply(connection, (reply) => reply.ok());
     });
   }
 
   reserve(bytes: number): void {
     if (bytes >= MEMORY_CEILING) throw OUT_OF_MEMORY;
-    this.node.memory.alloc(bytes);
+    this.parts.memory.alloc(bytes);
   }
 
   sleep(ms: number): void {
@@ -105,6 +140,6 @@ export class NodeDebugging implements Debugging {
   }
 
   fault(kind: number): never {
-    return this.node.memory.fault(kind);
+    return this.parts.memory.fault(kind);
   }
 }

@@ -1,10 +1,20 @@
 // The node's counters as Prometheus samples. They come from the same sources as INFO, never from its text.
+import { clusterInfoFields } from "../../../cluster/requests/replies.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { type Field, safeFieldName, safeFieldValue } from "../../../resp/info-fields.ts";
 import type { Labels, Sample } from "./exposition.ts";
 import { METRIC_NAMES } from "./names.ts";
-import type { ReplicaStatus } from "../../replication/replica-status.ts";
-import { commandCounters, commandLatencies, hasSection, type InfoFacts, readSections } from "../info.ts";
+import { type ReplicaStatus, replicaStatus } from "../../replication/replica-status.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { ReplicationMaster } from "../../replication/master.ts";
+import type { Info } from "../info.ts";
+import { commandCounters, commandLatencies, databaseSizes, type SeriesParts } from "../sections/series.ts";
+
+export interface SampleParts extends SeriesParts {
+  readonly info: Info;
+  readonly master: ReplicationMaster;
+  readonly cluster: Cluster | undefined;
+}
 
 type FieldValues = ReadonlyMap<string, Field[1]>;
 
@@ -44,9 +54,9 @@ const MASTER_LINK_METRICS = {
 } as const;
 
 /** Sections with one series per command, error code or database. Every other section has single values. */
-const LABELLED_SECTIONS: Readonly<Record<string, (facts: InfoFacts) => readonly Sample[]>> = {
-  Commandstats: (facts) =>
-    commandCounters(facts).flatMap(({ name: cmd, calls, us, rejected, failed }) => [
+const LABELLED_SECTIONS: Readonly<Record<string, (parts: SampleParts) => readonly Sample[]>> = {
+  Commandstats: (parts) =>
+    commandCounters(parts).flatMap(({ name: cmd, calls, us, rejected, failed }) => [
       counter("commands_total", calls, { cmd }),
       counter("commands_duration_seconds_total", us / 1e6, { cmd }),
       counter("commands_rejected_calls_total", rejected, { cmd }),
@@ -56,14 +66,14 @@ const LABELLED_SECTIONS: Readonly<Record<string, (facts: InfoFacts) => readonly 
     Array.from(stats.errors, ([code, count]) =>
       counter("errors_total", count, { err: toUnicode(safeFieldName(code)) }),
     ),
-  Latencystats: (facts) =>
-    commandLatencies(facts).flatMap(({ name: cmd, points }) =>
+  Latencystats: (parts) =>
+    commandLatencies(parts).flatMap(({ name: cmd, points }) =>
       points.map(({ percentile, us }) =>
         gauge("latency_percentiles_usec", us, { cmd, quantile: String(percentile) }),
       ),
     ),
-  Keyspace: (facts) =>
-    facts.keyspace().flatMap(({ database, keys, expires, averageTtlMs }) => {
+  Keyspace: (parts) =>
+    databaseSizes(parts).flatMap(({ database, keys, expires, averageTtlMs }) => {
       const labels = { db: `db${database}` };
       return [
         gauge("db_keys", keys, labels),
@@ -73,18 +83,18 @@ const LABELLED_SECTIONS: Readonly<Record<string, (facts: InfoFacts) => readonly 
     }),
 };
 
-export function collectSamples(facts: InfoFacts): readonly Sample[] {
-  const sections = readSections(facts, (name) => !(name in LABELLED_SECTIONS));
-  const values: FieldValues = new Map([...sections.flatMap(([, fields]) => fields), ...facts.clusterInfo()]);
+export function collectSamples(parts: SampleParts): readonly Sample[] {
+  const { cluster, info, master } = parts;
+  const clusterFields = cluster === undefined ? [] : clusterInfoFields(cluster.state, cluster.linksOverLimit);
+  const sections = info.read((name) => !(name in LABELLED_SECTIONS));
+  const values: FieldValues = new Map([...sections.flatMap(([, fields]) => fields), ...clusterFields]);
   return [
     gauge("up", 1),
     gauge("instance_info", 1, labelsOf(values, INSTANCE_LABELS)),
     ...singleValues(values),
     ...masterLinkSamples(values),
-    ...facts.replicas().flatMap(replicaSamples),
-    ...Object.entries(LABELLED_SECTIONS).flatMap(([name, read]) =>
-      hasSection(facts, name) ? read(facts) : [],
-    ),
+    ...master.replicas.map(replicaStatus).flatMap(replicaSamples),
+    ...Object.entries(LABELLED_SECTIONS).flatMap(([name, read]) => (info.has(name) ? read(parts) : [])),
   ];
 }
 

@@ -91,3 +91,11 @@ test("a partial request counts once in used_memory, and unsent replies count in 
   slow.chunk(`\r\n*2\r\n$4\r\nECHO\r\n$100000\r\n${"x".repeat(100_000)}\r\n`);
   expect(bytesOf("mem_not_counted_for_evict")).toBeGreaterThanOrEqual(100_000);
 });
+
+test("MEMORY STATS reports the AOF buffer that INFO reports", () => {
+  const node = bareNode(scope);
+  Object.defineProperty(node.aof, "memoryBytes", { value: 4321 });
+  const peer = new Peer(node);
+  expect(peer.ask("INFO", "memory")).toContain("mem_aof_buffer:4321\r\n");
+  expect(peer.ask("MEMORY", "STATS")).toContain("aof.buffer\r\n:4321\r\n");
+});

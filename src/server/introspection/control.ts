@@ -1,0 +1,68 @@
+// Administration of clients and of the process: CLIENT PAUSE, CLIENT UNBLOCK, SHUTDOWN and DNS lookups.
+import type { Administration, ShutdownRequest } from "../../commands/administration.ts";
+import { VERSION } from "../../config/version.ts";
+import { nowUs } from "../../io/clock.ts";
+import { resolveHost } from "../../io/dns.ts";
+import { contained } from "../../io/fault-domain.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { connectionOf } from "../connections/client.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { Clients } from "../connections/clients.ts";
+import type { NodeScripting } from "../execution/scripting/scripting.ts";
+import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { Pauses } from "../writes/pauses.ts";
+
+export interface ControlParts {
+  readonly log: Log;
+  readonly clients: Clients;
+  readonly pauses: Pauses;
+  readonly blockedClients: BlockedClients;
+  readonly scripting: NodeScripting;
+  readonly shutdown: {
+    request(request: ShutdownRequest, callback: (error: string | undefined) => void): void;
+    abort(): boolean;
+  };
+}
+
+type ClientControl = "clients" | "pauseClients" | "resumeClients" | "unblock" | "resolveHost";
+type ProcessControl = "version" | "microseconds" | "warn" | "shutdown" | "abortShutdown";
+
+export function controlAdmin(parts: ControlParts): Pick<Administration, ClientControl | ProcessControl> {
+  const { blockedClients, clients, log, pauses, scripting, shutdown } = parts;
+  return {
+    clients,
+    version: VERSION,
+    microseconds: nowUs,
+    warn: (text) => log.warn(text),
+    pauseClients: (what, untilMs) => pauses.begin("operator", what, untilMs),
+    resumeClients: () => pauses.end("operator"),
+    abortShutdown: () => shutdown.abort(),
+    unblock(client, how) {
+      const found = clients.get(client.id);
+      return found !== undefined && blockedClients.unblock(found, how);
+    },
+    resolveHost(client, name, answer) {
+      const connection = connectionOf(client);
+      blockedClients.block(connection, 0, {});
+      const found = contained((ip: string | undefined) =>
+        blockedClients.unblockWithReply(connection, (reply) => answer(reply, ip)),
+      );
+      void resolveHost(name).then(found);
+    },
+    shutdown(client, request) {
+      if (request.save !== false && scripting.busy !== undefined) throw scripting.busy;
+      const connection = connectionOf(client);
+      log.write("warning", "User requested shutdown...");
+      let isAnswered = false;
+      let refusal: string | undefined;
+      shutdown.request(request, (answer) => {
+        if (!isAnswered) return void ([isAnswered, refusal] = [true, answer]);
+        if (answer !== undefined)
+          blockedClients.unblockWithError(connection, new ReplyError(`ERR ${answer}`));
+      });
+      if (!isAnswered) blockedClients.block(connection, 0, {});
+      isAnswered = true;
+      return refusal;
+    },
+  };
+}

@@ -1,0 +1,88 @@
+// The Memory section of INFO.
+import type { MemoryStats } from "../../../commands/administration.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Field } from "../../../resp/info-fields.ts";
+import type { NodeFunctions } from "../../execution/scripting/functions.ts";
+import { ratio } from "../info.ts";
+
+/** Formats a size for the `_human` fields, for example `1.50M`. */
+export function humanBytes(bytes: number): string {
+  if (bytes < 1024) return `${bytes}B`;
+  let unit = 0;
+  let size = bytes / 1024;
+  while (size >= 1024 && unit < 4) {
+    size /= 1024;
+    unit++;
+  }
+  return `${size.toFixed(2)}${"KMGTP"[unit]}`;
+}
+
+const percent = (part: number, whole: number): string =>
+  `${(whole === 0 ? 0 : (part / whole) * 100).toFixed(2)}%`;
+
+export function memoryFields(
+  memory: MemoryStats,
+  config: Config,
+  functions: NodeFunctions,
+): readonly Field[] {
+  const { codeBytes, functionCount, libraryCount } = functions.catalogue;
+  const { used, scripts, startup, resident } = memory;
+  const peak = Math.max(memory.peak, used);
+  const dataset = Math.max(0, used - memory.overhead);
+  const limit = config.number("maxmemory");
+  return [
+    ["used_memory", used],
+    ["used_memory_human", humanBytes(used)],
+    ["used_memory_rss", resident],
+    ["used_memory_rss_human", humanBytes(resident)],
+    ["used_memory_peak", peak],
+    ["used_memory_peak_human", humanBytes(peak)],
+    ["used_memory_peak_perc", percent(used, peak)],
+    ["used_memory_overhead", memory.overhead],
+    ["used_memory_startup", startup],
+    ["used_memory_dataset", dataset],
+    ["used_memory_dataset_perc", percent(dataset, used - startup)],
+    ["allocator_allocated", memory.engineUsed],
+    ["allocator_active", memory.engineActive],
+    ["allocator_resident", memory.engineResident],
+    ["total_system_memory", memory.systemMemory],
+    ["total_system_memory_human", humanBytes(memory.systemMemory)],
+    ["used_memory_lua", scripts.memoryBytes],
+    ["used_memory_vm_eval", scripts.memoryBytes],
+    ["used_memory_lua_human", humanBytes(scripts.memoryBytes)],
+    ["used_memory_scripts_eval", scripts.codeBytes],
+    ["number_of_cached_scripts", scripts.count],
+    ["number_of_functions", functionCount],
+    ["number_of_libraries", libraryCount],
+    ["used_memory_vm_functions", functions.memoryBytes],
+    ["used_memory_vm_total", scripts.memoryBytes + functions.memoryBytes],
+    ["used_memory_vm_total_human", humanBytes(scripts.memoryBytes + functions.memoryBytes)],
+    ["used_memory_functions", codeBytes],
+    ["used_memory_scripts", scripts.codeBytes + codeBytes],
+    ["used_memory_scripts_human", humanBytes(scripts.codeBytes + codeBytes)],
+    ["maxmemory", limit],
+    ["maxmemory_human", humanBytes(limit)],
+    ["maxmemory_policy", config.text("maxmemory-policy")],
+    ["allocator_frag_ratio", ratio(memory.engineActive, memory.engineUsed)],
+    ["allocator_frag_bytes", memory.engineActive - memory.engineUsed],
+    ["allocator_rss_ratio", ratio(memory.engineResident, memory.engineActive)],
+    ["allocator_rss_bytes", memory.engineResident - memory.engineActive],
+    ["rss_overhead_ratio", ratio(resident, memory.engineResident)],
+    ["rss_overhead_bytes", resident - memory.engineResident],
+    ["mem_fragmentation_ratio", ratio(resident, used)],
+    ["mem_fragmentation_bytes", resident - used],
+    ["mem_not_counted_for_evict", used - memory.engineUsed],
+    ["mem_replication_backlog", memory.backlog],
+    ["mem_total_replication_buffers", memory.backlog + memory.replicaBuffers],
+    ["mem_clients_slaves", memory.replicaBuffers],
+    ["mem_clients_normal", memory.clientBuffers],
+    ["mem_cluster_links", memory.clusterLinks],
+    ["mem_aof_buffer", memory.aofBuffer],
+    ["mem_allocator", "slotmesh-wasm"],
+    ["active_defrag_running", Math.ceil(memory.defragPercent)],
+    ["lazyfree_pending_objects", memory.pendingFreeObjects],
+    ["lazyfreed_objects", memory.releasedObjects],
+    ["js_heap_used", memory.jsHeap.liveBytes],
+    ["js_heap_total", memory.jsHeap.totalBytes],
+  ];
+}

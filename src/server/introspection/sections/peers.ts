@@ -1,0 +1,60 @@
+// The INFO sections about clients and other nodes.
+import { nowMs } from "../../../io/clock.ts";
+import type { Field } from "../../../resp/info-fields.ts";
+import { sentinelFields } from "../../../sentinel/commands/fields.ts";
+import type { Config } from "../../../config/config.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Clients } from "../../connections/clients.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import type { KeyTracking } from "../../pubsub/tracking.ts";
+import type { NodeReplication } from "../../replication/replication.ts";
+import type { Sentinel } from "../../sentinel/sentinel.ts";
+import type { Sections } from "../info.ts";
+
+export interface PeerParts {
+  readonly config: Config;
+  readonly clients: Clients;
+  readonly blockedClients: BlockedClients;
+  readonly tracking: KeyTracking;
+  readonly replication: NodeReplication;
+  readonly cluster: Cluster | undefined;
+  readonly sentinel: Sentinel | undefined;
+}
+
+export function peerSections(parts: PeerParts): Sections<"Clients" | "Replication" | "Cluster" | "Sentinel"> {
+  const { cluster, replication, sentinel } = parts;
+  return {
+    Clients: () => clientFields(parts),
+    Replication: () => replication.fields(),
+    Cluster: () =>
+      cluster === undefined
+        ? [["cluster_enabled", 0]]
+        : [
+            ["cluster_enabled", 1],
+            ["cluster_config_last_write_status", cluster.isSaved ? "ok" : "err"],
+          ],
+    Sentinel: () => (sentinel === undefined ? [] : sentinelFields(sentinel.state, nowMs())),
+  };
+}
+
+function clientFields(parts: PeerParts): readonly Field[] {
+  const { blockedClients, clients, cluster, config, replication, tracking } = parts;
+  let blocked = 0;
+  let largestInputBytes = 0;
+  let largestOutputBytes = 0;
+  for (const client of clients.all()) {
+    if (client.isWaiting) blocked++;
+    largestInputBytes = Math.max(largestInputBytes, client.inputBytes);
+    largestOutputBytes = Math.max(largestOutputBytes, client.outputBytes);
+  }
+  return [
+    ["connected_clients", clients.count - replication.master.replicas.length],
+    ["cluster_connections", cluster?.bus.connectionCount ?? 0],
+    ["maxclients", config.number("maxclients")],
+    ["client_recent_max_input_buffer", largestInputBytes],
+    ["client_recent_max_output_buffer", largestOutputBytes],
+    ["blocked_clients", blocked],
+    ["tracking_clients", tracking.clientCount],
+    ["clients_in_timeout_table", blockedClients.withTimeoutCount],
+  ];
+}

@@ -1,0 +1,82 @@
+// The INFO sections about the process.
+import type { Config } from "../../../config/config.ts";
+import { VERSION } from "../../../config/version.ts";
+import { nowMs, nowUs } from "../../../io/clock.ts";
+import {
+  cpuSeconds,
+  executable,
+  multiplexingApi,
+  operatingSystem,
+  processId,
+  threadCpuSeconds,
+} from "../../../io/process.ts";
+import { randomHex } from "../../../io/random.ts";
+import { runtime } from "../../../io/runtime.ts";
+import { serviceManager } from "../../../io/service-manager.ts";
+import { fromUnicode } from "../../../resp/byte-text.ts";
+import { REDIS_VERSION } from "../../../resp/compatibility.ts";
+import type { Field } from "../../../resp/info-fields.ts";
+import type { Sections } from "../info.ts";
+
+/** @param shutdown `remainingMs` is how long a shutdown in progress may still wait for replicas */
+export function processSections(
+  config: Config,
+  shutdown: { readonly remainingMs: number | undefined },
+): Sections<"Server" | "CPU" | "Modules"> {
+  const startedAtMs = nowMs();
+  const runId = randomHex(20);
+  const os = fromUnicode(operatingSystem());
+  const supervisor = serviceManager(config.value("supervised")) ?? "no";
+  const serverFields = (): readonly Field[] => {
+    const us = nowUs();
+    const uptime = Math.floor((us / 1000 - startedAtMs) / 1000);
+    const { remainingMs } = shutdown;
+    return [
+      ["redis_version", REDIS_VERSION],
+      ["slotmesh_version", VERSION],
+      ["redis_git_sha1", "00000000"],
+      ["redis_git_dirty", 0],
+      ["redis_build_id", "0"],
+      ["redis_mode", config.mode],
+      ["os", os],
+      ["arch_bits", 64],
+      ["monotonic_clock", "POSIX clock_gettime"],
+      ["multiplexing_api", multiplexingApi],
+      ["atomicvar_api", "none"],
+      ["gcc_version", "0.0.0"],
+      ["runtime", runtime],
+      ["process_id", processId],
+      ["process_supervised", supervisor],
+      ["run_id", runId],
+      ["tcp_port", config.number("port")],
+      ["server_time_usec", Math.floor(us)],
+      ["uptime_in_seconds", uptime],
+      ["uptime_in_days", Math.floor(uptime / 86400)],
+      ["hz", config.number("hz")],
+      ["configured_hz", config.number("hz")],
+      ["lru_clock", Math.floor(us / 1e6) % 2 ** 24],
+      ["executable", fromUnicode(executable)],
+      ["config_file", fromUnicode(config.file ?? "")],
+      ["io_threads_active", 0],
+      ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
+    ];
+  };
+  return { Server: serverFields, CPU: cpuFields, Modules: () => [] };
+}
+
+function cpuFields(): readonly Field[] {
+  const { user, system } = cpuSeconds();
+  const thread = threadCpuSeconds();
+  return [
+    ["used_cpu_sys", system.toFixed(6)],
+    ["used_cpu_user", user.toFixed(6)],
+    ["used_cpu_sys_children", "0.000000"],
+    ["used_cpu_user_children", "0.000000"],
+    ...(thread === undefined
+      ? []
+      : ([
+          ["used_cpu_sys_main_thread", thread.system.toFixed(6)],
+          ["used_cpu_user_main_thread", thread.user.toFixed(6)],
+        ] as const)),
+  ];
+}

@@ -1,0 +1,101 @@
+// The INFO sections with one line per command, error code or database. The metrics read the same data.
+import type { Administration } from "../../../commands/administration.ts";
+import type { Config } from "../../../config/config.ts";
+import type { CommandTable } from "../../../commands/table.ts";
+import type { Keys } from "../../../engine/keys.ts";
+import type { Stats } from "../../base/stats.ts";
+import { ratio, type Sections } from "../info.ts";
+
+export interface SeriesParts {
+  readonly config: Config;
+  readonly table: CommandTable;
+  readonly stats: Stats;
+  readonly keys: Keys;
+}
+
+interface CommandCounters {
+  readonly name: string;
+  readonly calls: number;
+  readonly us: number;
+  readonly rejected: number;
+  readonly failed: number;
+}
+
+interface CommandLatency {
+  readonly name: string;
+  readonly points: readonly { readonly percentile: number; readonly us: number }[];
+}
+
+type DatabaseSize = Readonly<Record<"database" | "keys" | "expires" | "averageTtlMs", number>>;
+
+export function seriesSections(
+  parts: SeriesParts,
+): Sections<"Commandstats" | "Errorstats" | "Latencystats" | "Keyspace"> {
+  return {
+    Commandstats: () =>
+      commandCounters(parts).map(({ name, calls, us, rejected, failed }) => [
+        `cmdstat_${name}`,
+        { calls, usec: us, usec_per_call: ratio(us, calls), rejected_calls: rejected, failed_calls: failed },
+      ]),
+    Errorstats: () =>
+      Array.from(parts.stats.errors, ([code, count]) => [`errorstat_${code}`, { count }] as const).toSorted(
+        ([a], [b]) => (a < b ? -1 : 1),
+      ),
+    Latencystats: () =>
+      commandLatencies(parts).map(({ name, points }) => [
+        `latency_percentiles_usec_${name}`,
+        // A string instead of attributes, because the same percentile may be configured twice.
+        points.map(({ percentile, us }) => `p${percentile}=${us.toFixed(3)}`).join(","),
+      ]),
+    Keyspace: () =>
+      databaseSizes(parts).map(({ database, keys, expires, averageTtlMs }) => [
+        `db${database}`,
+        { keys, expires, avg_ttl: Math.floor(averageTtlMs) },
+      ]),
+  };
+}
+
+/** Returns the commands that were called or rejected since the last reset. */
+export function commandCounters({ stats, table }: SeriesParts): readonly CommandCounters[] {
+  return table.rows
+    .map(({ id, fullName }) => ({
+      name: fullName,
+      calls: stats.calls[id] ?? 0,
+      us: Math.floor(stats.us[id] ?? 0),
+      rejected: stats.rejected[id] ?? 0,
+      failed: stats.failed[id] ?? 0,
+    }))
+    .filter(({ calls, rejected, failed }) => calls > 0 || rejected > 0 || failed > 0);
+}
+
+/** Returns each command's latency at the configured percentiles, rounded to a nanosecond. */
+export function commandLatencies({ stats, table, config }: SeriesParts): readonly CommandLatency[] {
+  if (!config.flag("latency-tracking")) return [];
+  const percentiles = config.value("latency-tracking-info-percentiles");
+  return table.rows.flatMap(({ id, fullName }) => {
+    const histogram = stats.latency[id];
+    if (histogram === undefined) return [];
+    const usAt = (percentile: number): number => Math.round(histogram.percentile(percentile)) / 1000;
+    return {
+      name: fullName,
+      points: percentiles.map((percentile) => ({ percentile, us: usAt(percentile) })),
+    };
+  });
+}
+
+export function latencyOf(stats: Stats, id: number): ReturnType<Administration["latencyOf"]> {
+  const times = stats.latency[id];
+  return times === undefined || times.count === 0
+    ? undefined
+    : { calls: times.count, upTo: times.cumulative() };
+}
+
+/** Returns the databases that contain keys. */
+export function databaseSizes({ config, keys }: SeriesParts): readonly DatabaseSize[] {
+  return Array.from({ length: config.number("databases") }, (_, database) => ({
+    database,
+    keys: keys.size(database),
+    expires: keys.expiring(database),
+    averageTtlMs: keys.averageTtlMs(database),
+  })).filter((line) => line.keys > 0);
+}

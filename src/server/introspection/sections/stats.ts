@@ -1,0 +1,101 @@
+// The Stats section of INFO, and CONFIG RESETSTAT.
+import type { Field } from "../../../resp/info-fields.ts";
+import type { Keys } from "../../../engine/keys.ts";
+import type { Memory } from "../../../engine/memory.ts";
+import type { Stats } from "../../base/stats.ts";
+import type { NodeAof } from "../../persistence/aof/aof.ts";
+import type { NodePubSub } from "../../pubsub/pubsub.ts";
+import type { KeyTracking } from "../../pubsub/tracking.ts";
+import type { Changes } from "../../writes/changes.ts";
+import type { Defrag } from "../../writes/defrag.ts";
+import type { Eviction } from "../../writes/eviction.ts";
+
+export interface StatsParts {
+  readonly stats: Stats;
+  readonly keys: Keys;
+  readonly changes: Changes;
+  readonly eviction: Eviction;
+  readonly defrag: Defrag;
+  readonly tracking: KeyTracking;
+  readonly pubsub: NodePubSub;
+  readonly migration: { readonly cachedLinkCount: number };
+}
+
+interface ResetParts extends StatsParts {
+  readonly aof: NodeAof;
+  readonly slotStats: { reset(): void };
+  readonly memory: Memory;
+}
+
+export function resetStatistics(parts: ResetParts): void {
+  const { aof, changes, defrag, eviction, keys, memory, slotStats, stats } = parts;
+  stats.reset(memory.usedBytes);
+  keys.resetLookups();
+  keys.resetLazyFreed();
+  defrag.resetStatistics();
+  changes.expiredKeys = 0;
+  changes.evictedKeys = 0;
+  eviction.exceededMs = 0;
+  aof.resetStatistics();
+  slotStats.reset();
+}
+
+export function statsFields(parts: StatsParts): readonly Field[] {
+  const { changes, defrag, eviction, migration, pubsub, stats, tracking } = parts;
+  const { lookups } = parts.keys;
+  const { totals } = stats;
+  const { currentExceededMs } = eviction;
+  const kilobytes = (rate: Parameters<Stats["rate"]>[0]): string => (stats.rate(rate) / 1024).toFixed(2);
+  return [
+    ["total_connections_received", totals.connections],
+    ["total_commands_processed", totals.commands],
+    ["instantaneous_ops_per_sec", Math.floor(stats.rate("commands"))],
+    ["total_net_input_bytes", totals.inputBytes],
+    ["total_net_output_bytes", totals.outputBytes],
+    ["total_net_repl_input_bytes", totals.replicationInputBytes],
+    ["total_net_repl_output_bytes", totals.replicationOutputBytes],
+    ["instantaneous_input_kbps", kilobytes("inputBytes")],
+    ["instantaneous_output_kbps", kilobytes("outputBytes")],
+    ["instantaneous_input_repl_kbps", kilobytes("replicationInputBytes")],
+    ["instantaneous_output_repl_kbps", kilobytes("replicationOutputBytes")],
+    ["rejected_connections", totals.rejectedConnections],
+    ["sync_full", totals.fullSyncs],
+    ["sync_partial_ok", totals.partialSyncs],
+    ["sync_partial_err", totals.partialSyncsRefused],
+    ["expired_keys", changes.expiredKeys],
+    ["expired_stale_perc", (totals.expiredFraction * 100).toFixed(2)],
+    ["expired_time_cap_reached_count", totals.expireTimeCapCount],
+    ["expire_cycle_cpu_milliseconds", Math.floor(totals.expireCycleMs)],
+    ["evicted_keys", changes.evictedKeys],
+    ["evicted_clients", totals.evictedClients],
+    ["total_eviction_exceeded_time", Math.floor(eviction.exceededMs + currentExceededMs)],
+    ["current_eviction_exceeded_time", Math.floor(currentExceededMs)],
+    ["keyspace_hits", lookups.hits],
+    ["keyspace_misses", lookups.misses],
+    ["pubsub_channels", pubsub.channelCount],
+    ["pubsub_patterns", pubsub.patternCount],
+    ["pubsubshard_channels", pubsub.shardChannelCount],
+    ["latest_fork_usec", 0],
+    ["total_forks", 0],
+    ["migrate_cached_sockets", migration.cachedLinkCount],
+    ["slave_expires_tracked_keys", 0],
+    ["active_defrag_hits", defrag.movedBlocks],
+    ["active_defrag_misses", 0],
+    ["active_defrag_key_hits", 0],
+    ["active_defrag_key_misses", 0],
+    ["total_active_defrag_time", Math.floor(defrag.totalMs)],
+    ["current_active_defrag_time", 0],
+    ["tracking_total_keys", tracking.keyCount],
+    ["tracking_total_items", tracking.itemCount],
+    ["tracking_total_prefixes", tracking.prefixCount],
+    ["unexpected_error_replies", 0],
+    ["total_error_replies", totals.errorReplies],
+    ["dump_payload_sanitizations", 0],
+    ["total_reads_processed", totals.reads],
+    ["total_writes_processed", totals.writes],
+    ["io_threaded_reads_processed", 0],
+    ["io_threaded_writes_processed", 0],
+    ["reply_buffer_shrinks", 0],
+    ["reply_buffer_expands", 0],
+  ];
+}
