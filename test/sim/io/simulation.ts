@@ -1,0 +1,181 @@
+// Runs a scenario with the simulated implementations of src/io in place of the real ones. Everything derives
+// from the seed, so the same seed gives the same run.
+import { monotonicMs, nowMs } from "../../../src/io/clock.ts";
+import { replaceRandomSource } from "../../../src/io/random.ts";
+import { Log } from "../../../src/io/serving/log.ts";
+import { replaceTransport } from "../../../src/io/sockets.ts";
+import { replaceTime } from "../../../src/io/time/real-time.ts";
+import { replaceWriteBatch, writeBatch } from "../../../src/io/write-batch.ts";
+import { Random } from "../../support/random.ts";
+import { SimulatedDisk } from "./disk.ts";
+import { Network } from "./network.ts";
+import { Process, Scheduler } from "./scheduler.ts";
+
+/** Unix time at which every simulation starts. */
+const START_AT_MS = Date.UTC(2030, 0, 1);
+/** A scenario that has not ended by this virtual time is stuck. */
+const MAX_DURATION_MS = 600_000;
+/** Number of log lines that a failure message includes. */
+const SHOWN_LINES = 60;
+
+/** Returns the directory at which a machine's disk is mounted. */
+export const rootOf = (host: string): string => `/simulated/${host}`;
+
+export class Simulation {
+  readonly scheduler = new Scheduler();
+  readonly random: Random;
+  readonly network: Network;
+  readonly disk: SimulatedDisk;
+  /** The process in which the scenario and its clients run. */
+  readonly driver: Process;
+  /** The latest process of each machine, by the machine's root directory. */
+  readonly processes = new Map<string, Process>();
+  /** How far each machine's wall clock is ahead, by address. */
+  readonly clockOffsetsMs = new Map<string, number>();
+  /** The log lines of all nodes and the notes of the scenario, in order. */
+  readonly lines: string[] = [];
+  /** A hash of every line and of every byte on the network, with their times. */
+  digest = 0;
+  /** Runs when the scenario has ended, while the simulated I/O is still installed. */
+  readonly cleanups: (() => void)[] = [];
+  #outcome: { readonly error: unknown } | "passed" | undefined;
+
+  constructor(readonly seed: number) {
+    const { scheduler } = this;
+    this.random = new Random(seed);
+    this.driver = new Process(scheduler, "127.0.1.250");
+    this.network = new Network(scheduler, this.random);
+    this.network.onBytes = (bytes) => this.#hash(bytes);
+    this.disk = new SimulatedDisk({
+      random: () => this.random.unit(),
+      nowMs: () => START_AT_MS + this.nowMs,
+      schedule: (root, delayMs, run) => {
+        const process = this.processes.get(root) ?? this.driver;
+        scheduler.at(this.nowMs + delayMs, () => process.post(run));
+      },
+      block: (ms) => void (scheduler.current!.localMs += ms),
+      currentRoot: () => rootOf(scheduler.current!.host),
+    });
+  }
+
+  /** Virtual milliseconds since the start. */
+  get nowMs(): number {
+    return this.scheduler.nowMs;
+  }
+
+  /** Adds a line to the transcript. */
+  note(text: string): void {
+    const line = `${this.nowMs.toFixed(1).padStart(9)} ${text}`;
+    this.lines.push(line);
+    this.#hash(line);
+  }
+
+  #hash(data: Uint8Array | string): void {
+    this.digest = Bun.hash.crc32(data, (this.digest + Math.round(this.nowMs * 1000)) >>> 0);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.scheduler.at(this.nowMs + ms, () => this.driver.post(resolve)));
+  }
+
+  /** Polls until `check` returns true. Resolves to false if that takes longer than `timeoutMs`. */
+  async poll(check: () => boolean | Promise<boolean>, timeoutMs: number, everyMs = 20): Promise<boolean> {
+    const endAtMs = this.nowMs + timeoutMs;
+    while (!(await check())) {
+      if (this.nowMs >= endAtMs) return false;
+      await this.sleep(everyMs);
+    }
+    return true;
+  }
+
+  /** Like `poll`, but rejects after the timeout. */
+  async until(
+    what: string,
+    check: () => boolean | Promise<boolean>,
+    timeoutMs = 30_000,
+    everyMs = 20,
+  ): Promise<void> {
+    if (!(await this.poll(check, timeoutMs, everyMs))) throw new Error(`timed out waiting until ${what}`);
+  }
+
+  /** Lets a task run beside the scenario. If the task rejects, the simulation fails. */
+  spawn(task: Promise<unknown>): Promise<void> {
+    return task.then(
+      () => {},
+      (error: unknown) => this.fail(error),
+    );
+  }
+
+  /** Ends the simulation with an error. */
+  fail(error: unknown): void {
+    this.#outcome ??= { error };
+  }
+
+  /** Runs the scenario to its end without yielding to the real event loop. Throws if it fails. */
+  run(scenario: (sim: Simulation) => Promise<void>): void {
+    const restore = this.#install();
+    try {
+      this.driver.post(() => void this.spawn(scenario(this).then(() => (this.#outcome ??= "passed"))));
+      this.scheduler.at(MAX_DURATION_MS, () => this.fail(new Error("the scenario did not end")));
+      while (this.#outcome === undefined) this.scheduler.step();
+    } catch (error) {
+      this.fail(error);
+    } finally {
+      this.driver.within(() => this.cleanups.forEach((cleanup) => cleanup()));
+      restore();
+    }
+    if (typeof this.#outcome === "object") throw this.#failure(this.#outcome.error);
+  }
+
+  #failure(cause: unknown): Error {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const tail = this.lines.slice(-SHOWN_LINES).join("\n");
+    return new Error(`${reason}\nrepeat with SLOTMESH_SEED=${this.seed}; the log ends:\n${tail}`, { cause });
+  }
+
+  /** Replaces src/io's time, sockets, disk, randomness and log output. Returns a function that undoes this. */
+  #install(): () => void {
+    const { scheduler } = this;
+    const realTime = replaceTime({ wallMs: () => 0, elapsedMs: () => 0 });
+    // An earlier test in this process may have advanced the clocks of src/io/clock.ts.
+    const [wallAheadMs, aheadMs] = [nowMs(), monotonicMs()];
+    const read = (): number => (scheduler.current!.localMs += scheduler.current!.readingMs);
+    const offsetMs = (): number => this.clockOffsetsMs.get(scheduler.current!.host) ?? 0;
+    replaceTime({
+      wallMs: () => Math.floor(START_AT_MS + read() + offsetMs()) - wallAheadMs,
+      elapsedMs: () => read() - aheadMs,
+      originMs: START_AT_MS + aheadMs - wallAheadMs,
+      startTimeout: (run, delayMs) => scheduler.current!.startTimeout(run, delayMs),
+      setImmediate: (run) => scheduler.current!.setImmediate(run),
+      blockMs: (ms) => void (scheduler.current!.localMs += ms),
+      isOneEventLoop: false,
+    });
+    const entropy = new Random(~this.seed);
+    const realRandom = replaceRandomSource((bytes) => bytes.set(entropy.bytes(bytes.length)));
+    const realTransport = replaceTransport(this.network);
+    const restoreDisk = this.disk.install();
+    const realBatch = writeBatch;
+    const realWrite = Log.prototype.write;
+    Log.prototype.write = (level, text) => {
+      if (level !== "debug") this.note(`${nameOf(scheduler.current!.host)} ${text}`);
+    };
+    return () => {
+      Log.prototype.write = realWrite;
+      replaceWriteBatch(realBatch);
+      restoreDisk();
+      replaceTransport(realTransport);
+      replaceRandomSource(realRandom);
+      replaceTime(realTime);
+    };
+  }
+}
+
+/** Returns the short name of a machine in the transcript: `n3` for 127.0.1.3. */
+export const nameOf = (host: string): string => `n${host.split(".")[3]}`;
+
+/** Runs a scenario and returns the finished simulation. Throws with the seed and the end of the log. */
+export function simulate(seed: number, scenario: (sim: Simulation) => Promise<void>): Simulation {
+  const sim = new Simulation(seed);
+  sim.run(scenario);
+  return sim;
+}

@@ -1,0 +1,231 @@
+// Injects random faults into the network, the disks and the nodes. Each fault ends by itself.
+import type { Random } from "../../../support/random.ts";
+import { DEFAULT_BUFFER_BYTES, type Route } from "../../io/network.ts";
+import { READING_MS } from "../../io/scheduler.ts";
+import type { Simulation } from "../../io/simulation.ts";
+import type { Cluster } from "../cluster.ts";
+import { FSYNC_MS, type Server } from "../server.ts";
+import type { Profile } from "./profiles.ts";
+import type { SyncMonitor } from "./sync-monitor.ts";
+
+/** The wall clock of a machine is never further than this from the true time. */
+export const MAX_CLOCK_OFFSET_MS = 2000;
+
+type Choice = readonly [weight: number, inject: () => Promise<void>];
+
+export class Faults {
+  readonly #sim: Simulation;
+  readonly #random: Random;
+  readonly #active: Promise<void>[] = [];
+  /** The servers that have a disk fault. */
+  readonly #badDisks = new Set<Server>();
+  #endAtMs = 0;
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly profile: Profile,
+    private readonly monitor: SyncMonitor,
+  ) {
+    this.#sim = cluster.sim;
+    this.#random = cluster.sim.random;
+  }
+
+  /** Injects faults for `durationMs`. Resolves when all have ended and every node is running again. */
+  async run(durationMs: number): Promise<void> {
+    const [sim, random] = [this.#sim, this.#random];
+    this.#endAtMs = sim.nowMs + durationMs;
+    // Each run leaves out some kinds, so that the remaining ones meet more often.
+    const choices = this.#choices().filter((_, index) => index === 0 || random.chance(0.7));
+    while (sim.nowMs < this.#endAtMs) {
+      this.#begin(random.weighted(choices));
+      await sim.sleep(this.#someTimeUpTo(1200));
+    }
+    while (this.#active.length > 0) await this.#active.shift();
+    sim.clockOffsetsMs.clear();
+  }
+
+  /** Strikes a server shortly after a step of the operator, when a fault is most likely to matter. */
+  strikeSoon(server: Server): void {
+    if (this.#sim.nowMs >= this.#endAtMs || !this.#random.chance(0.5)) return;
+    const strike = async (): Promise<void> => {
+      await this.#sim.sleep(this.#someTimeUpTo(300));
+      await this.#random.weighted([
+        [3, () => this.#crash(server)],
+        [this.profile.hasBlackouts ? 2 : 0, () => this.#blackout(this.cluster.shardOf(server))],
+        [1, () => this.#resetConnections(server)],
+      ]);
+    };
+    this.#begin(strike());
+  }
+
+  #begin(fault: Promise<void>): void {
+    this.#active.push(this.#sim.spawn(fault));
+  }
+
+  #choices(): Choice[] {
+    const { cluster, profile } = this;
+    const any = (): Server => this.#random.pick(cluster.servers);
+    const mild: Choice[] = [
+      [2, () => this.#delay(any())],
+      [1, () => this.#shrinkBuffers(any())],
+      [1, () => this.#resetConnections(any())],
+      [2, () => this.#slowDown(any())],
+      [1, () => this.#slowFsync(any())],
+    ];
+    if (profile.crashes === "none") return mild;
+    const group = (): Server[] => (this.#random.chance(0.6) ? cluster.shardOf(any()) : cluster.servers);
+    return [
+      [4, () => this.#crash(any())],
+      ...mild,
+      [3, () => this.#partition()],
+      [1, () => this.#pause(any())],
+      [1, () => this.#jumpClock(any())],
+      [1, () => this.#breakDisk(any())],
+      [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group())],
+    ];
+  }
+
+  /** Returns a duration that is more often short than long. */
+  #someTimeUpTo(ms: number): number {
+    return ms * this.#random.unit() ** 2;
+  }
+
+  /** Notes the fault, and waits for up to `maxMs`. */
+  async #lasts(what: string, maxMs: number): Promise<void> {
+    const ms = Math.ceil(maxMs * this.#random.unit());
+    this.#sim.note(`* ${what} for ${ms} ms`);
+    await this.#sim.sleep(ms);
+  }
+
+  /** Returns the routes from a server to the others. Half of the time, only those to its own shard. */
+  #routesFrom(server: Server): Route[] {
+    const peers = this.#random.chance(0.5) ? this.cluster.shardOf(server) : this.cluster.servers;
+    return peers.map(({ host }) => this.#sim.network.route(server.host, host));
+  }
+
+  async #delay(server: Server): Promise<void> {
+    const routes = this.#routesFrom(server);
+    const delayMs = Math.ceil(this.#someTimeUpTo(400));
+    for (const route of routes) route.extraDelayMs = delayMs;
+    await this.#lasts(`delay from ${server.name} to ${routes.length} nodes by ${delayMs} ms`, 2500);
+    for (const route of routes) route.extraDelayMs = 0;
+  }
+
+  async #shrinkBuffers(server: Server): Promise<void> {
+    const routes = [...this.#routesFrom(server), this.#sim.network.route(server.host, this.#sim.driver.host)];
+    const bytes = this.#random.pick([64, 1024, 4096]);
+    for (const route of routes) route.bufferBytes = bytes;
+    await this.#lasts(`send buffers of ${bytes} bytes on ${server.name}`, 2500);
+    for (const route of routes) route.bufferBytes = DEFAULT_BUFFER_BYTES;
+  }
+
+  async #resetConnections(server: Server): Promise<void> {
+    this.#sim.note(`* reset connections of ${server.name}`);
+    for (const socket of this.#sim.network.sockets)
+      if (socket.localAddress === server.host && this.#random.chance(0.6)) socket.reset();
+  }
+
+  async #partition(): Promise<void> {
+    const servers = this.#random.shuffle(this.cluster.servers);
+    const side = servers.splice(0, this.#random.pick([1, 1, 2, servers.length >> 1]));
+    const others = this.#random.chance(0.25) ? servers.slice(0, 2) : servers;
+    const direction = this.#random.pick(["<->", "<->", "->", "<-"]);
+    const { network } = this.#sim;
+    const heals = side.flatMap((a) =>
+      others.flatMap((b) => [
+        ...(direction === "<-" ? [] : [network.route(a.host, b.host).cut()]),
+        ...(direction === "->" ? [] : [network.route(b.host, a.host).cut()]),
+      ]),
+    );
+    await this.#lasts(`partition ${namesOf(side)} ${direction} ${namesOf(others)}`, 2500);
+    for (const heal of heals) heal();
+  }
+
+  async #pause({ process, name }: Server): Promise<void> {
+    process!.isPaused = true;
+    await this.#lasts(`pause ${name}`, 2000);
+    process!.isPaused = false;
+  }
+
+  async #slowDown({ process, name }: Server): Promise<void> {
+    const isCpu = this.#random.chance(0.5);
+    if (isCpu) process!.readingMs = this.#random.pick([0.1, 0.5, 2]);
+    else process!.lagMs = this.#random.pick([5, 50, 200]);
+    await this.#lasts(`slow ${isCpu ? "CPU" : "event loop"} on ${name}`, 2500);
+    process!.readingMs = READING_MS;
+    process!.lagMs = 0;
+  }
+
+  async #jumpClock({ host, name }: Server): Promise<void> {
+    const offsetMs = this.#random.between(-MAX_CLOCK_OFFSET_MS, MAX_CLOCK_OFFSET_MS);
+    this.#sim.note(`* set the clock of ${name} to ${offsetMs} ms from the true time`);
+    this.#sim.clockOffsetsMs.set(host, offsetMs);
+  }
+
+  async #slowFsync({ volume, name }: Server): Promise<void> {
+    volume.fsyncMs = this.#random.pick([5, 30, 150]);
+    await this.#lasts(`fsync takes ${volume.fsyncMs} ms on ${name}`, 2500);
+    volume.fsyncMs = FSYNC_MS;
+  }
+
+  #mayLose(server: Server): boolean {
+    const shard = this.cluster.shardOf(server);
+    if (this.profile.crashes !== "onePerShard") return this.profile.crashes === "any";
+    return this.monitor.isInSync(shard) && !shard.some((member) => this.#badDisks.has(member));
+  }
+
+  /** Fills a disk or makes fsync fail. A node with `appendfsync always` then exits, which is a crash. */
+  async #breakDisk(server: Server): Promise<void> {
+    if (!this.#mayLose(server) || this.#badDisks.has(server)) return;
+    const { volume } = server;
+    const isFull = this.#random.chance(0.6);
+    this.#badDisks.add(server);
+    server.mayFailOnDisk = true;
+    if (isFull) volume.capacityBytes = volume.usedBytes + this.#random.below(4000);
+    else volume.failsFsync = true;
+    await this.#lasts(`${isFull ? "full disk" : "failing fsync"} on ${server.name}`, 1500);
+    volume.capacityBytes = Infinity;
+    volume.failsFsync = false;
+    await this.#sim.sleep(1000); // a background fsync that has failed may be reported late
+    server.mayFailOnDisk = false;
+    this.#badDisks.delete(server);
+    this.#restart(server);
+  }
+
+  async #crash(server: Server): Promise<void> {
+    if (!server.isRunning || !this.#mayLose(server)) return;
+    if (this.profile.losesPower && this.#random.chance(0.5)) server.losePower();
+    else server.kill();
+    await this.#restartLater(server);
+  }
+
+  async #blackout(servers: readonly Server[]): Promise<void> {
+    for (const server of servers) server.losePower();
+    await Promise.all(servers.map((server) => this.#restartLater(server)));
+  }
+
+  async #restartLater(server: Server): Promise<void> {
+    await this.#sim.sleep(this.#someTimeUpTo(3000));
+    this.#restart(server);
+  }
+
+  #restart(server: Server): void {
+    if (server.isRunning || !this.cluster.servers.includes(server)) return;
+    server.start();
+    this.onRestart(server);
+  }
+
+  onRestart: (server: Server) => void = () => {};
+
+  /** Stops a server for good if its shard can afford the loss. */
+  tryToRetire(server: Server): boolean {
+    const shard = this.cluster.shardOf(server);
+    if (server.isMaster || !this.monitor.isInSync(shard) || shard.some((one) => this.#badDisks.has(one)))
+      return false;
+    server.kill();
+    shard.splice(shard.indexOf(server), 1);
+    return true;
+  }
+}
+
+const namesOf = (servers: readonly Server[]): string => servers.map(({ name }) => name).join(",");

@@ -1,0 +1,177 @@
+// The operator: runs failovers, slot migrations, AOF rewrites and membership changes while faults strike.
+import type { Random } from "../../../support/random.ts";
+import type { Simulation } from "../../io/simulation.ts";
+import { type Cluster, ownsSlot, viewOf } from "../cluster.ts";
+import { isError, PORT } from "../connection.ts";
+import { beginAtomicMigration, isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
+import type { Server } from "../server.ts";
+import type { Faults } from "./faults.ts";
+import type { TagHistory } from "./history.ts";
+import type { Profile } from "./profiles.ts";
+import { stateOf } from "./sync-monitor.ts";
+
+export class Operator {
+  /** The number of actions of each kind that the cluster accepted. */
+  readonly counts = {
+    failovers: 0,
+    atomicMigrations: 0,
+    keyMigrations: 0,
+    rewrites: 0,
+    joins: 0,
+    removals: 0,
+  };
+  readonly #sim: Simulation;
+  readonly #random: Random;
+  readonly #background: Promise<void>[] = [];
+  readonly #removed: Server[] = [];
+  #endAtMs = 0;
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly profile: Profile,
+    private readonly faults: Faults,
+    private readonly histories: readonly TagHistory[],
+  ) {
+    this.#sim = cluster.sim;
+    this.#random = cluster.sim.random;
+    faults.onRestart = (server) => {
+      if (profile.replicas > 0 && this.#random.chance(0.4)) this.#inBackground(this.#failOver(server, 1500));
+    };
+  }
+
+  /** Starts actions for `durationMs`, and resolves when all have ended. */
+  async run(durationMs: number): Promise<void> {
+    const [sim, random] = [this.#sim, this.#random];
+    const { migrationShare, replicas } = this.profile;
+    const any = (): Server => random.pick(this.cluster.servers);
+    this.#endAtMs = sim.nowMs + durationMs;
+    while (sim.nowMs < this.#endAtMs) {
+      await sim.sleep(random.below(900));
+      if (random.chance(migrationShare)) await this.#migrate();
+      else
+        await random.weighted<Promise<void> | void>([
+          [replicas === 0 ? 0 : 4, () => this.#failOver(any(), 0)],
+          [3, () => this.#rewrite(any())],
+          [this.counts.joins === 0 ? 1 : 0, () => this.#inBackground(this.#addNode())],
+          [1, () => this.#inBackground(this.#removeNode(any()))],
+        ]);
+    }
+    while (this.#background.length > 0) await this.#background.shift();
+  }
+
+  #inBackground(action: Promise<void>): void {
+    this.#background.push(this.#sim.spawn(action));
+  }
+
+  /** @param patienceMs how long to repeat the command while the server refuses it */
+  async #failOver(server: Server, patienceMs: number): Promise<void> {
+    const request = async (): Promise<boolean> =>
+      this.#sim.nowMs < this.#endAtMs && (await server.call("CLUSTER", "FAILOVER")) === "OK";
+    if (!(await this.#sim.poll(request, patienceMs, 10))) return;
+    this.#sim.note(`* manual failover to ${server.name}`);
+    this.counts.failovers++;
+    this.faults.strikeSoon(this.#random.pick(this.cluster.shardOf(server)));
+  }
+
+  async #rewrite(server: Server): Promise<void> {
+    const command = this.#random.chance(0.75) ? "BGREWRITEAOF" : "BGSAVE";
+    this.#sim.note(`* ${command} on ${server.name}`);
+    if (isError(await server.call(command))) return;
+    this.counts.rewrites++;
+    this.faults.strikeSoon(server);
+  }
+
+  async #migrate(): Promise<void> {
+    const { cluster } = this;
+    const history = this.#random.pick(this.histories);
+    const source = await cluster.ownerOf(history.slot);
+    if (source === undefined || history.wasInterrupted) return;
+    const targets = cluster.servers.filter((one) => one.isMaster && !cluster.shardOf(source).includes(one));
+    const ranges = (await viewOf(source)).find(({ id }) => id === source.id)?.ranges ?? [];
+    // A master that gives away its last slot becomes a replica, which would merge two shards.
+    if (targets.length === 0 || !ranges.some(([from, to]) => to - from > 100)) return;
+    const target = this.#random.pick(targets);
+    if (this.#random.chance(0.65)) await this.#migrateAtomically(source, target, history.slot);
+    else await this.#migrateKeyByKey(source, target, history);
+  }
+
+  async #migrateAtomically(source: Server, target: Server, slot: number): Promise<void> {
+    const reply = await beginAtomicMigration(source, target, slot);
+    this.#sim.note(`* atomic migration of slot ${slot} from ${source.name} to ${target.name}: ${reply}`);
+    if (reply === "OK") this.counts.atomicMigrations++;
+    this.faults.strikeSoon(this.#random.pick([source, target]));
+    if (this.#random.chance(0.1)) await source.call("CLUSTER", "CANCELSLOTMIGRATIONS");
+    await this.#sim.poll(async () => (await migrationStates(source))?.every(isFinished) ?? true, 1500);
+  }
+
+  /**
+   * The migration counts as interrupted if a command fails, or if a node of either shard stops or changes its
+   * role before all of them have the result.
+   */
+  async #migrateKeyByKey(source: Server, target: Server, history: TagHistory): Promise<void> {
+    const { cluster } = this;
+    const { slot } = history;
+    const shards = [cluster.shardOf(source), cluster.shardOf(target)];
+    const state = shards.map(stateOf).join();
+    const isSettledOn = async (owner: Server): Promise<boolean> => {
+      for (const shard of shards) if ((await cluster.replicationProblem(shard)) !== undefined) return false;
+      const views = await Promise.all(cluster.servers.map(viewOf));
+      return views.every((view) => view.some((line) => line.id === owner.id && ownsSlot(line, slot)));
+    };
+    // Like redis-cli, start only if the nodes agree.
+    if (!(await isSettledOn(source))) return;
+    this.#sim.note(`* key-by-key migration of slot ${slot} from ${source.name} to ${target.name}`);
+    history.wasInterrupted = true;
+    const error = await migrateKeyByKey(cluster, source, target, slot).catch((cause: Error) => cause.message);
+    const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;
+    const hasEnded = async (): Promise<boolean> => !isUndisturbed() || (await isSettledOn(target));
+    history.wasInterrupted =
+      error !== undefined || !(await this.#sim.poll(hasEnded, 10_000, 50)) || !isUndisturbed();
+    this.#sim.note(
+      `* the migration of slot ${slot} ${history.wasInterrupted ? `was interrupted: ${error}` : "is complete"}`,
+    );
+    if (!history.wasInterrupted) this.counts.keyMigrations++;
+  }
+
+  /** Adds a replica to a shard. In a cluster without replicas, adds a master without slots. */
+  async #addNode(): Promise<void> {
+    const { cluster } = this;
+    this.counts.joins++;
+    const server = await cluster.startServer();
+    const entry = this.#random.pick(cluster.servers);
+    this.#sim.note(`* ${server.name} joins through ${entry.name}`);
+    const knows = async (a: Server, b: Server): Promise<boolean> =>
+      (await viewOf(a)).some(({ id }) => id === b.id);
+    if (this.#random.chance(0.5)) server.process!.lagMs = this.#random.between(100, 500);
+    // A MEET is lost if the handshake times out on both sides. Once either side knows the other, it must complete.
+    const hasMet = async (): Promise<boolean> => (await knows(entry, server)) || knows(server, entry);
+    do await cluster.retry(entry, "CLUSTER", "MEET", server.host, PORT);
+    while (!(await this.#sim.poll(hasMet, 3000, 200)));
+    server.process!.lagMs = 0;
+    const shard = this.profile.replicas === 0 ? [] : this.#random.pick(cluster.shards);
+    const joinShard = async (): Promise<boolean> => {
+      const master = shard.find(({ isMaster }) => isMaster);
+      return master !== undefined && (await server.call("CLUSTER", "REPLICATE", master.id)) === "OK";
+    };
+    await this.#sim.until(`${entry.name} knows ${server.name}`, () => knows(entry, server), 60_000, 100);
+    if (shard.length === 0) cluster.shards.push(shard);
+    else await this.#sim.until(`${server.name} is a replica`, joinShard, 60_000, 100);
+    shard.push(server);
+  }
+
+  /** Removes a replica, unless it is the last one of its shard. */
+  async #removeNode(server: Server): Promise<void> {
+    const { cluster } = this;
+    if (cluster.shardOf(server).length < 3 || !this.faults.tryToRetire(server)) return;
+    this.#sim.note(`* remove ${server.name}`);
+    this.counts.removals++;
+    this.#removed.push(server);
+    await this.forgetRemovedNodes();
+  }
+
+  /** Nodes that were down or have joined since may still know a removed node, so this must be repeated. */
+  async forgetRemovedNodes(): Promise<void> {
+    for (const { id } of this.#removed)
+      await Promise.all(this.cluster.servers.map((server) => server.call("CLUSTER", "FORGET", id)));
+  }
+}

@@ -1,0 +1,96 @@
+// One run of the whole-node simulator: forms a cluster, exposes it to clients, faults and an operator, lets it
+// recover, and checks the result.
+import type { Simulation } from "../../io/simulation.ts";
+import { Cluster, ownsSlot, untilSolved, viewOf } from "../cluster.ts";
+import { repairSlot } from "../migrations.ts";
+import { Router } from "../router.ts";
+import { check } from "./checker.ts";
+import { Faults, MAX_CLOCK_OFFSET_MS } from "./faults.ts";
+import { SHORT_TTL_MS, type TagHistory } from "./history.ts";
+import { Operator } from "./operator.ts";
+import { profileOf } from "./profiles.ts";
+import { SyncMonitor } from "./sync-monitor.ts";
+import { Workload } from "./workload.ts";
+
+/** Virtual time during which faults begin. */
+const CHAOS_MS = 8000;
+/** Virtual time that the cluster gets for each step of its recovery. */
+const RECOVERY_MS = 40_000;
+
+/** What happened in a run, to show that the run tested something. */
+export type Counts = Record<string, number>;
+
+/** The scenario. It adds its numbers to `counts`. */
+export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<void> {
+  const profile = profileOf(sim.seed, sim.random);
+  sim.note(`* profile ${JSON.stringify(profile)}`);
+  const cluster = await Cluster.start(sim, profile);
+  const workload = new Workload(cluster);
+  const { histories } = workload;
+  await workload.start();
+
+  const monitor = new SyncMonitor(cluster);
+  const faults = new Faults(cluster, profile, monitor);
+  const operator = new Operator(cluster, profile, faults, histories);
+  void sim.spawn(monitor.run());
+  const operating = sim.spawn(operator.run(CHAOS_MS));
+  await faults.run(CHAOS_MS);
+  sim.note("* the faults have ended");
+  await Promise.all([workload.stop(), operating]);
+  monitor.stop();
+  const allExpiredAtMs = sim.nowMs + SHORT_TTL_MS + MAX_CLOCK_OFFSET_MS;
+
+  await untilSolved(sim, RECOVERY_MS, async () => {
+    await operator.forgetRemovedNodes();
+    return (await cluster.healthProblem()) ?? (await writeProblem(cluster, histories));
+  });
+  for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
+  await sim.sleep(Math.max(0, allExpiredAtMs - sim.nowMs));
+  await untilSolved(
+    sim,
+    RECOVERY_MS,
+    async () => (await cluster.healthProblem()) ?? copyProblem(cluster, histories),
+  );
+
+  const problems: string[] = [];
+  for (const history of histories)
+    problems.push(...check(history, await workload.readFinalState(history), profile.isDurable));
+  if (problems.length > 0) throw new Error(`${problems.slice(0, 8).join("\n")}\nprofile ${profile.name}`);
+
+  const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
+  for (const [name, count] of Object.entries(operator.counts)) add(name, count);
+  for (const { writes, wasInterrupted } of histories) {
+    for (const { outcome } of writes) add(outcome, 1);
+    add(wasInterrupted ? "interruptedSlots" : "checkedSlots", 1);
+  }
+  for (const { starts } of cluster.servers) add("restarts", starts - 1);
+}
+
+/** Every slot must accept writes again. */
+async function writeProblem(cluster: Cluster, histories: readonly TagHistory[]): Promise<string | undefined> {
+  const router = new Router(cluster);
+  const replies = await Promise.all(
+    histories.map((history) => router.call(history.slot, "SET", history.key("probe"), 1)),
+  );
+  router.close();
+  // Until it is repaired, an open slot may redirect in a circle.
+  const at = replies.findIndex((reply, i) => reply !== "OK" && !histories[i]!.wasInterrupted);
+  return at < 0 ? undefined : `a write to slot ${histories[at]!.slot} gets ${replies[at]}`;
+}
+
+/** Replicas must equal their masters, and a master must have neither open slots nor keys of other slots. */
+async function copyProblem(cluster: Cluster, histories: readonly TagHistory[]): Promise<string | undefined> {
+  for (const shard of cluster.shards) {
+    const digests = await Promise.all(shard.map((server) => server.call("DEBUG", "DIGEST")));
+    if (new Set(digests).size > 1) return `the data of ${shard.map(({ name }) => name)} differs: ${digests}`;
+    const master = shard.find(({ isMaster }) => isMaster)!;
+    const own = (await viewOf(master)).find(({ id }) => id === master.id)!;
+    if (own.openSlots.length > 0) return `${master.name} has the open slots ${own.openSlots}`;
+    for (const { slot } of histories) {
+      const count = await master.call("CLUSTER", "COUNTKEYSINSLOT", slot);
+      if (count !== 0 && !ownsSlot(own, slot))
+        return `${master.name} has ${count} keys of slot ${slot}, which it does not own`;
+    }
+  }
+  return undefined;
+}

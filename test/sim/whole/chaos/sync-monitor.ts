@@ -1,0 +1,39 @@
+// Tracks which shards are in sync. `cluster-write-acks 1` covers the loss of one process per shard, and a
+// failover counts as such a loss. A shard can afford the next loss once all its nodes have caught up.
+import type { Cluster, Shard } from "../cluster.ts";
+
+const CHECK_INTERVAL_MS = 150;
+
+/** Changes whenever a node of the shard starts, stops, joins, leaves or changes its role. */
+export const stateOf = (shard: Shard): string =>
+  shard.map(({ name, starts, isRunning, isMaster }) => [name, starts, isRunning, isMaster].join(" ")).join();
+
+export class SyncMonitor {
+  /** The state of each shard when it was last found in sync. */
+  readonly #syncedStates = new Map<Shard, string>();
+  #isStopped = false;
+
+  constructor(private readonly cluster: Cluster) {}
+
+  isInSync(shard: Shard): boolean {
+    return this.#syncedStates.get(shard) === stateOf(shard);
+  }
+
+  async run(): Promise<void> {
+    const { cluster } = this;
+    while (!this.#isStopped) {
+      for (const shard of cluster.shards) {
+        const state = stateOf(shard);
+        if (this.isInSync(shard)) continue;
+        this.#syncedStates.delete(shard);
+        if (shard.some(({ isRunning, process }) => !isRunning || process!.isPaused)) continue;
+        if ((await cluster.replicationProblem(shard)) === undefined) this.#syncedStates.set(shard, state);
+      }
+      await cluster.sim.sleep(CHECK_INTERVAL_MS);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+}

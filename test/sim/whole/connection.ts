@@ -1,0 +1,96 @@
+// A RESP client connection on the simulated network. It uses the tests' own parser, not the one in src.
+import type { RawSocket } from "../../../src/io/transport/transport.ts";
+import { type Argument, encodeRequest, type Plain, plain, ReplyReader } from "../../support/resp.ts";
+import type { Simulation } from "../io/simulation.ts";
+
+export const PORT = 6379;
+
+/** The result of a request whose connection closed or timed out. The request may have run. */
+export const NO_REPLY = "-NOREPLY";
+
+export const isError = (reply: Plain | undefined): reply is string =>
+  typeof reply === "string" && /^-[A-Z]/.test(reply);
+
+export class Connection {
+  isClosed = false;
+  /** Replies that no request was waiting for, such as Pub/Sub messages. */
+  readonly pushes: Plain[] = [];
+  #socket: RawSocket<undefined> | undefined;
+  #unsent: Buffer = Buffer.alloc(0);
+  readonly #waiting: ((reply: Plain) => void)[] = [];
+
+  constructor(
+    private readonly sim: Simulation,
+    readonly host: string,
+    port = PORT,
+  ) {
+    const reader = new ReplyReader();
+    const close = (): void => this.close();
+    const attempt = sim.network.connect<undefined>(host, port, undefined, {
+      open: (socket) => {
+        this.#socket = socket;
+        if (this.isClosed) socket.terminate();
+        else this.#flush();
+      },
+      data: (_socket, chunk) => {
+        reader.feed(chunk);
+        for (let reply = reader.next(); reply !== undefined; reply = reader.next()) {
+          const resolve = reply.value.kind === "push" ? undefined : this.#waiting.shift();
+          if (resolve === undefined) this.pushes.push(plain(reply.value));
+          else resolve(plain(reply.value));
+        }
+      },
+      drain: () => this.#flush(),
+      end: close,
+      close,
+      error: close,
+    });
+    attempt.ended.catch(close);
+  }
+
+  /** Sends one request. An error reply is a string that starts with "-". */
+  async call(...args: readonly Argument[]): Promise<Plain> {
+    return (await this.pipeline([args]))[0]!;
+  }
+
+  /** Sends requests in one write. Closes the connection if the replies take longer than `timeoutMs`. */
+  pipeline(requests: readonly (readonly Argument[])[], timeoutMs = Infinity): Promise<Plain[]> {
+    if (this.isClosed) return Promise.resolve(requests.map(() => NO_REPLY));
+    const replies = Promise.all(requests.map(() => new Promise<Plain>((done) => this.#waiting.push(done))));
+    this.#unsent = Buffer.concat([this.#unsent, ...requests.map(encodeRequest)]);
+    this.#flush();
+    if (timeoutMs === Infinity) return replies;
+    const timeout = this.sim.driver.startTimeout(() => this.close(), timeoutMs);
+    return replies.finally(() => timeout.cancel());
+  }
+
+  #flush(): void {
+    if (this.#socket === undefined || this.#unsent.length === 0) return;
+    const written = this.#socket.write(this.#unsent, 0, this.#unsent.length);
+    if (written > 0) this.#unsent = this.#unsent.subarray(written);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.#socket?.end();
+    for (const resolve of this.#waiting.splice(0)) resolve(NO_REPLY);
+  }
+}
+
+/** Keeps one connection to each machine, and replaces connections that have closed. */
+export class Connections {
+  readonly #byHost = new Map<string, Connection>();
+
+  constructor(private readonly sim: Simulation) {}
+
+  to(host: string): Connection {
+    let connection = this.#byHost.get(host);
+    if (connection === undefined || connection.isClosed)
+      this.#byHost.set(host, (connection = new Connection(this.sim, host)));
+    return connection;
+  }
+
+  close(): void {
+    for (const connection of this.#byHost.values()) connection.close();
+  }
+}

@@ -1,0 +1,161 @@
+// One simulated machine that runs the production `Node`, and the faults that can happen to it.
+import { Config } from "../../../src/config/config.ts";
+import { applyLines } from "../../../src/config/parse.ts";
+import { StartError } from "../../../src/io/serving/start-error.ts";
+import { DiskFailure } from "../../../src/server/base/status.ts";
+import { Node } from "../../../src/server/node.ts";
+import type { Argument, Plain } from "../../support/resp.ts";
+import type { Volume } from "../io/disk.ts";
+import { Process } from "../io/scheduler.ts";
+import { nameOf, rootOf, type Simulation } from "../io/simulation.ts";
+import { Connection, Connections, isError } from "./connection.ts";
+
+export type Directives = Readonly<Record<string, string | number>>;
+
+/** Time that `call` waits for a reply. */
+const REPLY_TIMEOUT_MS = 3000;
+/** Duration of an fsync on a healthy disk. */
+export const FSYNC_MS = 0.3;
+
+export class Server {
+  readonly host: string;
+  readonly name: string;
+  readonly volume: Volume;
+  /** The cluster node ID, once the node has been asked for it. */
+  id = "";
+  /** Undefined while no process is running. */
+  node: Node | undefined;
+  process: Process | undefined;
+  /** Number of times the node was started. */
+  starts = 0;
+  /** True while an injected disk fault may make the node exit or refuse to start. */
+  mayFailOnDisk = false;
+  readonly #connections: Connections;
+
+  /** @param number the last part of the machine's address, from 1 to 249 */
+  constructor(
+    private readonly sim: Simulation,
+    number: number,
+    /** The configuration for the next start. */
+    public directives: Directives = {},
+  ) {
+    this.host = `127.0.1.${number}`;
+    this.name = nameOf(this.host);
+    this.volume = sim.disk.volume(rootOf(this.host));
+    this.volume.fsyncMs = FSYNC_MS;
+    this.#connections = new Connections(sim);
+    sim.cleanups.push(() => this.#exit());
+  }
+
+  get isRunning(): boolean {
+    return this.node !== undefined;
+  }
+
+  /** The role at this instant, read from the node itself. False while the node is down. */
+  get isMaster(): boolean {
+    return this.node?.role.isReplica === false;
+  }
+
+  /** Starts the node on the files that the machine has. Does nothing if the node is running. */
+  start(): this {
+    if (this.isRunning) return this;
+    const { sim, host } = this;
+    sim.note(`* start ${this.name}`);
+    sim.network.powerOn(host);
+    const process = new Process(sim.scheduler, host);
+    process.localMs = Math.max(process.localMs, this.process?.localMs ?? 0);
+    sim.processes.set(rootOf(host), (this.process = process));
+    this.starts++;
+    const onFailure = (cause: unknown): void => void (process.isAlive && this.#onFailure(cause));
+    process.within(() => {
+      try {
+        const node = (this.node = new Node(this.#config()));
+        node.onCrash = onFailure;
+        node.onShutdown = () => {
+          node.stop();
+          process.setImmediate(() => this.#exit());
+        };
+        process.post(() => void node.start().catch(onFailure));
+      } catch (error) {
+        onFailure(error);
+      }
+    });
+    return this;
+  }
+
+  #config(): Config {
+    const config = new Config();
+    const { host } = this;
+    const settings = { bind: host, "protected-mode": "no", "enable-debug-command": "yes", dir: rootOf(host) };
+    const lines = Object.entries({ ...settings, ...this.directives }).map(([name, value]) => {
+      const words = [name, ...String(value).split(" ")];
+      return { text: words.join(" "), words, where: "the scenario" };
+    });
+    applyLines(config, lines, { read: () => "", expand: () => [] });
+    config.finishLoading();
+    return config;
+  }
+
+  #onFailure(cause: unknown): void {
+    const isExpected = this.mayFailOnDisk && (cause instanceof DiskFailure || cause instanceof StartError);
+    const reason = cause instanceof Error ? (isExpected ? cause.message : cause.stack) : String(cause);
+    this.sim.note(`* ${this.name} exited: ${reason}`);
+    if (!isExpected) this.sim.fail(new Error(`${this.name} exited: ${reason}`, { cause }));
+    this.#exit();
+  }
+
+  /** Ends the process, like `kill -9`. The kernel keeps unsynced writes and closes the connections. */
+  kill(): void {
+    this.sim.note(`* kill ${this.name}`);
+    this.#exit();
+  }
+
+  /** Crashes the machine. Its disk loses unsynced writes, and its peers are not notified. */
+  losePower(): void {
+    this.sim.note(`* power loss on ${this.name}`);
+    this.sim.network.powerOff(this.host);
+    this.#exit();
+    this.volume.losePower();
+  }
+
+  #exit(): void {
+    const { process, node } = this;
+    if (process?.isAlive !== true) return;
+    process.isAlive = false;
+    this.node = undefined;
+    process.within(() => {
+      this.sim.network.onExit(process);
+      this.volume.killProcess();
+      node?.domain.abort();
+    });
+  }
+
+  /** Opens a new client connection. */
+  connect(): Connection {
+    return new Connection(this.sim, this.host);
+  }
+
+  /** Sends a request on the scenario's shared connection. Returns NO_REPLY if that fails or times out. */
+  async call(...args: readonly Argument[]): Promise<Plain> {
+    return (await this.#connections.to(this.host).pipeline([args], REPLY_TIMEOUT_MS))[0]!;
+  }
+
+  /** Like `call`, but rejects if the reply is an error. */
+  async must(...args: readonly Argument[]): Promise<Plain> {
+    const reply = await this.call(...args);
+    if (isError(reply)) throw new Error(`${args.slice(0, 4).join(" ")} on ${this.name}: ${reply}`);
+    return reply;
+  }
+
+  /** Returns the fields of an INFO section; none if the node does not reply. */
+  async info(section: string): Promise<Record<string, string>> {
+    return fieldsOf(await this.call("INFO", section));
+  }
+}
+
+/** Parses the `name:value` lines of INFO or CLUSTER INFO. */
+export function fieldsOf(reply: Plain): Record<string, string> {
+  return Object.fromEntries(
+    Array.from(String(reply).matchAll(/^(\w+):(.*)\r$/gm), ([, name, value]) => [name, value]),
+  );
+}
