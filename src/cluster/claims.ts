@@ -17,18 +17,19 @@ import { hasNextEpoch } from "./packet-validation.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
 import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
-import { senderAddress } from "./links.ts";
-import { becomeReplicaOf, replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
-import { adoptSlots } from "./slot-table.ts";
-import { keepsKeys } from "./solo.ts";
-import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
+import { senderAddress, openLink } from "./links.ts";
+import { becomeReplicaOf, replicateFromMaster } from "./roles.ts";
 import {
   replicateSuccessor,
   isBeingReplaced,
   noteMemberRole,
   noteTakenSlots,
   rejoinShard,
+  replicateFromGrandmaster,
 } from "./failover/successor.ts";
+import { adoptSlots } from "./slot-table.ts";
+import { keepsKeys } from "./solo.ts";
+import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
 import {
   bitmapsEqual,
   countSlots,
@@ -37,7 +38,8 @@ import {
   slotRanges,
   slotsIn,
 } from "./bus/slot-bitmap.ts";
-import type { ClusterState, Link } from "./state.ts";
+import type { ClusterState } from "./state.ts";
+import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
 /** Applies the currentEpoch and replication offset from any packet of a known node. */
@@ -389,7 +391,7 @@ export function updateAddress(step: StepContext, sender: ClusterNode, link: Link
   step.log("notice", `Address updated for node ${sender.id}, now ${address.ip}:${address.port}`);
   step.saveSoon();
   step.markTopologyChanged();
-  if (!isReached) step.openLink(sender);
+  if (!isReached) openLink(step, sender);
   if (step.state.masterOf(step.state.myself) === sender) replicateFromMaster(step);
   return true;
 }

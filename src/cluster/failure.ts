@@ -4,7 +4,7 @@
 //
 // FAIL is not a true consensus. Each node collects the reports separately and at different times, so two
 // nodes can disagree. FAIL only makes it likely that most masters will agree to vote when a replica starts an
-// election. The election's votes and epochs are what make a failover safe (see failover/election.ts).
+// election. The election's votes and epochs are what make a failover safe (see failover/voting.ts).
 //
 // A "stall" is a period in which the local process did not run, for example because it was suspended. `step`
 // is the context of the event being handled (see step-context.ts).

@@ -4,6 +4,7 @@ import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
 import type { StepContext } from "./step-context.ts";
+import { openLink } from "./links.ts";
 
 /**
  * Maximum time that a restarted master waits before serving, so that it can learn whether another node has
@@ -43,7 +44,7 @@ export class Health {
     step.pending.health = true;
     for (const node of state.peers()) {
       step.dropLink(node);
-      step.openLink(node);
+      openLink(step, node);
     }
   }
 

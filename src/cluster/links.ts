@@ -7,13 +7,35 @@
 // its own link, after the data already sent has been delivered.
 import { type BodyType, FLAG_MEET, type Header } from "./bus/message.ts";
 import { suspectIfDead } from "./failure.ts";
-import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
+import { isInHandshake, dropFlags, type ClusterNode, hasNoAddress } from "./node.ts";
 import { ping, sendHeartbeat } from "./gossip/heartbeats.ts";
-import type { Link } from "./state.ts";
+import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
 /** How long a node waits for a new peer to connect before it connects itself. */
 const CONNECT_DELAY_MS = 200;
+
+/**
+ * Opens a link to a node that has an address and no link. Two slotmesh nodes can use one connection in both
+ * directions. So if the node is a slotmesh node and has already connected to this node, that connection is
+ * used.
+ */
+export function openLink(step: StepContext, node: ClusterNode): void {
+  const { state, nowMs } = step;
+  if (node === state.myself || node.link !== undefined || hasNoAddress(node) || node.busPort === 0) return;
+  const inbound = node.inbound === undefined ? undefined : state.links.get(node.inbound);
+  if (inbound?.isShareable && nowMs - inbound.lastReceivedAtMs < state.options.nodeTimeoutMs / 2)
+    return useInbound(step, node, inbound);
+  const id = ++step.lastLinkId;
+  const times = { createdAtMs: nowMs, lastReceivedAtMs: nowMs };
+  state.links.set(id, { id, inbound: false, node, ...times, remoteIp: node.ip, localIp: "" });
+  node.link = id;
+  node.linkUp = false;
+  node.linkCreatedAtMs = nowMs;
+  // Count the connection attempt as a PING, so that an unreachable node is eventually marked PFAIL.
+  if (node.pingSentAtMs === 0) node.pingSentAtMs = nowMs;
+  step.do({ type: "connect", link: id, node: node.id, ip: node.ip, port: node.busPort });
+}
 
 /**
  * Connects to `node`, or waits for `node` to connect. If `node` has just become known or both nodes are
@@ -21,12 +43,12 @@ const CONNECT_DELAY_MS = 200;
  * connects immediately and the node with the greater id waits.
  */
 export function connectOrWait(step: StepContext, node: ClusterNode): void {
-  if (node.linkCreatedAtMs !== 0) return step.openLink(node);
+  if (node.linkCreatedAtMs !== 0) return openLink(step, node);
   for (const link of step.state.links.values())
     if (link.unknownSenderId === node.id && link.node === undefined)
       return claimInbound(step, link, node, "ping");
   const isNew = step.isStarting || step.nowMs - node.createdAtMs < CONNECT_DELAY_MS;
-  if (!isNew || node.id > step.state.myself.id) step.openLink(node);
+  if (!isNew || node.id > step.state.myself.id) openLink(step, node);
 }
 
 /** Sends the first PING or MEET when an outbound link comes up. */
@@ -63,7 +85,7 @@ export function onLinkLost(step: StepContext, id: number, isRefused = false): vo
     state.unlink(node);
     if (isInHandshake(node)) return;
     if (node.pingSentAtMs === 0) node.pingSentAtMs = step.nowMs;
-    if (wasStable) step.openLink(node);
+    if (wasStable) openLink(step, node);
     if (isRefused) suspectIfDead(step, node);
   } else if (link.isShareable) {
     // The peer closed its own link and switched to this node's link. This node may have read an old packet
@@ -98,7 +120,7 @@ export function claimInbound(step: StepContext, link: Link, sender: ClusterNode,
   sender.inbound = link.id;
   if (link.isShareable && (!sender.linkUp || sender.id < step.state.myself.id))
     useInbound(step, sender, link);
-  else step.openLink(sender); // in case this node was waiting for the peer to connect first
+  else openLink(step, sender); // in case this node was waiting for the peer to connect first
 }
 
 /** Switches to the link that the peer opened, and closes the link that this node opened to the peer. */

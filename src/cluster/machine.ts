@@ -41,7 +41,7 @@ import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
 import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
 import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
-import { connectOrWait, onLinkUp, onLinkLost } from "./links.ts";
+import { connectOrWait, onLinkUp, onLinkLost, openLink } from "./links.ts";
 import { ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
   FLAG_FAIL,
@@ -180,7 +180,7 @@ class Machine implements ClusterMachine {
       this.#step.isStarting = true;
       for (const node of this.state.peers()) {
         const hadReplied = node.pongReceivedAtMs !== 0;
-        if (hadReplied) this.#step.openLink(node);
+        if (hadReplied) openLink(this.#step, node);
         else connectOrWait(this.#step, node);
       }
       replicateFromMaster(this.#step);

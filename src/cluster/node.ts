@@ -75,7 +75,7 @@ export interface ClusterNode {
   votedAtMs: number;
   /**
    * When the local node last denied a vote to a replica of this master while the local node's own replica was
-   * taking over (see `shouldDeferOwnReplica` in failover/election.ts).
+   * taking over (see `shouldDeferOwnReplica` in failover/voting.ts).
    */
   candidateDeferredAtMs: number;
   /** The replica of this master that the local node voted for. */

@@ -2,7 +2,8 @@
 // are made in the modules that this file calls. A "link" is one cluster bus connection, and is "outbound" if
 // this node opened it. A "heartbeat" is a PING, PONG or MEET.
 import { byteText } from "../resp/byte-text.ts";
-import { handleAuthAck, handleAuthRequest, handleElectionDenied } from "./failover/election.ts";
+import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
+import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.ts";
 import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
@@ -28,7 +29,7 @@ import {
   handleReserve,
   yieldToCandidate,
 } from "./requests/reservations.ts";
-import type { Link } from "./state.ts";
+import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;

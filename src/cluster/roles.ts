@@ -3,10 +3,9 @@ import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
 import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
 import { endManual } from "./failover/manual-failover.ts";
-import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
+import { type ClusterNode, isMaster } from "./node.ts";
 import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
-import { isBeingReplaced, successorOf } from "./failover/successor.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -80,29 +79,4 @@ export function becomeMaster(step: StepContext): void {
   step.saveNow();
   step.markTopologyChanged();
   step.pending.announce = true;
-}
-
-/**
- * If this node's master has become a replica, switches to the master's master (the "grandmaster"). A cluster
- * does not chain replicas.
- * @param isPromotedReplica see `becomeReplicaOf`
- */
-export function replicateFromGrandmaster(step: StepContext, isPromotedReplica = false): void {
-  const { state } = step;
-  const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
-  if (master === undefined || isMaster(master)) return;
-  // Prefer the replica that has replaced this shard's master (see failover/successor.ts). A replaced
-  // redis-server replicates the node that took its last slot, and that node may be in another shard.
-  const successor = isBeingReplaced(state) ? successorOf(state) : undefined;
-  const grandmaster = successor ?? state.masterOf(master);
-  if (grandmaster === undefined || grandmaster === state.myself || !isMaster(grandmaster)) return;
-  // A failed grandmaster without slots has just been replaced, by this node's master. The packet that showed
-  // this node's master as a replica was therefore outdated. Wait for the master to announce its real role
-  // again.
-  if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
-  step.log(
-    "notice",
-    `I'm a sub-replica! Reconfiguring myself as a replica of grandmaster ${grandmaster.id} (my master ${master.id} is now a replica)`,
-  );
-  becomeReplicaOf(step, grandmaster, isPromotedReplica || state.replacedBy.get(master.id) === grandmaster.id);
 }

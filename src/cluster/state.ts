@@ -37,13 +37,18 @@ import {
   type ClusterNode,
 } from "./node.ts";
 import { intern } from "./interning.ts";
-import type { ReplicaStatuses } from "./failover/write-acks/recovery.ts";
 import { NodeMap } from "./node-map.ts";
-import type { Reservation } from "./requests/reservations.ts";
+import type {
+  Election,
+  ManualFailover,
+  Fence,
+  ReplicaStatuses,
+  ShardChange,
+  Reservation,
+} from "./state/failover.ts";
 import type { ClusterOptions, Random } from "./options.ts";
-import type { AdvertisedInterest, PeerInterest } from "./bus/pubsub.ts";
 import { SlotTable } from "./slot-table.ts";
-import type { ShardChange } from "./failover/successor.ts";
+import type { Link } from "./state/link.ts";
 
 /** How long a forgotten node stays on the blacklist. Gossip about a blacklisted node is ignored. */
 export const BLACKLIST_MS = 60_000;
@@ -53,40 +58,6 @@ export const BLACKLIST_MS = 60_000;
  * have about 1000 nodes.
  */
 const MAX_NODES = 4096;
-
-/** A cluster bus connection, outbound or inbound. */
-export interface Link {
-  readonly id: LinkId;
-  readonly inbound: boolean;
-  /** The node at the other end. Undefined for an inbound link until a known node sends a packet on it. */
-  node: ClusterNode | undefined;
-  readonly createdAtMs: number;
-  /** When the last message arrived. Once `node` is set, any received bytes count. */
-  lastReceivedAtMs: number;
-  /** Number of packets received. */
-  receivedCount?: number;
-  readonly remoteIp: string;
-  /** This node's IP address on the link. */
-  readonly localIp: string;
-  /**
-   * True once this link has carried the long list of known nodes that a newly joined peer receives (see
-   * gossip/heartbeats.ts).
-   */
-  isWelcomed?: true;
-  /** Inbound link: the id of a sender that was unknown when its packet arrived. */
-  unknownSenderId?: NodeId;
-  /**
-   * True if the peer has offered slotmesh's compact packet format, which shows that it is a slotmesh node. The
-   * two nodes can then share this one connection for both directions, instead of opening one each.
-   */
-  isShareable?: true;
-  /**
-   * The peer's Pub/Sub subscriptions, and the subscriptions that this node has advertised to the peer (see
-   * bus/pubsub.ts).
-   */
-  peerInterest?: PeerInterest;
-  advertised?: AdvertisedInterest;
-}
 
 /** Replication status of this node, as last reported by the server. */
 export interface ReplicationFacts {
@@ -128,71 +99,6 @@ export interface AckedWrites {
   /** True if this replica has stopped sending acknowledgements, after a `fenceAcks` effect. */
   readonly isFenced: boolean;
 }
-
-/**
- * A fence, used with cluster-write-acks. A fenced replica sends no acknowledgements to its master, because a
- * candidate (another replica) may be replacing that master. See failover/write-acks/fencing.ts.
- */
-export interface Fence {
-  /**
-   * A candidate asks this replica for its replication offset, and that request fences this replica. Maps each
-   * such candidate to its request's token, which the reply must echo, or to undefined if no reply is due. The
-   * map is never modified in place, because a step may be rolled back (see checkpoint.ts).
-   */
-  readonly candidates: ReadonlyMap<NodeId, string | undefined>;
-  /**
-   * When to next ask the candidates how their elections ended. `isOverdue` is true once they have been asked.
-   */
-  readonly inquireAtMs: number;
-  readonly isOverdue: boolean;
-}
-
-/** State of this replica's attempt to replace its master. */
-export type Election =
-  /** No election. `reason`, if set, is why this replica cannot start one. */
-  | { readonly phase: "idle"; readonly reason?: string }
-  /** Waiting so that other candidates, such as siblings with more data, can request votes first. */
-  | {
-      readonly phase: "delayed";
-      readonly sinceMs: number;
-      /** Number of other failed masters whose replicas go first. */
-      readonly mastersAhead: number;
-    }
-  | {
-      readonly phase: "voting";
-      readonly epoch: number;
-      readonly votes: Set<NodeId>;
-      /** Voters that have already voted for another node in this epoch. */
-      readonly denials: Set<NodeId>;
-      readonly endAtMs: number;
-      readonly askedAtMs: number;
-      /** When to retry in a new epoch; Infinity while this epoch can still be won. */
-      readonly retryAtMs: number;
-    }
-  /** The last attempt failed. The next attempt may start at `untilMs`. */
-  | { readonly phase: "backoff"; readonly untilMs: number };
-
-/** State of a CLUSTER FAILOVER, on the master or on the replica. */
-export type ManualFailover =
-  | { readonly phase: "idle" }
-  /** Master: writes are paused so that `replica` can take over. */
-  | { readonly phase: "yielding"; readonly replica: NodeId; readonly endAtMs: number }
-  /** Replica: waiting for the paused master's final offset. */
-  | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
-  /** Replica: waiting until it has applied the stream up to the master's final offset. */
-  | { readonly phase: "catchingUp"; readonly offset: number; readonly endAtMs: number }
-  /** Replica: may request votes. */
-  | {
-      readonly phase: "ready";
-      readonly endAtMs: number;
-      /** True if this replica has all of the master's data that still exists. */
-      readonly hasAllData: boolean;
-      /**
-       * The replicas that are still in sync, as reported by a restarted master (see
-       * failover/write-acks/recovery.ts).
-       */
-      readonly inSyncReplicas?: readonly NodeId[] | undefined;
-    };
 
 export type MessageCounts = Map<BodyType, number>;
 
@@ -562,3 +468,15 @@ export function randomId(random: Random): NodeId {
  */
 export const isRedisServer = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
   inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;
+
+/**
+ * Master: returns true if writes are paused and the replica may take over at the current offset. Returns
+ * false while an atomic slot migration is handing over some of this master's slots (see
+ * requests/ownership-transfer.ts). Otherwise the promoted replica and the migration's target could both
+ * claim those slots.
+ */
+export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
+  return (
+    isMaster(myself) && manual.phase === "yielding" && replication.writesPaused && slots.leaving.size === 0
+  );
+}

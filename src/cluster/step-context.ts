@@ -9,13 +9,11 @@ import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
 import { removeSlot } from "./bus/slot-bitmap.ts";
-import { isOffsetFinal } from "./failover/manual-failover.ts";
-import { useInbound } from "./links.ts";
-import { hasNoAddress, type ClusterNode } from "./node.ts";
+import { type ClusterState, isOffsetFinal } from "./state.ts";
+import type { ClusterNode } from "./node.ts";
 import type { KeyspaceView } from "./options.ts";
 import { takeCheckpoint, takeSlotCheckpoint } from "./checkpoint.ts";
 import { shareSlots } from "./slot-table.ts";
-import type { ClusterState } from "./state.ts";
 
 /** Work that handlers have requested for the end of the step. */
 interface PendingWork {
@@ -74,7 +72,8 @@ export class StepContext {
    * links.ts), and this node's information about them comes only from nodes.conf.
    */
   isStarting = false;
-  #lastLink: LinkId = 0;
+  /** The id of the latest outbound link. */
+  lastLinkId: LinkId = 0;
 
   constructor(
     readonly state: ClusterState,
@@ -204,28 +203,6 @@ export class StepContext {
     const bitmap = shardMaster.slots.slice();
     for (const slot of leaving.keys()) if (state.isUnclaimed(slot)) removeSlot(bitmap, slot);
     return bitmap;
-  }
-
-  /**
-   * Opens a link to a node that has an address and no link. Two slotmesh nodes can use one connection in both
-   * directions. So if the node is a slotmesh node and has already connected to this node, that connection is
-   * used.
-   */
-  openLink(node: ClusterNode): void {
-    const { state, nowMs } = this;
-    if (node === state.myself || node.link !== undefined || hasNoAddress(node) || node.busPort === 0) return;
-    const inbound = node.inbound === undefined ? undefined : state.links.get(node.inbound);
-    if (inbound?.isShareable && nowMs - inbound.lastReceivedAtMs < state.options.nodeTimeoutMs / 2)
-      return useInbound(this, node, inbound);
-    const id = ++this.#lastLink;
-    const times = { createdAtMs: nowMs, lastReceivedAtMs: nowMs };
-    state.links.set(id, { id, inbound: false, node, ...times, remoteIp: node.ip, localIp: "" });
-    node.link = id;
-    node.linkUp = false;
-    node.linkCreatedAtMs = nowMs;
-    // Count the connection attempt as a PING, so that an unreachable node is eventually marked PFAIL.
-    if (node.pingSentAtMs === 0) node.pingSentAtMs = nowMs;
-    this.do({ type: "connect", link: id, node: node.id, ip: node.ip, port: node.busPort });
   }
 
   /**

@@ -1,20 +1,21 @@
 // The cluster's periodic work, like Redis's clusterCron. Each run is called a tick, and there are ten per
 // second. A tick reconnects links (cluster bus connections), sends PINGs and detects timeouts. `step` is the
 // context of the event being handled (see step-context.ts).
-import { needsFreshOffset } from "./failover/election.ts";
+import { needsFreshOffset } from "./failover/election-delay.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { repeatMeet, checkHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/write-acks/recovery.ts";
 import { pollCandidates } from "./failover/write-acks/fencing.ts";
-import { connectOrWait } from "./links.ts";
+import { connectOrWait, openLink } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
 import { expireLeases } from "./bus/pubsub.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
-import { replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
+import { replicateFromMaster } from "./roles.ts";
+import { replicateFromGrandmaster } from "./failover/successor.ts";
 import { type ClusterState, isRedisServer } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
@@ -139,7 +140,7 @@ function checkNode(step: StepContext, node: ClusterNode): void {
   const link = isLate && node.link !== undefined ? step.state.links.get(node.link) : undefined;
   if (link !== undefined && nowMs - link.lastReceivedAtMs > halfMs) {
     step.dropLink(node);
-    step.openLink(node);
+    openLink(step, node);
   }
   suspectIfSilent(step, node);
 }

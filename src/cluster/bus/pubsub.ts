@@ -15,8 +15,8 @@
 // node. So the confirmation waits until all peers with a lease have acknowledged the subscription, which
 // takes one round trip. A stalled peer cannot delay the confirmation for long, because its lease expires.
 import type { BusMessage, InterestBody } from "./message.ts";
-import { covers, type Interest, type SubscriptionKey, channelKey, withSubscription } from "./interest.ts";
-import type { Link } from "../state.ts";
+import { covers, type SubscriptionKey, channelKey, withSubscription } from "./interest.ts";
+import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
 
 /** How long the publisher may use a summary, counted from its request. */
@@ -35,26 +35,6 @@ const LEASE_TICKS = 12;
  */
 const ASK_BYTES = 4096;
 const PUBSUB_MESSAGE_BYTES = 256;
-
-/** Publisher's state for one link: the last request and the peer's subscription summary. */
-export interface PeerInterest {
-  askedAtMs: number;
-  /** Bytes published since the last request. */
-  bytes: number;
-  answer: { readonly interest: Interest; readonly askedAtMs: number } | undefined;
-}
-
-/** Subscriber's state for one link: the summary that the peer is filtering by. */
-export interface AdvertisedInterest {
-  readonly interest: Interest;
-  ticksLeft: number;
-  /**
-   * Local subscriptions are numbered in sequence. `addedNumber` is the last subscription sent to the peer in
-   * an `interestAdded`. `ackedNumber` is the last subscription that the peer acknowledged.
-   */
-  addedNumber: number;
-  ackedNumber: number;
-}
 
 export interface PubSubMessage {
   readonly shard: boolean;

@@ -7,7 +7,7 @@
 import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
-import type { ClusterState } from "../state.ts";
+import { type ClusterState, isOffsetFinal } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 
 /** Timeout of a manual failover. */
@@ -73,18 +73,6 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
   state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + MANUAL_LIMIT_MS };
   step.do({ type: "pauseWrites", untilMs: step.clock.toWall(nowMs + PAUSE_MS) });
   step.log("notice", `Manual failover requested by replica ${sender.id}.`);
-}
-
-/**
- * Master: returns true if writes are paused and the replica may take over at the current offset. Returns
- * false while an atomic slot migration is handing over some of this master's slots (see
- * ../requests/ownership-transfer.ts). Otherwise the promoted replica and the migration's target could both
- * claim those slots.
- */
-export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
-  return (
-    isMaster(myself) && manual.phase === "yielding" && replication.writesPaused && slots.leaving.size === 0
-  );
 }
 
 /**

@@ -17,29 +17,13 @@ import { type ClusterNode, hasFailed, isMaster } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
+import type { ShardChange } from "../state/failover.ts";
 
 /**
  * A replaced master deletes the keys of the slots that it has lost after about 2 s (../lost-slots.ts). For
  * this shorter time after losing the first slots, the master is certain to still have all its keys.
  */
 const COMPLETE_DATA_MS = 1500;
-
-/**
- * What this node has learned about the replacement of its shard's master. The object is immutable, because
- * the changes made while handling an event may be rolled back (../checkpoint.ts).
- */
-export interface ShardChange {
-  readonly sinceMs: number;
-  /** Former replicas of the master that have been promoted or now replicate another node. */
-  readonly members: readonly NodeId[];
-  /** The number of slots that each node took from the master. */
-  readonly takers: ReadonlyMap<NodeId, number>;
-  /**
-   * Set once the master has no slots left. `replicas` lists the replicas whose current role is still unknown,
-   * and `untilMs` is the deadline for their replies.
-   */
-  readonly pending?: { readonly replicas: readonly NodeId[]; readonly untilMs: number };
-}
 
 const changeOf = ({ state, nowMs }: StepContext): ShardChange =>
   state.shardChange ?? { sinceMs: nowMs, members: [], takers: new Map() };
@@ -164,4 +148,29 @@ export function ageShardChange(step: StepContext): void {
   if (!isServing || nowMs - change.sinceMs <= 2 * state.options.nodeTimeoutMs) return;
   state.shardChange = undefined;
   step.saveSoon();
+}
+
+/**
+ * If this node's master has become a replica, switches to the master's master (the "grandmaster"). A cluster
+ * does not chain replicas.
+ * @param isPromotedReplica see `becomeReplicaOf`
+ */
+export function replicateFromGrandmaster(step: StepContext, isPromotedReplica = false): void {
+  const { state } = step;
+  const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
+  if (master === undefined || isMaster(master)) return;
+  // Prefer the replica that has replaced this shard's master. A replaced redis-server replicates the node
+  // that took its last slot, and that node may be in another shard.
+  const successor = isBeingReplaced(state) ? successorOf(state) : undefined;
+  const grandmaster = successor ?? state.masterOf(master);
+  if (grandmaster === undefined || grandmaster === state.myself || !isMaster(grandmaster)) return;
+  // A failed grandmaster without slots has just been replaced, by this node's master. The packet that showed
+  // this node's master as a replica was therefore outdated. Wait for the master to announce its real role
+  // again.
+  if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
+  step.log(
+    "notice",
+    `I'm a sub-replica! Reconfiguring myself as a replica of grandmaster ${grandmaster.id} (my master ${master.id} is now a replica)`,
+  );
+  becomeReplicaOf(step, grandmaster, isPromotedReplica || state.replacedBy.get(master.id) === grandmaster.id);
 }

@@ -18,7 +18,7 @@ import {
   markFailedOnQuorum,
   suspectIfSilent,
 } from "../failure.ts";
-import { connectOrWait } from "../links.ts";
+import { connectOrWait, openLink } from "../links.ts";
 import { confirmSuspicion } from "./fail-broadcast.ts";
 import { addNews } from "./heartbeats.ts";
 import {
@@ -90,7 +90,7 @@ function updateKnownNode(
     dropFlags(node, FLAG_NOADDR);
     step.saveSoon();
     step.markTopologyChanged();
-    step.openLink(node);
+    openLink(step, node);
   }
 }
 

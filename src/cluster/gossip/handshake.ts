@@ -18,10 +18,10 @@ import {
   type Header,
 } from "../bus/message.ts";
 import { applyHeader } from "../claims.ts";
-import { senderAddress } from "../links.ts";
+import { senderAddress, openLink } from "../links.ts";
 import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
 import { endSolo } from "../solo.ts";
-import type { Link } from "../state.ts";
+import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
 import { FORGET_PROPAGATION_MS } from "./gossip-section.ts";
 import { broadcastPong, introduce, ping } from "./heartbeats.ts";
@@ -80,7 +80,7 @@ function startHandshake(step: StepContext, address: NodeAddress, flags: number):
   if (!state.canAddNode) return false;
   const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | flags, step.nowMs);
   setAddress(node, address);
-  step.openLink(node);
+  openLink(step, node);
   return true;
 }
 
@@ -109,7 +109,7 @@ export function checkHandshake(step: StepContext, node: ClusterNode): void {
       state.unlink(node);
     }
   }
-  step.openLink(node);
+  openLink(step, node);
 }
 
 /** Completes a handshake after the peer has replied on `link` with an id that is new to this node. */

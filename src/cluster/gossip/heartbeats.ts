@@ -11,7 +11,8 @@
 // at most once, so the traffic is bounded by the number of changes.
 import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
-import type { ClusterState, Link } from "../state.ts";
+import type { ClusterState } from "../state.ts";
+import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
 
 /** Minimum number of random entries in a gossip section. */

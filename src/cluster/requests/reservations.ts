@@ -18,40 +18,22 @@
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
-import type { Header, NodeId, SlotBitmap } from "../bus/message.ts";
+import type { Header, NodeId } from "../bus/message.ts";
 import { BITMAP_BYTES, bitmapOf, bitmapsEqual, forEachSlot } from "../bus/slot-bitmap.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import {
-  backoffMs,
-  canStillWin,
   denyIfEpochSpent,
-  isVoter,
   recordPendingTransfer,
   reasonNotToVote,
   reservationLifetimeMs,
-  votersOf,
-  votesNeeded,
-} from "../failover/election.ts";
+} from "../failover/voting.ts";
+import { backoffMs, canStillWin, isVoter, votersOf, votesNeeded } from "../failover/majority.ts";
 import { quorum } from "../failure.ts";
 import { sendToPeer } from "../failover/write-acks/messages.ts";
 import { hasFailed, isMaster, type ClusterNode, type PendingTransfer } from "../node.ts";
 import { OK, refuse, type Answer } from "./request.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
-
-/** An epoch that this node has requested, and may use once a majority has voted for it. */
-export interface Reservation {
-  readonly slots: SlotBitmap;
-  /** The node that owns the slots, or may have taken them. */
-  readonly from: NodeId;
-  readonly votes: Set<NodeId>;
-  /** Voters that have already voted for another node in this epoch. */
-  readonly denials: Set<NodeId>;
-  readonly askedAtMs: number;
-  /** When to retry in a new epoch. */
-  retryAtMs: number;
-  isGranted: boolean;
-}
 
 /** Time within which a winnable election is expected to finish. */
 const ELECTION_MS = 2000;

@@ -34,13 +34,8 @@ import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { AckedWrites, ClusterState } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
-import {
-  requestStatus,
-  ASK_EVERY_MS,
-  type ReplicaStatus,
-  parseReplicaStatus,
-  sendToPeer,
-} from "./messages.ts";
+import { requestStatus, ASK_EVERY_MS, parseReplicaStatus, sendToPeer } from "./messages.ts";
+import type { ReplicaStatus } from "../../state/failover.ts";
 import { answerMaster, recordRecoveryStatus } from "./recovery.ts";
 import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
 

@@ -11,7 +11,8 @@
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
-import type { ClusterState, Fence } from "../../state.ts";
+import type { ClusterState } from "../../state.ts";
+import type { Fence } from "../../state/failover.ts";
 import type { StepContext } from "../../step-context.ts";
 import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
 

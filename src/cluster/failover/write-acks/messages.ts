@@ -10,6 +10,7 @@ import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { AckedWrites } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
+import type { ReplicaStatus } from "../../state/failover.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 
@@ -61,18 +62,6 @@ export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typ
   if (node.link === undefined || !node.linkUp) return;
   const body = { type: "module", moduleId: MODULE_ID, kind: KINDS[kind], payload: bytesOf(text) } as const;
   step.send(node.link, body);
-}
-
-/** A replica's report of how much of its master's replication stream it has. */
-export interface ReplicaStatus {
-  readonly replId: string;
-  /** The configEpoch of the master that produced the stream. */
-  readonly epoch: number;
-  readonly offset: number;
-  /** True if the replica still has every write that it has acknowledged to its master. */
-  readonly isInSync: boolean;
-  /** When the request was sent, by the requester's clock. */
-  readonly askedAtMs: number;
 }
 
 /**

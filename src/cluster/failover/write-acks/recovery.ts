@@ -10,13 +10,11 @@
 //    from the listed replicas (see eligibility.ts).
 // 2. If no replica is in sync, all replicas have restarted too. The master resumes with the data from its own
 //    disk.
-import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isRedisServer } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
-import { requestStatus, type ReplicaStatus, sendToPeer, sendStatus } from "./messages.ts";
-
-export type ReplicaStatuses = Map<NodeId, ReplicaStatus>;
+import { requestStatus, sendToPeer, sendStatus } from "./messages.ts";
+import type { ReplicaStatus } from "../../state/failover.ts";
 
 /** Returns true if this node, at startup, may have lost writes that it acknowledged. */
 export function mustRecover(state: ClusterState): boolean {

@@ -1,0 +1,113 @@
+// The state of elections, manual failovers and epoch reservations. A "candidate" is a replica that tries to
+// replace its master. Its "siblings" are that master's other replicas.
+import type { NodeId, SlotBitmap } from "../bus/message.ts";
+
+/** State of this replica's attempt to replace its master. */
+export type Election =
+  /** No election. `reason`, if set, is why this replica cannot start one. */
+  | { readonly phase: "idle"; readonly reason?: string }
+  /** Waiting so that other candidates, such as siblings with more data, can request votes first. */
+  | {
+      readonly phase: "delayed";
+      readonly sinceMs: number;
+      /** Number of other failed masters whose replicas go first. */
+      readonly mastersAhead: number;
+    }
+  | {
+      readonly phase: "voting";
+      readonly epoch: number;
+      readonly votes: Set<NodeId>;
+      /** Voters that have already voted for another node in this epoch. */
+      readonly denials: Set<NodeId>;
+      readonly endAtMs: number;
+      readonly askedAtMs: number;
+      /** When to retry in a new epoch; Infinity while this epoch can still be won. */
+      readonly retryAtMs: number;
+    }
+  /** The last attempt failed. The next attempt may start at `untilMs`. */
+  | { readonly phase: "backoff"; readonly untilMs: number };
+
+/** State of a CLUSTER FAILOVER, on the master or on the replica. */
+export type ManualFailover =
+  | { readonly phase: "idle" }
+  /** Master: writes are paused so that `replica` can take over. */
+  | { readonly phase: "yielding"; readonly replica: NodeId; readonly endAtMs: number }
+  /** Replica: waiting for the paused master's final offset. */
+  | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
+  /** Replica: waiting until it has applied the stream up to the master's final offset. */
+  | { readonly phase: "catchingUp"; readonly offset: number; readonly endAtMs: number }
+  /** Replica: may request votes. */
+  | {
+      readonly phase: "ready";
+      readonly endAtMs: number;
+      /** True if this replica has all of the master's data that still exists. */
+      readonly hasAllData: boolean;
+      /**
+       * The replicas that are still in sync, as reported by a restarted master (see
+       * ../failover/write-acks/recovery.ts).
+       */
+      readonly inSyncReplicas?: readonly NodeId[] | undefined;
+    };
+
+/**
+ * A fence, used with cluster-write-acks. A fenced replica sends no acknowledgements to its master, because a
+ * candidate (another replica) may be replacing that master. See ../failover/write-acks/fencing.ts.
+ */
+export interface Fence {
+  /**
+   * A candidate asks this replica for its replication offset, and that request fences this replica. Maps each
+   * such candidate to its request's token, which the reply must echo, or to undefined if no reply is due. The
+   * map is never modified in place, because a step may be rolled back (see ../checkpoint.ts).
+   */
+  readonly candidates: ReadonlyMap<NodeId, string | undefined>;
+  /**
+   * When to next ask the candidates how their elections ended. `isOverdue` is true once they have been asked.
+   */
+  readonly inquireAtMs: number;
+  readonly isOverdue: boolean;
+}
+
+/** A replica's report of how much of its master's replication stream it has. */
+export interface ReplicaStatus {
+  readonly replId: string;
+  /** The configEpoch of the master that produced the stream. */
+  readonly epoch: number;
+  readonly offset: number;
+  /** True if the replica still has every write that it has acknowledged to its master. */
+  readonly isInSync: boolean;
+  /** When the request was sent, by the requester's clock. */
+  readonly askedAtMs: number;
+}
+
+export type ReplicaStatuses = Map<NodeId, ReplicaStatus>;
+
+/**
+ * What this node has learned about the replacement of its shard's master. The object is immutable, because
+ * the changes made while handling an event may be rolled back (../checkpoint.ts).
+ */
+export interface ShardChange {
+  readonly sinceMs: number;
+  /** Former replicas of the master that have been promoted or now replicate another node. */
+  readonly members: readonly NodeId[];
+  /** The number of slots that each node took from the master. */
+  readonly takers: ReadonlyMap<NodeId, number>;
+  /**
+   * Set once the master has no slots left. `replicas` lists the replicas whose current role is still unknown,
+   * and `untilMs` is the deadline for their replies.
+   */
+  readonly pending?: { readonly replicas: readonly NodeId[]; readonly untilMs: number };
+}
+
+/** An epoch that this node has requested, and may use once a majority has voted for it. */
+export interface Reservation {
+  readonly slots: SlotBitmap;
+  /** The node that owns the slots, or may have taken them. */
+  readonly from: NodeId;
+  readonly votes: Set<NodeId>;
+  /** Voters that have already voted for another node in this epoch. */
+  readonly denials: Set<NodeId>;
+  readonly askedAtMs: number;
+  /** When to retry in a new epoch. */
+  retryAtMs: number;
+  isGranted: boolean;
+}

@@ -1,0 +1,58 @@
+// The state of one cluster bus connection. ../links.ts opens and replaces links.
+import type { Interest } from "../bus/interest.ts";
+import type { LinkId, NodeId } from "../bus/message.ts";
+import type { ClusterNode } from "../node.ts";
+
+/** Publisher's state for one link: the last request and the peer's subscription summary. */
+export interface PeerInterest {
+  askedAtMs: number;
+  /** Bytes published since the last request. */
+  bytes: number;
+  answer: { readonly interest: Interest; readonly askedAtMs: number } | undefined;
+}
+
+/** Subscriber's state for one link: the summary that the peer is filtering by. */
+export interface AdvertisedInterest {
+  readonly interest: Interest;
+  ticksLeft: number;
+  /**
+   * Local subscriptions are numbered in sequence. `addedNumber` is the last subscription sent to the peer in
+   * an `interestAdded`. `ackedNumber` is the last subscription that the peer acknowledged.
+   */
+  addedNumber: number;
+  ackedNumber: number;
+}
+
+/** A cluster bus connection, outbound or inbound. */
+export interface Link {
+  readonly id: LinkId;
+  readonly inbound: boolean;
+  /** The node at the other end. Undefined for an inbound link until a known node sends a packet on it. */
+  node: ClusterNode | undefined;
+  readonly createdAtMs: number;
+  /** When the last message arrived. Once `node` is set, any received bytes count. */
+  lastReceivedAtMs: number;
+  /** Number of packets received. */
+  receivedCount?: number;
+  readonly remoteIp: string;
+  /** This node's IP address on the link. */
+  readonly localIp: string;
+  /**
+   * True once this link has carried the long list of known nodes that a newly joined peer receives (see
+   * ../gossip/heartbeats.ts).
+   */
+  isWelcomed?: true;
+  /** Inbound link: the id of a sender that was unknown when its packet arrived. */
+  unknownSenderId?: NodeId;
+  /**
+   * True if the peer has offered slotmesh's compact packet format, which shows that it is a slotmesh node. The
+   * two nodes can then share this one connection for both directions, instead of opening one each.
+   */
+  isShareable?: true;
+  /**
+   * The peer's Pub/Sub subscriptions, and the subscriptions that this node has advertised to the peer (see
+   * ../bus/pubsub.ts).
+   */
+  peerInterest?: PeerInterest;
+  advertised?: AdvertisedInterest;
+}
